@@ -1,27 +1,27 @@
 /** The public subpath `fractal-tree/services`: what processes of one tree agree on. */
-export { barriers } from "./services/barriers.js";
-export { elections } from "./services/elections.js";
+export { barriers } from "./services/barriers/barriers.js";
+export { elections } from "./services/elections/elections.js";
 export { readGuarded, writeGuarded } from "./services/guards/file.js";
 export { guardRequests, TOKEN_HEADER } from "./services/guards/http.js";
 export { GUARD_TABLE, guardTransaction } from "./services/guards/postgres.js";
-export { hosting } from "./services/hosting.js";
-export { locks } from "./services/locks.js";
-export { useMachine } from "./services/machine-service.js";
-export { replicas } from "./services/replicas.js";
-export { singleton } from "./services/singleton.js";
-export { stores } from "./services/store.js";
-export { tasks } from "./services/tasks.js";
-export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barriers.js";
-export type { Elections, Leadership, NodeElectOptions } from "./services/elections.js";
+export { hosting } from "./services/host/hosting.js";
+export { locks } from "./services/locks/locks.js";
+export { useMachine } from "./services/client/machine-service.js";
+export { replicas } from "./services/replicas/replicas.js";
+export { singleton } from "./services/elections/singleton.js";
+export { stores } from "./services/store/store.js";
+export { tasks } from "./services/tasks/tasks.js";
+export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barriers/barriers.js";
+export type { Elections, Leadership, NodeElectOptions } from "./services/elections/elections.js";
 export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./services/guards/http.js";
 export type { SqlClient } from "./services/guards/postgres.js";
-export type { Hosting } from "./services/hosting.js";
-export type { HostingOptions } from "./services/hosting-options.js";
-export type { HeldLock } from "./services/held-lock.js";
-export type { AcquireOptions, Lockable, Locks } from "./services/locks.js";
-export type { MachineService } from "./services/machine-service.js";
-export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas.js";
-export type { Singleton, SingletonOptions } from "./services/singleton.js";
+export type { Hosting } from "./services/host/hosting.js";
+export type { HostingOptions } from "./services/host/hosting-options.js";
+export type { HeldLock } from "./services/locks/held-lock.js";
+export type { AcquireOptions, Lockable, Locks } from "./services/locks/locks.js";
+export type { MachineService } from "./services/client/machine-service.js";
+export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas/replicas.js";
+export type { Singleton, SingletonOptions } from "./services/elections/singleton.js";
 export type {
   PutOptions,
   Store,
@@ -30,13 +30,13 @@ export type {
   StoreList,
   StoreTransaction,
   StoreWatchOptions,
-} from "./services/store.js";
-export type { ClaimedTask, RunningTask } from "./services/claimed-task.js";
-export type { Blocker, BlockerOptions, Severity } from "./services/task-blockers.js";
-export type { TaskOptions } from "./services/task-options.js";
-export type { TrailOptions } from "./services/task-trail.js";
-export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/task-worker.js";
-export type { Task, Tasks, WorkOptions } from "./services/tasks.js";
+} from "./services/store/store.js";
+export type { ClaimedTask, RunningTask } from "./services/tasks/claimed-task.js";
+export type { Blocker, BlockerOptions, Severity } from "./services/tasks/task-blockers.js";
+export type { TaskOptions } from "./services/tasks/task-options.js";
+export type { TrailOptions } from "./services/tasks/task-trail.js";
+export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
+export type { Task, Tasks, WorkOptions } from "./services/tasks/tasks.js";
 export type { LockDescription, LockMode, LocksOptions, WantedLock } from "../machines/locks/requests.js";
 export type {
   BarrierDescription,

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import type { Node } from "../../src/index.js";
 import { hosting, type StoreVersion, type StoreWatchOptions, stores } from "../../src/services.js";
 import { codeOf } from "../../src/mishaps.js";
-import { PUSH_BYTES_MAX, type SizedPush } from "../../src/services/messenger.js";
-import { StorePushes } from "../../src/services/store-pushes.js";
+import { PUSH_BYTES_MAX, type SizedPush } from "../../src/services/host/messenger.js";
+import { StorePushes } from "../../src/services/host/store-pushes.js";
 import type { World } from "../node/kit.js";
 import { hostedTree } from "./kit.js";
 

@@ -1,7 +1,7 @@
 /** Known bugs of hosts, their clients and the services' machines. */
 import type { Mutation } from "../../../simulation/mutations/mutation.js";
 
-const HOST = "src/services/host.ts";
+const HOST = "src/services/host/host.ts";
 const LEASES = "machines/leases/lease-tables.ts";
 
 export const SERVICES_MUTATIONS: readonly Mutation[] = [
@@ -55,7 +55,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 300,
     edits: [
       {
-        file: "src/services/host-calls.ts",
+        file: "src/services/client/host-calls.ts",
         find: "return { answer: answer as Exclude<Output, Unsure>, sentMs };",
         replace: "return { answer: answer as Exclude<Output, Unsure>, sentMs: sentMs * 0 + this.#node.clock.now() };",
       },
@@ -103,7 +103,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
     edits: [
       {
-        file: "src/services/lock-wait.ts",
+        file: "src/services/locks/lock-wait.ts",
         find: "if (grant !== null) await this.#release(grant);",
         replace: "void grant;",
       },
@@ -115,7 +115,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 20,
     edits: [
       {
-        file: "src/services/host-decisions.ts",
+        file: "src/services/host/host-decisions.ts",
         find: "steps.left(tables, lease, facts)",
         replace: "steps.left(tables, `${lease}?`, facts)",
       },
@@ -138,9 +138,9 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     bug: "a client that missed a notice is never told again",
     withinSeeds: 100,
     edits: [
-      { file: "src/services/messenger.ts", find: ".catch(() => false);", replace: ".catch(() => true);" },
+      { file: "src/services/host/messenger.ts", find: ".catch(() => false);", replace: ".catch(() => true);" },
       {
-        file: "src/services/used-lease.ts",
+        file: "src/services/client/used-lease.ts",
         find: "this.tell(answer.notices);",
         replace: "",
       },
@@ -164,7 +164,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
     edits: [
       {
-        file: "src/services/barriers.ts",
+        file: "src/services/barriers/barriers.ts",
         find: "if (this.#unanswered > 0) this.#early.set(generation, notice);",
         replace: "",
       },
@@ -200,7 +200,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
     edits: [
       {
-        file: "src/services/store-watch.ts",
+        file: "src/services/store/store-watch.ts",
         find: "if (this.#isBehind || (push !== undefined && push.after > revision))",
         replace: "if (this.#isBehind)",
       },

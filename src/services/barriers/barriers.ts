@@ -1,0 +1,241 @@
+/** Barriers by name: participants anywhere in the tree wait for each other and go on together. */
+import type {
+  BarrierAnswer,
+  BarrierDescription,
+  BarrierNotice,
+  BarrierOptions,
+  BarrierRequest,
+  Gate,
+} from "../../../machines/barriers/requests.js";
+import { BarrierBrokenError } from "../../errors.js";
+import { known } from "../../option-checks.js";
+import type { Node } from "../../node/node.js";
+import { onAbort } from "../../shared-listeners.js";
+import { answerOf } from "../client/answers.js";
+import { clientOf, type ServiceClient } from "../client/client.js";
+import { Patience } from "../client/patience.js";
+import { barrierOptions, text } from "../client/request-checks.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export interface ArriveOptions {
+  /** Who arrives; stays the same from one time to the next. @default the path of the node */
+  readonly participant?: string;
+  /** Ends the wait, which then rejects with the signal's reason. The arrival counts all the same. */
+  readonly signal?: AbortSignal;
+}
+
+/** How a participant came through. */
+export interface Passage {
+  /** Grows from one to the next: a fencing token of what is done until the next barrier. */
+  readonly generation: number;
+  readonly arrived: number;
+  readonly expected: number;
+  /** The others had gone on before. */
+  readonly late: boolean;
+}
+
+/** One barrier, with the places of this node's participants until it is closed. */
+export interface Barrier extends Disposable {
+  readonly name: string;
+  /**
+   * Waits until enough have arrived.
+   *
+   * @throws BarrierBrokenError when that cannot be, RequestRefusedError (`reason`: `WRONG_PARTICIPANT`, `ALREADY_ARRIVED`, …),
+   * LeaseLostError, the signal's reason
+   */
+  arrive(options?: ArriveOptions): Promise<Passage>;
+  /** At a double barrier: waits until enough are there to begin. Throws as `arrive` does. */
+  enter(options?: ArriveOptions): Promise<Passage>;
+  /** At a double barrier: waits until enough are done. Throws as `arrive` does. */
+  leave(options?: ArriveOptions): Promise<Passage>;
+  /** One more is expected, from the present generation on. */
+  add(participant: string): Promise<void>;
+  /** One less is expected; the others may go on at once. Without participants the barrier is gone. */
+  drop(participant: string): Promise<void>;
+  /** Who is there, and who is missing. */
+  describe(): Promise<BarrierDescription>;
+  /** Whoever waits is told that it broke. */
+  remove(): Promise<void>;
+  /** The places of this node's participants are not kept any more. The barrier stays. */
+  close(): void;
+}
+
+export interface Barriers {
+  /**
+   * Makes the barrier, or finds it: all participants open it with the same options.
+   *
+   * @throws RequestRefusedError (`reason`: `INVALID_BARRIER`, `OTHER_BARRIER`, `TOO_MANY_BARRIERS`, `CYCLE`, …), NotHostedError
+   */
+  open(name: string, options: BarrierOptions): Promise<Barrier>;
+}
+
+const BARRIERS = "barriers";
+
+const services = new WeakMap<ServiceClient, BarriersOfNode>();
+
+/**
+ * The barriers of the tree that a node is in; its root hosts them, see `hosting`.
+ *
+ * @example
+ * ```ts
+ * using loaded = await barriers(node).open("loaded", { participants: 3, timeoutMs: 60_000 });
+ * await loaded.arrive();
+ * ```
+ */
+export function barriers(node: Node): Barriers {
+  const client = clientOf(node);
+  let service = services.get(client);
+  if (service === undefined) services.set(client, (service = new BarriersOfNode(client)));
+  return service;
+}
+
+class BarriersOfNode implements Barriers {
+  readonly #client: ServiceClient;
+  readonly #open = new Set<OpenBarrier>();
+
+  constructor(client: ServiceClient) {
+    this.#client = client;
+    client.listen(BARRIERS, (content) => {
+      for (const barrier of this.#open) barrier.notified(content as BarrierNotice);
+    });
+  }
+
+  async open(name: string, options: BarrierOptions): Promise<Barrier> {
+    const request = { type: "barrier.create", name: text("name", name), ...barrierOptions(options) };
+    const lease = await this.#client.lease();
+    answerOf(await lease.propose({ service: BARRIERS, request }));
+    const barrier: OpenBarrier = new OpenBarrier(this.#client, name, lease, () => this.#open.delete(barrier));
+    this.#open.add(barrier);
+    return barrier;
+  }
+}
+
+type Settle = (notice: BarrierNotice) => void;
+
+class OpenBarrier implements Barrier {
+  readonly name: string;
+  readonly #client: ServiceClient;
+  readonly #closed: () => void;
+  /** Those who wait for the end of a generation. */
+  readonly #waiting = new Map<number, Set<Settle>>();
+  /** Ends of generations that came while an arrival was not answered yet: it may have been in one of them. */
+  readonly #early = new Map<number, BarrierNotice>();
+  #unanswered = 0;
+  #lease: UsedLease;
+  #unuse: () => void;
+
+  constructor(client: ServiceClient, name: string, lease: UsedLease, closed: () => void) {
+    this.#client = client;
+    this.name = name;
+    this.#closed = closed;
+    this.#lease = lease;
+    this.#unuse = lease.keep();
+  }
+
+  arrive(options: ArriveOptions = {}): Promise<Passage> {
+    return this.#arrive(options, null);
+  }
+
+  enter(options: ArriveOptions = {}): Promise<Passage> {
+    return this.#arrive(options, "enter");
+  }
+
+  leave(options: ArriveOptions = {}): Promise<Passage> {
+    return this.#arrive(options, "leave");
+  }
+
+  async add(participant: string): Promise<void> {
+    await this.#propose({ type: "barrier.join", name: this.name, participant });
+  }
+
+  async drop(participant: string): Promise<void> {
+    await this.#propose({ type: "barrier.leave", name: this.name, participant });
+  }
+
+  async describe(): Promise<BarrierDescription> {
+    const request = { type: "barrier.describe", name: this.name };
+    const outcome = await this.#client.ask({ service: BARRIERS, request });
+    return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.described" }>).barrier;
+  }
+
+  async remove(): Promise<void> {
+    await this.#propose({ type: "barrier.remove", name: this.name });
+  }
+
+  close(): void {
+    this.#closed();
+    this.#unuse();
+    this.#unuse = () => {};
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  notified(notice: BarrierNotice): void {
+    if (notice.name !== this.name) return;
+    const { generation } = notice;
+    if (this.#unanswered > 0) this.#early.set(generation, notice);
+    const waiting = this.#waiting.get(generation) ?? [];
+    this.#waiting.delete(generation);
+    for (const settle of waiting) settle(notice);
+  }
+
+  async #arrive(options: ArriveOptions, gate: Gate | null): Promise<Passage> {
+    known("options", options, ["participant", "signal"]);
+    const { participant = this.#client.node.path, signal } = options;
+    text("participant", participant);
+    const { clock } = this.#client.node;
+    const patience = new Patience({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    try {
+      const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
+      const notice = await patience.for(this.#released(request));
+      if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
+      const { generation, arrived, expected, late } = notice;
+      return { generation, arrived, expected, late };
+    } finally {
+      patience.close();
+    }
+  }
+
+  async #released(request: BarrierRequest): Promise<BarrierNotice> {
+    let early: BarrierNotice | undefined;
+    let answer;
+    this.#unanswered++;
+    try {
+      answer = await this.#propose<"barrier.waiting" | "barrier.released">(request);
+      early = this.#early.get(answer.generation);
+    } finally {
+      if (--this.#unanswered === 0) this.#early.clear();
+    }
+    return answer.type === "barrier.released" ? answer : (early ?? this.#endOf(answer.generation));
+  }
+
+  #endOf(generation: number): Promise<BarrierNotice> {
+    const { signal } = this.#lease;
+    return new Promise((resolve, reject) => {
+      const forget = onAbort(signal, () => reject(signal.reason as Error));
+      const waiting = this.#waiting.get(generation) ?? new Set();
+      this.#waiting.set(generation, waiting);
+      waiting.add((notice) => {
+        forget();
+        resolve(notice);
+      });
+    });
+  }
+
+  async #propose<Type extends BarrierAnswer["type"]>(
+    request: BarrierRequest,
+  ): Promise<Extract<BarrierAnswer, { readonly type: Type }>> {
+    if (this.#lease.state === "lost") await this.#renew();
+    const outcome = await this.#lease.propose({ service: BARRIERS, request });
+    return answerOf(outcome) as Extract<BarrierAnswer, { readonly type: Type }>;
+  }
+
+  /** Who lost its places takes others, if there are any. */
+  async #renew(): Promise<void> {
+    this.#unuse();
+    this.#lease = await this.#client.lease();
+    this.#unuse = this.#lease.keep();
+  }
+}

@@ -1,0 +1,88 @@
+/** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
+import type { Told } from "../../../machines/leases/lease-tables.js";
+import { NodeEndedError } from "../../errors.js";
+import type { Node } from "../../node/node.js";
+import { clientContract, hostContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
+import { HostCalls } from "./host-calls.js";
+import { UsedLease } from "./used-lease.js";
+
+const clients = new WeakMap<Node, ServiceClient>();
+
+export function clientOf(node: Node): ServiceClient {
+  let client = clients.get(node);
+  if (client === undefined) clients.set(node, (client = new ServiceClient(node)));
+  return client;
+}
+
+export class ServiceClient {
+  readonly node: Node;
+  readonly #calls: HostCalls;
+  readonly #listeners = new Map<string, (content: unknown) => void>();
+  /** Aborts when the node ends. */
+  readonly #over = new AbortController();
+  #isLeaving = false;
+  #attempt = 0;
+  #lease: UsedLease | null = null;
+  #opening: Promise<UsedLease> | null = null;
+
+  constructor(node: Node) {
+    this.node = node;
+    this.#calls = new HostCalls(node);
+    node.serve(clientContract, { tell: (telling) => this.#told(telling) });
+    node.onStop("services", ({ signal }) => this.#leave(signal));
+  }
+
+  /** Notices for a service of this name go there. */
+  listen(service: string, listener: (content: unknown) => void): void {
+    this.#listeners.set(service, listener);
+  }
+
+  /** The present one, or another if that is lost. @throws NodeEndedError when the node ends; NotHostedError */
+  lease(): Promise<UsedLease> {
+    if (this.#isLeaving) return Promise.reject(this.#ended());
+    if (this.#lease !== null && this.#lease.state !== "lost") return Promise.resolve(this.#lease);
+    return (this.#opening ??= this.#open().finally(() => (this.#opening = null)));
+  }
+
+  /** Asks what changes nothing. */
+  async ask(asked: Asked, signal: AbortSignal = this.#over.signal): Promise<Outcome> {
+    return (await this.#calls.untilAnswered(hostContract.ask, () => asked, { signal })).answer;
+  }
+
+  async #open(): Promise<UsedLease> {
+    for (;;) {
+      const opening = { boot: this.node.boot, attempt: ++this.#attempt, wantedMs: this.#calls.leaseMs };
+      const { signal } = this.#over;
+      const { answer, sentMs } = await this.#calls.untilAnswered(hostContract.open, () => opening, { signal });
+      if (answer.status === "gone") continue;
+      const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
+      const port = { node: this.node, calls: this.#calls, notified };
+      return (this.#lease = new UsedLease(port, { ...answer, sentMs }));
+    }
+  }
+
+  #told({ lease, notices, pushes }: Telling): boolean {
+    if (this.#lease?.name !== lease) return false;
+    this.#lease.tell(notices);
+    for (const { service, content } of pushes) this.#listeners.get(service)?.(content);
+    return true;
+  }
+
+  async #leave(signal: AbortSignal): Promise<void> {
+    this.#isLeaving = true;
+    const lease = this.#lease;
+    if (lease !== null && lease.state !== "lost") {
+      await lease.retire(this.#ended(), signal);
+      lease.end("its node ends");
+      const leaving = { lease: lease.name };
+      const options = { signal: this.#over.signal, urgent: true, isLast: true };
+      // Without a host that hears it the lease ends by itself.
+      await this.#calls.untilAnswered(hostContract.leave, () => leaving, options).catch(() => {});
+    }
+    this.#over.abort(this.#ended());
+  }
+
+  #ended(): NodeEndedError {
+    return new NodeEndedError(this.node.path, "create a new one");
+  }
+}

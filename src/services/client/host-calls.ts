@@ -1,0 +1,132 @@
+/**
+ * Questions of a process to its host: repeated until the host answers, whatever becomes of it meanwhile.
+ *
+ * They go up as requests, which a root that ends answers to the last: whoever ends below it gives back what he holds.
+ */
+import { NotHostedError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import type { RequestOptions } from "../../node/options/calls.js";
+import type { Callable, Given } from "../../node/options/operation.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { Unsure } from "../host/host-contract.js";
+
+export interface Answered<Answer> {
+  readonly answer: Answer;
+  /** When the request was sent that was answered, milliseconds. */
+  readonly sentMs: number;
+}
+
+export interface HostCallOptions {
+  /** Ends the attempts; the call then rejects with the signal's reason. */
+  readonly signal: AbortSignal;
+  readonly urgent?: boolean;
+  /** Whether to give up when the host ends: another one may come. @default false */
+  readonly isLast?: boolean;
+}
+
+/** How long one attempt may take, and the pauses between two, milliseconds. */
+const ATTEMPT_MIN_MS = 2_000;
+const ATTEMPT_MAX_MS = 16_000;
+const PAUSE_MIN_MS = 20;
+const PAUSE_MAX_MS = 1_000;
+
+/** A lease is to outlast so many attempts as slow as the slowest lately: one that was late and one that was lost do not end it. */
+const ATTEMPTS_IN_LEASE = 4;
+/** What is left of the slowest attempt after each further one. */
+const SLOWEST_DECAY = 0.9;
+
+/** Codes of calls that would fail again: something is wrong with the call, or with the tree. */
+const HOPELESS: ReadonlySet<string> = new Set([
+  "HANDLER_FAILED",
+  "OUTSIDE_TREE",
+  "FORBIDDEN",
+  "LOOP",
+  "INVALID_INPUT",
+  "INVALID_RESULT",
+  "CONTRACT_MISMATCH",
+  "RESULT_NOT_SENDABLE",
+  "TOO_LARGE_FOR_HOP",
+]);
+
+export class HostCalls {
+  readonly #node: Node;
+  readonly #host: string;
+  /** How long the slowest attempt took lately, answered or not, milliseconds. */
+  #slowestMs = 0;
+
+  constructor(node: Node) {
+    this.#node = node;
+    this.#host = node.path.split(".", 1).join();
+  }
+
+  /** How long a lease has to be by what was observed, milliseconds. */
+  get leaseMs(): number {
+    return ATTEMPTS_IN_LEASE * this.#slowestMs;
+  }
+
+  /** @throws NotHostedError, the signal's reason, CommandError for what no repetition mends */
+  async untilAnswered<Input, Output>(
+    operation: Callable<Input, Output>,
+    input: () => Given<Input>,
+    { signal, urgent = false, isLast = false }: HostCallOptions,
+  ): Promise<Answered<Exclude<Output, Unsure>>> {
+    const options = { idempotent: true, onOverload: "wait", signal, urgent } as const;
+    for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
+      signal.throwIfAborted();
+      const sentMs = this.#node.clock.now();
+      const answer = await this.#ask(operation, input(), { ...options, timeoutMs: this.#attemptMs }).catch(
+        (error: unknown) => {
+          signal.throwIfAborted();
+          if (isLast && codeOf(error) === "DRAINING") throw error;
+          return this.#unlessHopeless(error);
+        },
+      );
+      this.#took(this.#node.clock.now() - sentMs);
+      if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs };
+      await this.#pause(pauseMs, signal);
+    }
+  }
+
+  get #attemptMs(): number {
+    return Math.min(Math.max(ATTEMPT_MIN_MS, 2 * this.#slowestMs), ATTEMPT_MAX_MS);
+  }
+
+  #took(ms: number): void {
+    this.#slowestMs = Math.max(ms, this.#slowestMs * SLOWEST_DECAY);
+  }
+
+  #ask<Input, Output>(
+    operation: Callable<Input, Output>,
+    input: Given<Input>,
+    options: RequestOptions,
+  ): Promise<Output> {
+    if (this.#node.path === this.#host) return this.#node.call(this.#host, operation, input, options);
+    return this.#node.request(operation, input, options);
+  }
+
+  #unlessHopeless(error: unknown): Unsure {
+    const code = codeOf(error);
+    if (code === "UNKNOWN_COMMAND") throw new NotHostedError(this.#host, error);
+    const isOfCall = (error as { readonly name?: unknown }).name === "CommandError";
+    if (!isOfCall || HOPELESS.has(code)) throw error;
+    return { status: "unsure" };
+  }
+
+  #pause(ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#node.clock.setTimeout(() => {
+        forget();
+        resolve();
+      }, ms);
+      const forget = onAbort(signal, () => {
+        this.#node.clock.clearTimeout(timer);
+        resolve();
+      });
+    });
+  }
+}
+
+function isUnsure(answer: unknown): answer is Unsure {
+  return (answer as Partial<Unsure> | null)?.status === "unsure";
+}

@@ -1,0 +1,204 @@
+/**
+ * One lease of this process: renewed by itself while anything depends on it.
+ *
+ * UL1. Its signal aborts before anybody else can have what is held by it, and at once when the host says that it is gone.
+ * UL2. Proposals are numbered, and repeated under the same number until they are answered. None outlives the lease.
+ */
+import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
+import type { Told } from "../../../machines/leases/lease-tables.js";
+import { LeaseLostError } from "../../errors.js";
+import { callUser, surface } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { onAbort } from "../../shared-listeners.js";
+import { Alarm } from "../../time/alarm.js";
+import { hostContract, type Asked, type Outcome } from "../host/host-contract.js";
+import type { HostCalls } from "./host-calls.js";
+
+export interface UsedLeasePort {
+  readonly node: Node;
+  readonly calls: HostCalls;
+  /** Something that this process waits for has happened. */
+  notified(notice: Told): void;
+}
+
+interface Opening {
+  readonly lease: string;
+  readonly leaseMs: number;
+  readonly sentMs: number;
+}
+
+export class UsedLease {
+  readonly name: string;
+  readonly #port: UsedLeasePort;
+  readonly #held: HeldLease;
+  /** What its users see. */
+  readonly #abort = new AbortController();
+  /** Ends what is under way. */
+  readonly #over = new AbortController();
+  readonly #alarm: Alarm;
+  readonly #listeners = new Set<(state: LeaseState) => void>();
+  /** Numbers of proposals that are not answered. */
+  readonly #underWay = new Set<number>();
+  #latest = 0;
+  /** The number of the latest notice. */
+  #told = 0;
+  #uses = 0;
+  /** Called when nothing depends on it any more. */
+  #unused = (): void => {};
+  #isRenewing = false;
+  #state: LeaseState = "held";
+
+  constructor(port: UsedLeasePort, { lease, leaseMs, sentMs }: Opening) {
+    this.name = lease;
+    this.#port = port;
+    this.#held = new HeldLease(leaseMs, sentMs);
+    this.#alarm = new Alarm({ clock: port.node.clock, wake: (nowMs) => this.#wake(nowMs) });
+    this.#alarm.coverUntil(this.#held.renewAtMs);
+  }
+
+  /** Aborts when others may have what is held by it, or are to get it soon. */
+  get signal(): AbortSignal {
+    this.#look(this.#port.node.clock.now());
+    return this.#abort.signal;
+  }
+
+  /** As it is at this moment, also before any timer could tell. */
+  get state(): LeaseState {
+    this.#look(this.#port.node.clock.now());
+    return this.#state;
+  }
+
+  /** How long its host keeps it without a word, milliseconds. */
+  get leaseMs(): number {
+    return this.#held.leaseMs;
+  }
+
+  onState(listener: (state: LeaseState) => void): () => void {
+    const call = (state: LeaseState): void => listener(state);
+    this.#listeners.add(call);
+    return () => this.#listeners.delete(call);
+  }
+
+  get isUsed(): boolean {
+    return this.#uses > 0;
+  }
+
+  /** Something depends on it until the returned function is called; at the node's end that is waited for. */
+  use(): () => void {
+    let isUsing = true;
+    this.#uses++;
+    return () => {
+      if (isUsing && --this.#uses === 0) this.#unused();
+      isUsing = false;
+    };
+  }
+
+  /** As `use`, for what needs no work to be given back: it ends with the signal at the latest. */
+  keep(): () => void {
+    const unuse = this.use();
+    const forget = onAbort(this.signal, unuse);
+    return () => {
+      forget();
+      unuse();
+    };
+  }
+
+  /** @throws LeaseLostError; and what keeps the host from deciding it */
+  async propose(asked: Asked): Promise<Outcome> {
+    const number = ++this.#latest; // UL2
+    this.#underWay.add(number);
+    try {
+      const proposed = () => ({ ...asked, lease: this.name, number, knownBelow: this.#knownBelow, told: this.#told });
+      const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.propose, proposed, this.#over);
+      this.#answered(answer.status === "gone", sentMs);
+      this.#over.signal.throwIfAborted();
+      return answer as Outcome;
+    } finally {
+      this.#underWay.delete(number);
+    }
+  }
+
+  /** The host tells something, maybe again. */
+  tell(notices: readonly Told[]): void {
+    for (const notice of notices) {
+      if (notice.number <= this.#told || this.state === "lost") continue;
+      this.#told = notice.number;
+      this.#port.notified(notice);
+    }
+  }
+
+  /** Its users are to end what they do. Resolves when they have given all back, or the signal aborts. */
+  async retire(reason: Error, signal: AbortSignal): Promise<void> {
+    this.#abort.abort(reason);
+    if (!this.isUsed || signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      this.#unused = resolve;
+      onAbort(signal, resolve);
+    });
+  }
+
+  /** It is not to be used any more. */
+  end(why: string): void {
+    this.#held.end();
+    this.#look(this.#port.node.clock.now(), why);
+  }
+
+  get #knownBelow(): number {
+    return this.#underWay.size === 0 ? this.#latest + 1 : Math.min(...this.#underWay);
+  }
+
+  #answered(isGone: boolean, sentMs: number): void {
+    const nowMs = this.#port.node.clock.now();
+    if (isGone) return this.end("its host has ended its lease");
+    this.#held.answered(sentMs, nowMs);
+    this.#look(nowMs);
+  }
+
+  /** Returns when to look again. */
+  #wake(nowMs: number): number {
+    this.#look(nowMs);
+    if (this.#state === "lost") return Infinity;
+    if (nowMs >= this.#held.renewAtMs && !this.#isRenewing) {
+      // Nobody needs it: the next one who does gets another.
+      if (!this.isUsed && this.#underWay.size === 0) {
+        this.end("nothing was held by it");
+        return Infinity;
+      }
+      void this.#renew();
+    }
+    return this.#isRenewing ? this.#held.changesAtMs(nowMs) : this.#held.renewAtMs;
+  }
+
+  async #renew(): Promise<void> {
+    this.#isRenewing = true;
+    try {
+      const renewal = () => ({ lease: this.name, told: this.#told, wantedMs: this.#port.calls.leaseMs });
+      const options = { signal: this.#over.signal, urgent: true };
+      const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.renew, renewal, options);
+      this.#answered(answer.status === "gone", sentMs);
+      if (answer.status === "renewed") {
+        this.#held.lengthened(answer.leaseMs);
+        this.tell(answer.notices);
+      }
+    } catch (error) {
+      if (!this.#over.signal.aborted) this.end(`it could not be renewed: ${String(error)}`);
+    }
+    this.#isRenewing = false;
+    if (this.#state !== "lost") this.#alarm.coverUntil(this.#held.renewAtMs);
+  }
+
+  #look(nowMs: number, why = "its host has not answered for as long as its lease is"): void {
+    const state = this.#held.stateAt(nowMs);
+    if (state === this.#state) return;
+    this.#state = state;
+    if (state === "lost") {
+      this.#alarm.stop();
+      const error = new LeaseLostError(this.#port.node.path, why);
+      this.#abort.abort(error); // UL1
+      this.#over.abort(error);
+    }
+    for (const listener of this.#listeners) {
+      callUser(listener, state, (thrown) => surface(thrown, "a listener of a lease failed"));
+    }
+  }
+}

@@ -1,0 +1,97 @@
+/** One candidacy among nodes, under one lease: from its question until it has withdrawn. */
+import type {
+  ElectionAnswer,
+  ElectionLeader,
+  ElectionNotice,
+  ElectionRequest,
+} from "../../../machines/elections/requests.js";
+import { codeOf } from "../../mishaps.js";
+import { onAbort } from "../../shared-listeners.js";
+import { answerOf } from "../client/answers.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export const ELECTIONS = "elections";
+
+export async function proposeElection<Type extends ElectionAnswer["type"]>(
+  lease: UsedLease,
+  request: ElectionRequest,
+): Promise<Extract<ElectionAnswer, { readonly type: Type }>> {
+  const outcome = await lease.propose({ service: ELECTIONS, request });
+  return answerOf(outcome) as Extract<ElectionAnswer, { readonly type: Type }>;
+}
+
+export interface CandidacyOptions {
+  readonly lease: UsedLease;
+  readonly name: string;
+  readonly candidate: string;
+  readonly priority: number;
+  /** Ends it. */
+  readonly signal: AbortSignal;
+}
+
+export class Candidacy {
+  readonly #options: CandidacyOptions;
+  readonly #over = new AbortController();
+  readonly #forget: readonly (() => void)[];
+  readonly #unuse: () => void;
+  /** Null if it is over before that. */
+  readonly #outcome: Promise<ElectionLeader | null>;
+  #isRefused = false;
+  #settle!: (leader: ElectionLeader | null) => void;
+
+  constructor(options: CandidacyOptions) {
+    const { lease, signal } = options;
+    this.#options = options;
+    this.#unuse = lease.use();
+    this.#outcome = new Promise((resolve) => (this.#settle = resolve));
+    this.#forget = [lease.signal, signal].map((each) => onAbort(each, () => this.#end(each.reason)));
+  }
+
+  /** Aborts when it does not lead any more, or is to end. */
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  /** Waits until it leads; null if it is over before that. */
+  async won(): Promise<ElectionLeader | null> {
+    const { lease, name, candidate, priority } = this.#options;
+    try {
+      const stand = { type: "election.stand", name, candidate, priority } as const;
+      const { leader } = await proposeElection<"election.standing">(lease, stand);
+      this.#see(leader);
+      return await this.#outcome;
+    } catch (error) {
+      // The one that stands by this name is another one.
+      this.#isRefused = codeOf(error) === "REQUEST_REFUSED";
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+      return null;
+    }
+  }
+
+  notified(notice: ElectionNotice): void {
+    if (notice.type === "election.won" && notice.name === this.#options.name) this.#see(notice.leader);
+  }
+
+  /** Nothing is left to withdraw from if the lease has ended. May be called again. */
+  async withdraw(heir: string | null): Promise<void> {
+    const { lease, name, candidate } = this.#options;
+    this.#end(undefined);
+    for (const forget of this.#forget) forget();
+    try {
+      if (!this.#isRefused) await proposeElection(lease, { type: "election.withdraw", name, candidate, heir });
+    } catch (error) {
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+    }
+    this.#unuse();
+  }
+
+  #see(leader: ElectionLeader): void {
+    const { lease, candidate } = this.#options;
+    if (leader.lease === lease.name && leader.candidate === candidate) this.#settle(leader);
+  }
+
+  #end(reason: unknown): void {
+    this.#over.abort(reason);
+    this.#settle(null);
+  }
+}

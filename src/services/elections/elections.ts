@@ -1,0 +1,184 @@
+/** Elections among the nodes of a tree: as `elect` does it on a log, but for whoever has a root that hosts services. */
+import type {
+  ElectionAnswer,
+  ElectionCandidate,
+  ElectionLeader,
+  ElectionNotice,
+} from "../../../machines/elections/requests.js";
+import { EventStream } from "../../event-stream.js";
+import { codeOf } from "../../mishaps.js";
+import { abortSignal, known } from "../../option-checks.js";
+import type { Node } from "../../node/node.js";
+import { onAbort } from "../../shared-listeners.js";
+import { answerOf } from "../client/answers.js";
+import { clientOf, type ServiceClient } from "../client/client.js";
+import { Candidacy, ELECTIONS, proposeElection } from "./candidacy.js";
+import { text } from "../client/request-checks.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export interface NodeElectOptions {
+  /** The greatest leads next; of equals the one that has stood longest. Nobody is deposed for it. @default 0 */
+  readonly priority?: number;
+  /** Names this candidate to others, and is what a leader may resign to. @default the path of the node */
+  readonly id?: string;
+  /** Ends the candidacy, and the leadership with it. */
+  readonly signal?: AbortSignal;
+}
+
+/** While it lasts, this node leads. */
+export interface Leadership {
+  /** Larger than those of all former leaders: whatever checks it is safe from them. */
+  readonly token: number;
+  /** Aborts before another one leads. */
+  readonly signal: AbortSignal;
+  /** Ends it: `to` leads next if it stands, by its id. */
+  resign(options?: { readonly to?: string | null }): Promise<void>;
+}
+
+export interface Elections {
+  /**
+   * Stands for election: yields whenever this node leads, until it ends. Leaving the loop, or asking for the next one, resigns.
+   *
+   * @throws RequestRefusedError (`reason`: `ALREADY_STANDING`, `TOO_MANY_CANDIDATES`, …), NotHostedError
+   */
+  elect(name: string, options?: NodeElectOptions): AsyncIterableIterator<Leadership>;
+  /** Yields who leads: at once, and at each change; null for nobody. */
+  watch(name: string, options?: Pick<NodeElectOptions, "signal">): AsyncIterableIterator<ElectionLeader | null>;
+  /** Who leads and who stands, since when. */
+  describe(name: string): Promise<{
+    readonly leader: ElectionLeader | null;
+    readonly candidates: readonly ElectionCandidate[];
+  }>;
+}
+
+const services = new WeakMap<ServiceClient, ElectionsOfNode>();
+
+/**
+ * The elections of the tree that a node is in; its root hosts them, see `hosting`.
+ *
+ * @example
+ * ```ts
+ * for await (const { signal } of elections(node).elect("reports")) {
+ *   while (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, 1_000));
+ * }
+ * ```
+ */
+export function elections(node: Node): Elections {
+  const client = clientOf(node);
+  let service = services.get(client);
+  if (service === undefined) services.set(client, (service = new ElectionsOfNode(client)));
+  return service;
+}
+
+const NEVER = new AbortController().signal;
+
+type Listener = (notice: ElectionNotice) => void;
+
+class ElectionsOfNode implements Elections {
+  readonly #client: ServiceClient;
+  readonly #listeners = new Set<Listener>();
+  /** How many watch each election. */
+  readonly #watched = new Map<string, number>();
+
+  constructor(client: ServiceClient) {
+    this.#client = client;
+    client.listen(ELECTIONS, (content) => {
+      for (const listener of this.#listeners) listener(content as ElectionNotice);
+    });
+  }
+
+  async *elect(name: string, options: NodeElectOptions = {}): AsyncGenerator<Leadership, undefined> {
+    known("options", options, ["priority", "id", "signal"]);
+    const { priority = 0, id: candidate = this.#client.node.path, signal = NEVER } = options;
+    text("name", name);
+    text("id", candidate);
+    abortSignal("signal", signal);
+    while (!signal.aborted) {
+      const lease = await this.#client.lease().catch(unlessEnded);
+      if (lease === null) return;
+      const candidacy = new Candidacy({ lease, name, candidate, priority, signal });
+      const forget = this.#listen((notice) => candidacy.notified(notice));
+      try {
+        const leader = await candidacy.won();
+        if (leader !== null) yield leadershipOf(candidacy, leader);
+      } finally {
+        forget();
+        await candidacy.withdraw(null);
+      }
+    }
+  }
+
+  watch(name: string, { signal }: Pick<NodeElectOptions, "signal"> = {}): EventStream<ElectionLeader | null> {
+    const ended = new AbortController();
+    const stream = new EventStream<ElectionLeader | null>(() => ended.abort());
+    if (signal?.aborted === true) stream.end();
+    else if (signal !== undefined) onAbort(signal, () => stream.end());
+    void this.#watch(name, stream, ended.signal).catch(() => stream.end());
+    return stream;
+  }
+
+  async describe(name: string) {
+    const outcome = await this.#client.ask({ service: ELECTIONS, request: { type: "election.describe", name } });
+    const { leader, candidates } = answerOf(outcome) as Extract<
+      ElectionAnswer,
+      { readonly type: "election.described" }
+    >;
+    return { leader, candidates };
+  }
+
+  async #watch(name: string, stream: EventStream<ElectionLeader | null>, signal: AbortSignal): Promise<void> {
+    let latest: ElectionLeader | null | undefined;
+    let isTold = false;
+    const push = (leader: ElectionLeader | null): void => {
+      if (latest === undefined || latest?.token !== leader?.token) stream.push((latest = leader));
+    };
+    const forget = this.#listen((notice) => {
+      if (notice.type !== "election.changed" || notice.name !== name) return;
+      isTold = true;
+      push(notice.leader);
+    });
+    this.#watched.set(name, (this.#watched.get(name) ?? 0) + 1);
+    while (!signal.aborted) {
+      isTold = false;
+      const lease = await this.#client.lease();
+      const unuse = lease.keep();
+      const { leader } = await proposeElection<"election.watched">(lease, { type: "election.watch", name });
+      // What was told meanwhile is newer than the answer.
+      if (!isTold) push(leader);
+      await aborted(AbortSignal.any([signal, lease.signal]));
+      if (signal.aborted) await this.#unwatch(lease, name);
+      unuse();
+    }
+    forget();
+  }
+
+  async #unwatch(lease: UsedLease, name: string): Promise<void> {
+    const others = (this.#watched.get(name) ?? 1) - 1;
+    this.#watched.set(name, others);
+    if (others > 0) return;
+    this.#watched.delete(name);
+    await proposeElection(lease, { type: "election.unwatch", name });
+  }
+
+  #listen(listener: Listener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+}
+
+function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader): Leadership {
+  return { token, signal: candidacy.signal, resign: ({ to = null } = {}) => candidacy.withdraw(to) };
+}
+
+/** Null at the node's end. */
+function unlessEnded(error: unknown): null {
+  if (codeOf(error) !== "NODE_ENDED") throw error;
+  return null;
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else onAbort(signal, resolve);
+  });
+}

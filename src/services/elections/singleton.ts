@@ -1,0 +1,168 @@
+/**
+ * A node of which exactly one runs, in whichever of several processes.
+ *
+ * SG1. The next one is created when the one before it has said that it ended, or when a whole lease has passed since the new term
+ *      began. Others take over on suspicion, and have two nodes after a stall of some seconds.
+ * SG2. Who cannot be sure of his term any more ends his node before that lease is over.
+ */
+import { WrongStateError } from "../../errors.js";
+import { elect, type ElectOptions } from "../../log/elect.js";
+import type { Term } from "../../log/term.js";
+import { codeOf, surface } from "../../mishaps.js";
+import { callable, delay, known } from "../../option-checks.js";
+import type { Node } from "../../node/node.js";
+import { assertPath } from "../../protocol/path.js";
+import { onAbort } from "../../shared-listeners.js";
+import { type Clock, randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+
+export interface SingletonOptions extends Pick<ElectOptions, "log" | "id" | "signal" | "clock"> {
+  /** Makes the node, which is then started; called again whenever it is this process's turn. */
+  readonly create: (term: Term) => Node;
+  /**
+   * How long a process that cannot be heard is left to end its node, milliseconds; the same in all processes.
+   * @default the log's: 10_000 in memory, 30_000 on JetStream
+   */
+  readonly leaseMs?: number;
+}
+
+/** This process's part in it. */
+export interface Singleton extends AsyncDisposable {
+  /** The node while it runs here, else null. */
+  readonly node: Node | null;
+  /** Resolves when this process stands no more; rejects with what keeps it from that. */
+  readonly ended: Promise<void>;
+  /** Ends the node if it runs here: another process takes over at once. */
+  stop(): Promise<void>;
+}
+
+/** Whoever has a node that fails at once lets others try, and waits. */
+const TRY_AGAIN_MS = 1_000;
+
+const TABLE = "$singleton";
+
+/**
+ * Has exactly one of several processes run a node. All of them call it; another one takes over when the node, or its process, has
+ * ended for certain.
+ *
+ * @throws InvalidOptionError, InvalidPathError
+ * @example
+ * ```ts
+ * const transport = await connectNats({ servers: "nats://127.0.0.1:4222", tree: "shop" });
+ * const billing = singleton("shop.billing", {
+ *   log: jetStreamLog(transport),
+ *   create: () => createNode({ path: "shop.billing", transport, commands }),
+ * });
+ * await billing.ended;
+ * ```
+ */
+export function singleton(path: string, options: SingletonOptions): Singleton {
+  assertPath("path", path);
+  known("options", options, ["log", "id", "signal", "clock", "create", "leaseMs"]);
+  callable("create", options.create);
+  return new RunningSingleton(path, options);
+}
+
+class RunningSingleton implements Singleton {
+  node: Node | null = null;
+  readonly ended: Promise<void>;
+  readonly #path: string;
+  readonly #create: (term: Term) => Node;
+  readonly #clock: Clock;
+  readonly #leaseMs: number;
+  readonly #stop = new AbortController();
+  /** What this process is known by in the log. */
+  readonly #id = randomId(Math.random, 16);
+
+  constructor(path: string, { create, leaseMs, signal, ...options }: SingletonOptions) {
+    this.#path = path;
+    this.#create = create;
+    this.#clock = options.clock ?? realClock;
+    this.#leaseMs = delay("leaseMs", leaseMs ?? options.log.leaseMs);
+    const signals = signal === undefined ? this.#stop.signal : AbortSignal.any([signal, this.#stop.signal]);
+    this.ended = this.#run(options, signals);
+    // Whoever does not ask for it is told by a warning.
+    this.ended.catch((error: unknown) => surface(error, `the singleton ${path} failed`));
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort(new WrongStateError(`the singleton ${this.#path} was stopped`));
+    await this.ended.catch(() => {});
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  async #run(options: ElectOptions, signal: AbortSignal): Promise<void> {
+    const election = elect(this.#path, options);
+    const leave = (): unknown => (this.node === null ? election.close() : this.node.stop());
+    const forget = onAbort(signal, () => void leave());
+    if (signal.aborted) return election.close();
+    for await (const term of election) {
+      const sinceMs = this.#clock.now();
+      await this.#lead(term, signal).catch((error: unknown) => this.#failed(error));
+      if (signal.aborted) break;
+      term.resign();
+      if (this.#clock.now() - sinceMs < TRY_AGAIN_MS) await this.#pause(TRY_AGAIN_MS, signal);
+    }
+    forget();
+  }
+
+  async #lead(term: Term, signal: AbortSignal): Promise<void> {
+    const former = await term.decide((tables) => ({
+      result: tables.get(TABLE, "runner"),
+      changes: [{ table: TABLE, key: "runner", value: this.#id }],
+    }));
+    const isFree = former === undefined || former === this.#id;
+    if (!isFree) await this.#pause(this.#leaseMs, AbortSignal.any([signal, term.signal])); // SG1
+    if (signal.aborted || term.signal.aborted) return;
+    await this.#runNode(this.#create(term), term);
+    await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner" }] })); // SG1
+  }
+
+  async #runNode(node: Node, term: Term): Promise<void> {
+    this.node = node;
+    const forget = this.#endInTime(node, term);
+    try {
+      await node.start();
+      await node.ended;
+    } finally {
+      forget();
+      this.node = null;
+    }
+  }
+
+  /** Half of the lease is for an outage to end, a third for the node. */
+  #endInTime(node: Node, term: Term): () => void {
+    const end = (): void => void node.stop({ timeoutMs: this.#leaseMs / 3, reason: "another process may run it" });
+    let timer: object | null = null;
+    const look = (isSure: boolean): void => {
+      if (timer !== null) this.#clock.clearTimeout(timer);
+      timer = isSure ? null : this.#clock.setTimeout(end, this.#leaseMs / 2); // SG2
+    };
+    const surety = term.onSurety(look);
+    void term.ended.then(end);
+    return () => {
+      surety.unsubscribe();
+      look(true);
+    };
+  }
+
+  #pause(ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#clock.clearTimeout(timer);
+        forget();
+        resolve();
+      };
+      const timer = this.#clock.setTimeout(end, ms);
+      const forget = onAbort(signal, end);
+      if (signal.aborted) end();
+    });
+  }
+
+  #failed(error: unknown): void {
+    if (codeOf(error) !== "TERM_OVER") surface(error, `the singleton ${this.#path} failed, and is tried again`);
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * What a host decides: leases, outcomes and the services' own tables change in one decision, or not at all.
+ */
+import {
+  allLeases,
+  confirmTold,
+  endLease,
+  keepOutcome,
+  type Lease,
+  leaseOf,
+  leaseOfBoot,
+  lengthenLease,
+  openLease,
+  repetitionOf,
+  tell,
+  type Told,
+  untold,
+} from "../../../machines/leases/lease-tables.js";
+import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/log-machine.js";
+import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
+import type { Decide, Decided } from "../../log/decisions.js";
+import { MachineSteps, type Step } from "../../log/machine-steps.js";
+import type { Asked, Opened, Outcome, Proposed, Push, Renewal } from "./host-contract.js";
+
+export type Machine = LogMachine<unknown, unknown, unknown>;
+
+/** What follows from a decision once it counts. */
+export interface Consequences {
+  readonly notices: readonly (Told & { readonly lease: string })[];
+  /** For the host itself: nobody keeps them. */
+  readonly own: readonly Push[];
+  readonly alarms: readonly ServiceAlarm[];
+  /** Leases that it has ended. */
+  readonly ended: readonly string[];
+}
+
+export interface ServiceAlarm extends AlarmChange {
+  readonly service: string;
+}
+
+/** What a new holder finds. */
+export interface Estate {
+  readonly leases: readonly (readonly [name: string, lease: Lease])[];
+  readonly consequences: Consequences;
+  /** Who watches the store. */
+  readonly watches: readonly StoreWatch[];
+}
+
+interface Renewed {
+  readonly notices: readonly Told[];
+  readonly leaseMs: number;
+}
+
+type With<Result> = Consequences & { readonly result: Result };
+type Steps = MachineSteps<unknown, unknown, unknown>;
+
+const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
+
+export class HostDecisions {
+  readonly #services: ReadonlyMap<string, Steps>;
+
+  constructor(machines: readonly Machine[]) {
+    this.#services = new Map(machines.map((machine) => [machine.name, new MachineSteps(machine)]));
+  }
+
+  /** The first decision of a term. @throws LogTooNewError */
+  begin(log: string): Decide<Estate> {
+    return (tables, facts) => {
+      const begun = Array.from(this.#services, ([service, steps]) => ({ service, ...steps.begin(log, tables) }));
+      const leases = Array.from(allLeases(tables));
+      const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((told) => ({ ...told, lease })));
+      const alarms = begun.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));
+      const changes = begun.flatMap((each) => each.changes ?? []);
+      const watches = this.#watches(tables, facts);
+      return { changes, result: { leases, watches, consequences: { ...NOTHING, notices, alarms } } };
+    };
+  }
+
+  #watches(tables: Tables, facts: Facts): readonly StoreWatch[] {
+    const asked = { request: { type: "store.watches" }, lease: STORE_HOST, caller: null };
+    const answer = this.#stepsOf("store").decide(tables, asked, facts).result.answer as StoreAnswer;
+    return answer.type === "store.watches" ? answer.watches : [];
+  }
+
+  /** Null if the node has asked for a later lease since. */
+  open(asked: Lease): Decide<With<Omit<Opened, "status"> | null>> {
+    return (tables, facts) => {
+      const opened = openLease(tables, asked, facts);
+      if (opened === null) return { result: { ...NOTHING, result: null } };
+      const { changes, lease, leaseMs, replaced } = opened;
+      const end = replaced === null ? { result: NOTHING } : this.#end(tables, replaced, facts);
+      return { changes: [...(end.changes ?? []), ...changes], result: { ...end.result, result: { lease, leaseMs } } };
+    };
+  }
+
+  /** What the client has not heard, and how long its lease is; null if there is no such lease of this node. */
+  renew({ lease, told, wantedMs }: Renewal, caller: string | null): Decide<Renewed | null> {
+    return (tables) => {
+      const present = leaseOf(tables, lease);
+      if (present?.path !== caller) return { result: null };
+      const changes = [...confirmTold(tables, lease, told), ...lengthenLease(tables, lease, wantedMs)];
+      return {
+        changes,
+        result: { notices: untold(tables, lease, told), leaseMs: Math.max(present.leaseMs, wantedMs) },
+      };
+    };
+  }
+
+  /** Null if there is no such lease of this node. */
+  propose(proposed: Proposed, caller: string | null): Decide<With<Outcome | null>> {
+    return (tables, facts) => {
+      const { lease, number } = proposed;
+      if (leaseOf(tables, lease)?.path !== caller) return { result: { ...NOTHING, result: null } };
+      const repetition = repetitionOf(tables, lease, number);
+      if (repetition === null) return this.#proposeNew(tables, proposed, caller, facts);
+      // Nobody waits for the answer to an old one.
+      const outcome = repetition.type === "old" ? null : (repetition.outcome as Outcome);
+      return { result: { ...NOTHING, result: outcome } };
+    };
+  }
+
+  #proposeNew(tables: Tables, proposed: Proposed, caller: string | null, facts: Facts): Decided<With<Outcome>> {
+    const { lease, number, knownBelow, told, service, request } = proposed;
+    const { changes = [], result: step } = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
+    const outcome = outcomeOf(step);
+    // What has changed nothing may be decided anew.
+    if (changes.length + step.notices.length === 0) return { result: { ...NOTHING, result: outcome } };
+    const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
+    const { changes: tells, consequences } = follow(tables, service, step, facts);
+    const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
+    return { changes: all, result: { ...consequences, result: outcome } };
+  }
+
+  /** The decision throws a TypeError for a request that changes something. */
+  ask({ service, request }: Asked, caller: string | null): Decide<Outcome> {
+    return (tables, facts) => {
+      const known = { ...facts, leaseMsOf: (lease: string) => leaseOf(tables, lease)?.leaseMs ?? 0 };
+      const { changes = [], result } = this.#stepsOf(service).decide(tables, { request, lease: "", caller }, known);
+      if (changes.length > 0) throw new TypeError(`${service} is to be asked this under a lease`);
+      return { result: outcomeOf(result) };
+    };
+  }
+
+  /** A client was silent for too long. */
+  expire(lease: string): Decide<Consequences> {
+    return (tables, facts) => this.#end(tables, lease, facts);
+  }
+
+  /** A node gives its lease back. */
+  leave(lease: string, caller: string | null): Decide<Consequences> {
+    return (tables, facts) =>
+      leaseOf(tables, lease)?.path === caller ? this.#end(tables, lease, facts) : { result: NOTHING };
+  }
+
+  /** The host's own node ends. */
+  leaveAll(path: string): Decide<Consequences> {
+    return (tables, facts) => {
+      const own = Array.from(allLeases(tables)).find(([, lease]) => lease.path === path);
+      return this.#end(tables, own?.[0] ?? "", facts);
+    };
+  }
+
+  /** The leases of nodes that have ended for certain: of those below whoever says so. */
+  leasesOf(boots: readonly string[], witness: string): Decide<readonly string[]> {
+    return (tables) => {
+      const leases = boots.map((boot) => leaseOfBoot(tables, boot) ?? "");
+      return { result: leases.filter((lease) => leaseOf(tables, lease)?.path?.startsWith(`${witness}.`) === true) };
+    };
+  }
+
+  ring({ service, key }: ServiceAlarm): Decide<Consequences> {
+    return (tables, facts) => {
+      const { changes = [], result } = this.#stepsOf(service).rang(tables, key, facts);
+      const { changes: tells, consequences } = follow(tables, service, result, facts);
+      return { changes: [...changes, ...tells], result: consequences };
+    };
+  }
+
+  /** Each service takes back what it kept of the lease. */
+  #end(tables: Tables, lease: string, facts: Facts): Decided<Consequences> {
+    if (leaseOf(tables, lease) === undefined) return { result: NOTHING };
+    const parts = Array.from(this.#services, ([service, steps]) => {
+      const { changes = [], result: step } = steps.left(tables, lease, facts);
+      const notices = step.notices.filter((notice) => notice.lease !== lease);
+      return { own: changes, ...follow(tables, service, { ...step, notices }, facts) };
+    });
+    return {
+      changes: [...parts.flatMap(({ own, changes }) => [...own, ...changes]), ...endLease(tables, lease)],
+      result: {
+        notices: parts.flatMap(({ consequences }) => consequences.notices),
+        own: parts.flatMap(({ consequences }) => consequences.own),
+        alarms: parts.flatMap(({ consequences }) => consequences.alarms),
+        ended: [lease],
+      },
+    };
+  }
+
+  #stepsOf(service: string): Steps {
+    const steps = this.#services.get(service);
+    if (steps === undefined) throw new TypeError(`this host has no ${service}`);
+    return steps;
+  }
+}
+
+/** What a service tells and wants to be woken for, beside its own changes. */
+function follow(
+  tables: Tables,
+  service: string,
+  { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
+  facts: Facts,
+): { readonly changes: readonly Change[]; readonly consequences: Consequences } {
+  const told = notices.flatMap((notice) => toldOf(tables, service, notice, facts));
+  const own = notices.filter(({ lease }) => lease === STORE_HOST);
+  return {
+    changes: told.map(({ change }) => change),
+    consequences: {
+      notices: told.map(({ notice }) => notice),
+      own: own.map(({ content }) => ({ service, content })),
+      alarms: alarms.map((alarm) => ({ ...alarm, service })),
+      ended: [],
+    },
+  };
+}
+
+function outcomeOf({ answer, refusal }: Step<unknown, unknown>): Outcome {
+  return refusal === undefined ? { status: "answered", answer } : { status: "refused", refusal };
+}
+
+function toldOf(tables: Tables, service: string, { lease, content }: Notice<unknown>, facts: Facts) {
+  return tell(tables, lease, { service, content }, facts).map((change) => ({
+    change,
+    notice: { service, content, lease, number: Number(change.key) },
+  }));
+}

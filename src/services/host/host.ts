@@ -1,0 +1,214 @@
+/**
+ * The host of services during one term: decides on the log, hears its clients and tells them, and ends the leases of those who
+ * are silent.
+ *
+ * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing.
+ * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
+ */
+import { LeaseBook } from "../../../machines/log/lease-book.js";
+import type { StoreOptions } from "../../../machines/store/requests.js";
+import type { Decide } from "../../log/decisions.js";
+import type { Term } from "../../log/term.js";
+import { codeOf, surface } from "../../mishaps.js";
+import type { exits } from "../../node/caller/exits.js";
+import type { Node } from "../../node/node.js";
+import type { ServiceHandlers } from "../../node/options/contract.js";
+import { Alarm } from "../../time/alarm.js";
+import type { Timer } from "../../time/clock.js";
+import type { Gone, hostContract, Opened, Opening, Renewal, Unsure } from "./host-contract.js";
+import { type Consequences, HostDecisions, type Machine, type ServiceAlarm } from "./host-decisions.js";
+import { Messenger } from "./messenger.js";
+import { StorePushes } from "./store-pushes.js";
+
+export interface HostPort {
+  readonly node: Node;
+  readonly term: Term;
+  readonly machines: readonly Machine[];
+  readonly leaseMs: number;
+  readonly store: StoreOptions;
+}
+
+/** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
+const LENGTHENING_MAX = 4;
+
+/** Until what a busy log refused is tried again, milliseconds. */
+const BUSY_MS = 1_000;
+
+const UNSURE: Unsure = Object.freeze({ status: "unsure" });
+const GONE: Gone = Object.freeze({ status: "gone" });
+
+export class Host {
+  readonly #port: HostPort;
+  readonly #decisions: HostDecisions;
+  readonly #messenger: Messenger;
+  readonly #pushes: StorePushes;
+  readonly #leases: LeaseBook;
+  readonly #look: Alarm;
+  readonly #alarms = new Map<string, Timer>();
+  readonly #forget: (() => void)[] = [];
+  #isOpen = true;
+
+  constructor(port: HostPort) {
+    const { node } = port;
+    const isOpen = (): boolean => this.#isOpen;
+    this.#port = port;
+    this.#leases = new LeaseBook(node.clock.now());
+    this.#decisions = new HostDecisions(port.machines);
+    this.#messenger = new Messenger({
+      clock: node.clock,
+      get isOpen() {
+        return isOpen();
+      },
+      call: node.call.bind(node),
+    });
+    this.#pushes = new StorePushes(this.#messenger, port.store);
+    this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
+  }
+
+  /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
+  async begin(): Promise<void> {
+    const { node, term } = this.#port;
+    const estate = await term.decide(this.#decisions.begin(term.log));
+    for (const [name, { path, leaseMs }] of estate.leases) this.#add(name, path, leaseMs);
+    this.#follow(estate.consequences);
+    this.#pushes.begin(estate.watches);
+    const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
+    const surety = term.onSurety(excuse);
+    this.#forget.push(
+      () => surety.unsubscribe(),
+      node.on("transport.changed", ({ connected }) => excuse(connected)),
+      node.on("child.exited", ({ boots }) => void this.#endBoots(boots, node.path).catch(unlessOver)),
+    );
+  }
+
+  /** What its own node held is given back: that is decided before the term is. */
+  close(): void {
+    this.#end(this.#decisions.leaveAll(this.#port.node.path)).catch(unlessOver);
+    this.#isOpen = false;
+    this.#look.stop();
+    for (const timer of this.#alarms.values()) this.#port.node.clock.clearTimeout(timer);
+    for (const forget of this.#forget) forget();
+  }
+
+  readonly handlers: ServiceHandlers<typeof hostContract> = {
+    open: (opening, { caller }) => this.#ifSure(() => this.#open(opening, caller)),
+    renew: (renewal, { caller }) =>
+      this.#ifSure(async () => {
+        this.#heard(renewal);
+        const wantedMs = this.#lengthFor(renewal.wantedMs);
+        const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));
+        if (renewed === null) return GONE;
+        this.#leases.lengthen(renewal.lease, renewed.leaseMs);
+        return { status: "renewed", ...renewed };
+      }),
+    propose: (proposed, { caller }) =>
+      this.#ifSure(async () => {
+        this.#heard(proposed);
+        const { result, ...rest } = await this.#port.term.decide(this.#decisions.propose(proposed, caller));
+        this.#follow(rest);
+        return result ?? GONE;
+      }),
+    ask: (asked, { caller }) => this.#ifSure(() => this.#port.term.decide(this.#decisions.ask(asked, caller))),
+    leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
+  };
+
+  /** What supervisors below tell. */
+  readonly exits: ServiceHandlers<typeof exits> = {
+    ended: ({ boots }, { caller }) => this.#endBoots(boots, caller),
+  };
+
+  async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
+    const leaseMs = this.#lengthFor(wantedMs);
+    const opened = await this.#port.term.decide(this.#decisions.open({ boot, attempt, path, leaseMs }));
+    const { result, ...consequences } = opened;
+    if (result === null) return GONE;
+    this.#follow(consequences);
+    this.#add(result.lease, path, result.leaseMs);
+    return { status: "opened", ...result };
+  }
+
+  /** The processes in which these nodes lived have certainly ended: nothing of them is waited for. */
+  async #endBoots(boots: readonly string[], witness: string | null): Promise<void> {
+    if (witness === null || boots.length === 0) return;
+    const leases = await this.#port.term.decide(this.#decisions.leasesOf(boots, witness));
+    for (const lease of leases) this.#expire(lease);
+  }
+
+  async #ifSure<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {
+    if (!this.#isOpen || !this.#port.term.isSure) return UNSURE; // HS1
+    try {
+      return await answer();
+    } catch (error) {
+      if (codeOf(error) === "TERM_OVER" || codeOf(error) === "LOG_BUSY") return UNSURE;
+      throw error;
+    }
+  }
+
+  /** Never shorter than the host's own. */
+  #lengthFor(wantedMs: number): number {
+    const { leaseMs } = this.#port;
+    return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), LENGTHENING_MAX * leaseMs);
+  }
+
+  async #end(decide: Decide<Consequences>): Promise<Gone> {
+    this.#follow(await this.#port.term.decide(decide));
+    return GONE;
+  }
+
+  #add(lease: string, path: string | null, leaseMs: number): void {
+    this.#leases.open(lease, leaseMs, this.#port.node.clock.now());
+    this.#messenger.add(lease, path);
+    this.#look.coverUntil(this.#leases.wakeAtMs);
+  }
+
+  #heard({ lease, told }: Pick<Renewal, "lease" | "told">): void {
+    this.#leases.hear(lease, this.#port.node.clock.now());
+    this.#messenger.confirmed(lease, told);
+  }
+
+  #follow({ notices, own, alarms, ended }: Consequences): void {
+    for (const lease of ended) {
+      this.#leases.forget(lease);
+      this.#messenger.delete(lease);
+    }
+    for (const { lease, ...notice } of notices) this.#messenger.tell(lease, notice);
+    for (const notice of own) this.#pushes.take(notice);
+    for (const alarm of alarms) this.#set(alarm);
+  }
+
+  /** Returns when to look again. */
+  #endSilent(nowMs: number): number {
+    if (this.#port.term.isSure && this.#port.node.status.connected) {
+      for (const lease of this.#leases.look(nowMs)) {
+        this.#expire(lease);
+      }
+    }
+    return Math.max(this.#leases.wakeAtMs, nowMs + 1);
+  }
+
+  #expire(lease: string): void {
+    this.#end(this.#decisions.expire(lease)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") return unlessOver(error);
+      this.#port.node.clock.setTimeout(() => this.#expire(lease), BUSY_MS);
+    });
+  }
+
+  #set(alarm: ServiceAlarm): void {
+    const { clock } = this.#port.node;
+    const name = `${alarm.service} ${alarm.key}`;
+    const present = this.#alarms.get(name);
+    if (present !== undefined) clock.clearTimeout(present);
+    this.#alarms.delete(name);
+    if (alarm.afterMs === null || !this.#isOpen) return;
+    const ring = (): void => {
+      this.#alarms.delete(name);
+      this.#end(this.#decisions.ring(alarm)).catch(unlessOver);
+    };
+    this.#alarms.set(name, clock.setTimeout(ring, alarm.afterMs));
+  }
+}
+
+/** The next host goes on with it. */
+function unlessOver(error: unknown): void {
+  if (codeOf(error) !== "TERM_OVER") surface(error, "a host of services failed");
+}

@@ -1,0 +1,63 @@
+/** The services that a root hosts, and their limits. */
+import type { BarriersOptions } from "../../../machines/barriers/requests.js";
+import type { ElectionsOptions } from "../../../machines/elections/requests.js";
+import type { LogMachine } from "../../../machines/log-machine.js";
+import type { LocksOptions } from "../../../machines/locks/requests.js";
+import type { StoreOptions } from "../../../machines/store/requests.js";
+import type { TasksOptions } from "../../../machines/tasks/requests.js";
+import { delayOrNone, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+
+export interface HostingOptions {
+  /**
+   * How long what a process holds is kept for it without a word, milliseconds. Longer ones bear longer stalls and outages, but others
+   * wait longer for what a dead process held. @default the log's: 10_000 in memory, 30_000 on JetStream
+   */
+  readonly leaseMs?: number;
+  /** Limits of the locks, and what they do in a deadlock. */
+  readonly locks?: LocksOptions;
+  /** Limits of the barriers. */
+  readonly barriers?: BarriersOptions;
+  /** Limits of the elections among nodes. */
+  readonly elections?: ElectionsOptions;
+  /** Limits of the store. */
+  readonly store?: StoreOptions;
+  /** Limits of the tasks, and how long ended ones are kept. */
+  readonly tasks?: TasksOptions;
+  /** Machines of your own, for `useMachine`. A machine that is taken out keeps its state in the log. @default [] */
+  readonly machines?: readonly LogMachine<never, unknown, unknown>[];
+}
+
+type Service = "locks" | "barriers" | "elections" | "store" | "tasks";
+
+const LIMITS: Readonly<Record<Service, readonly string[]>> = {
+  locks: ["locksMax", "queueMax"],
+  barriers: ["barriersMax", "participantsMax"],
+  elections: ["electionsMax", "candidatesMax"],
+  store: [
+    "keysMax",
+    "valueBytesMax",
+    "bytesMax",
+    "historyMax",
+    "pastBytesMax",
+    "watchesMax",
+    "operationsMax",
+    "pageMax",
+    "pageBytesMax",
+  ],
+  tasks: ["workersMax", "tasksMax", "valueBytesMax", "ageingMs", "interruptionsMax", "endedMs", "endedMax"],
+};
+
+/** A misspelt limit would be none. @throws InvalidOptionError */
+export function checkLimits(options: HostingOptions): void {
+  const { lockDelayMs, victim, ...locks } = record("locks", options.locks ?? {});
+  if (lockDelayMs !== undefined) delayOrNone("locks.lockDelayMs", lockDelayMs);
+  if (victim !== undefined) oneOf("locks.victim", victim, ["requester", "youngest"]);
+  const { trailMax, ...tasks } = record("tasks", options.tasks ?? {});
+  if (trailMax !== undefined && trailMax !== 0) positiveInteger("tasks.trailMax", trailMax);
+  const parted: Readonly<Partial<Record<string, object>>> = { locks, tasks };
+  for (const [service, names] of Object.entries(LIMITS)) {
+    const given = parted[service] ?? record(service, options[service as Service] ?? {});
+    known(service, given, names);
+    for (const [name, limit] of Object.entries(given)) positiveInteger(`${service}.${name}`, limit as number);
+  }
+}

@@ -1,0 +1,106 @@
+/** Makes a root the host of services: what its options need for that. */
+import { createBarriers } from "../../../machines/barriers/barriers.js";
+import { createElections } from "../../../machines/elections/elections.js";
+import { createLocks } from "../../../machines/locks/locks.js";
+import { createStore } from "../../../machines/store/store.js";
+import { createTasks } from "../../../machines/tasks/tasks.js";
+import { InvalidOptionError, InvalidPathError, WrongStateError } from "../../errors.js";
+import { elect, type Election } from "../../log/elect.js";
+import type { Log } from "../../log/log.js";
+import type { Term } from "../../log/term.js";
+import { codeOf } from "../../mishaps.js";
+import { delay, known, list, record, withMethods } from "../../option-checks.js";
+import { exits } from "../../node/caller/exits.js";
+import type { Node, NodeExtension } from "../../node/node.js";
+import type { NodeOptions } from "../../node/options/options.js";
+import { onAbort } from "../../shared-listeners.js";
+import { Host } from "./host.js";
+import { hostContract } from "./host-contract.js";
+import type { Machine } from "./host-decisions.js";
+import { checkLimits, type HostingOptions } from "./hosting-options.js";
+
+/** Options of a root that hosts services. */
+export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
+
+/**
+ * Has a root host the services of its tree: locks, barriers, elections, a store and tasks. The state is in the log.
+ *
+ * With a log the node first waits until it leads, as `elect` does; with a term it ends as soon as another process may lead.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * const shop = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog()) });
+ * await shop.start();
+ * ```
+ */
+export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
+  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "machines"]);
+  if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
+  checkLimits(options);
+  const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
+  const machines = machinesOf(options);
+  let term: Term | null = null;
+  const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
+    const election = "open" in on ? elect(node.path, { log: on, clock: node.clock }) : null;
+    term = election === null ? (on as Term) : await firstTerm(election, signal);
+    const host = new Host({ node, term, machines, leaseMs, store: options.store ?? {} });
+    node.onStop("host", async () => {
+      host.close();
+      await election?.close();
+    });
+    node.serve(hostContract, host.handlers);
+    node.serve(exits, host.exits);
+    void term.ended.then(() => node.stop({ reason: "another process may hold the log" }));
+    // A node whose term ends while it starts ends as any other: its start does not fail.
+    await host.begin().catch((error: unknown) => unlessOver(error));
+  };
+  return {
+    epochStore: { next: (path, atLeast) => epochOf(term, path, atLeast) },
+    extend: (node) => {
+      const { path } = node;
+      if (path.includes(".")) throw new InvalidPathError("path", path, "that of a root: services are hosted there");
+      node.onStart("host", ({ signal }) => begin(node, signal));
+    },
+  };
+}
+
+/** Their clients know the types of their requests. @throws InvalidOptionError */
+function machinesOf({ locks, barriers, elections, store, tasks, machines = [] }: HostingOptions): readonly Machine[] {
+  const own = [
+    createLocks(locks),
+    createBarriers(barriers),
+    createElections(elections),
+    createStore(store),
+    createTasks(tasks),
+  ];
+  const all = [...own, ...list("machines", machines)] as readonly unknown[] as readonly Machine[];
+  for (const [place, machine] of all.entries()) {
+    const { name } = withMethods(`machines[${place - own.length}]`, machine, ["decide", "left", "rang"]);
+    const isNew = all.findIndex((each) => each.name === name) === place;
+    if (!isNew) throw new InvalidOptionError("machines", name, "named unlike all others of the host");
+  }
+  return all;
+}
+
+function unlessOver(error: unknown): void {
+  if (codeOf(error) !== "TERM_OVER") throw error;
+}
+
+/** Stands no more if the node is to end before it leads. */
+async function firstTerm(election: Election, signal: AbortSignal): Promise<Term> {
+  const forget = onAbort(signal, () => void election.close());
+  const { value } = await election.next();
+  forget();
+  if (value === undefined) throw new WrongStateError("the node was to end before it led");
+  return value;
+}
+
+/** A hosted root has its term as epoch, and never raises it: outranked, it ends (L2). */
+function epochOf(term: Term | null, path: string, atLeast: number): number {
+  const number = term?.number ?? 0;
+  if (number >= atLeast) return number;
+  term?.outranked(atLeast);
+  term?.resign();
+  throw new WrongStateError(`${path} was outranked by a root with epoch ${atLeast} that no log has elected: it ends`);
+}

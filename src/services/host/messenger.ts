@@ -1,0 +1,125 @@
+/**
+ * Tells clients what became of what they wait for: by calls of the host to their nodes, each with all that its client has not
+ * confirmed, repeated until it does. Whoever cannot be reached, as the older process at a path, hears it with its next renewal.
+ *
+ * Pushes go with them, but only the latest are kept for whoever does not answer: their clients find out what is missing, and ask.
+ */
+import type { Told } from "../../../machines/leases/lease-tables.js";
+import type { Clock } from "../../time/clock.js";
+import { clientContract, type Push, type Telling } from "./host-contract.js";
+
+export interface MessengerPort {
+  readonly clock: Clock;
+  /** Whether this is still the host. */
+  readonly isOpen: boolean;
+  call(path: string, operation: typeof clientContract.tell, telling: Telling, options: CallOptions): Promise<boolean>;
+}
+
+interface CallOptions {
+  readonly timeoutMs: number;
+  readonly idempotent: boolean;
+  readonly onOverload: "wait";
+}
+
+export interface SizedPush extends Push {
+  /** At most `PUSH_BYTES_MAX`. */
+  readonly bytes: number;
+}
+
+interface Recipient {
+  readonly lease: string;
+  readonly path: string;
+  notices: readonly Told[];
+  pushes: readonly SizedPush[];
+  isBusy: boolean;
+}
+
+const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
+const REPEAT_NOTICE_MS = 500;
+
+/** What the pushes in one call take together: it fits into a message. */
+export const PUSH_BYTES_MAX = 131_072;
+/** Pushes that wait for one client. */
+const PUSHES_MAX = 256;
+
+export class Messenger {
+  readonly #port: MessengerPort;
+  readonly #recipients = new Map<string, Recipient>();
+
+  constructor(port: MessengerPort) {
+    this.#port = port;
+  }
+
+  /** Nobody can call a node whose path is not known. */
+  add(lease: string, path: string | null): void {
+    if (path === null || this.#recipients.has(lease)) return;
+    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false });
+  }
+
+  delete(lease: string): void {
+    this.#recipients.delete(lease);
+  }
+
+  tell(lease: string, notice: Told): void {
+    const recipient = this.#recipients.get(lease);
+    if (recipient === undefined) return;
+    recipient.notices = [...recipient.notices, notice];
+    if (!recipient.isBusy) void this.#deliver(recipient);
+  }
+
+  /** As `tell`, but it may get lost. */
+  push(lease: string, push: SizedPush): void {
+    const recipient = this.#recipients.get(lease);
+    if (recipient === undefined) return;
+    keep(recipient, [...recipient.pushes, push]);
+    if (!recipient.isBusy) void this.#deliver(recipient);
+  }
+
+  /** The client has all up to this number. */
+  confirmed(lease: string, number: number): void {
+    const recipient = this.#recipients.get(lease);
+    if (recipient === undefined || recipient.notices.length === 0) return;
+    recipient.notices = recipient.notices.filter((notice) => notice.number > number);
+  }
+
+  async #deliver(recipient: Recipient): Promise<void> {
+    recipient.isBusy = true;
+    // What the same turn has decided goes together.
+    await Promise.resolve();
+    while (recipient.notices.length + recipient.pushes.length > 0 && this.#isAwaited(recipient)) {
+      if (!(await this.#tell(recipient))) {
+        await new Promise<void>((resolve) => void this.#port.clock.setTimeout(resolve, REPEAT_NOTICE_MS));
+      }
+    }
+    recipient.isBusy = false;
+  }
+
+  async #tell(recipient: Recipient): Promise<boolean> {
+    const { lease, path, notices } = recipient;
+    const sized = takePushes(recipient);
+    const pushes = sized.map(({ service, content }) => ({ service, content }));
+    const telling = { lease, notices, pushes };
+    const isTaken = await this.#port.call(path, clientContract.tell, telling, CALL).catch(() => false);
+    if (isTaken) this.confirmed(lease, notices.at(-1)?.number ?? 0);
+    else keep(recipient, [...sized, ...recipient.pushes]);
+    return isTaken;
+  }
+
+  #isAwaited(recipient: Recipient): boolean {
+    return this.#port.isOpen && this.#recipients.get(recipient.lease) === recipient;
+  }
+}
+
+function keep(recipient: Recipient, pushes: readonly SizedPush[]): void {
+  recipient.pushes = pushes.slice(-PUSHES_MAX);
+}
+
+/** As many as fit into one call. */
+function takePushes(recipient: Recipient): readonly SizedPush[] {
+  const { pushes } = recipient;
+  let bytes = 0;
+  const tooMany = pushes.findIndex((push) => (bytes += push.bytes) > PUSH_BYTES_MAX);
+  const count = tooMany === -1 ? pushes.length : tooMany;
+  recipient.pushes = pushes.slice(count);
+  return pushes.slice(0, count);
+}

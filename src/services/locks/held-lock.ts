@@ -1,0 +1,99 @@
+/** What a holder has of his locks. */
+import type { LockGrant } from "../../../machines/locks/requests.js";
+import { InvalidOptionError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
+import { proposeLock } from "./lock-wait.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+/** One lock, or several that were granted together. `await using` gives them back. */
+export interface HeldLock extends AsyncDisposable {
+  readonly names: readonly string[];
+  /**
+   * The fencing token of the lock that was named first: larger than all that were granted before. Have whatever you write to refuse
+   * smaller ones; it fits an SQL `bigint`.
+   */
+  readonly token: number;
+  /** Aborts when others may get the lock although it was not given back: this process was silent for too long, or its node ends. */
+  readonly signal: AbortSignal;
+  /** Whether nobody else can have it at this moment. */
+  readonly isHeld: boolean;
+  /** How long others wait for it if this process falls silent, milliseconds: it grows when the host's answers come late. */
+  readonly leaseMs: number;
+  /** The token of one of several. @throws InvalidOptionError */
+  tokenOf(name: string): number;
+  /** Calls back whenever the host has not answered for long, and when it answers again. The returned function forgets the listener. */
+  onSuspended(listener: (isSuspended: boolean) => void): () => void;
+  /** Lets readers in from now on, by the same token; whoever reads cannot write again before it has released. */
+  downgrade(): Promise<void>;
+  /** Gives it back; resolves when others can have it. Idempotent. */
+  release(): Promise<void>;
+}
+
+export interface HeldLockOptions {
+  readonly lease: UsedLease;
+  readonly grant: LockGrant;
+  /** The name that was given first. */
+  readonly first: string;
+}
+
+export class GrantedLock implements HeldLock {
+  readonly names: readonly string[];
+  readonly token: number;
+  readonly #lease: UsedLease;
+  readonly #grant: LockGrant;
+  readonly #unuse: () => void;
+  #release: Promise<void> | null = null;
+
+  constructor({ lease, grant, first }: HeldLockOptions) {
+    this.#lease = lease;
+    this.#grant = grant;
+    this.#unuse = lease.use();
+    this.names = grant.locks.map(({ name }) => name);
+    this.token = this.tokenOf(first);
+  }
+
+  get signal(): AbortSignal {
+    return this.#lease.signal;
+  }
+
+  get isHeld(): boolean {
+    return this.#release === null && this.#lease.state !== "lost";
+  }
+
+  get leaseMs(): number {
+    return this.#lease.leaseMs;
+  }
+
+  tokenOf(name: string): number {
+    const lock = this.#grant.locks.find((each) => each.name === name);
+    if (lock === undefined) throw new InvalidOptionError("name", name, `one of ${this.names.join(", ")}`);
+    return lock.token;
+  }
+
+  onSuspended(listener: (isSuspended: boolean) => void): () => void {
+    return this.#lease.onState((state) => (state === "lost" ? undefined : listener(state === "suspended")));
+  }
+
+  async downgrade(): Promise<void> {
+    const { owner, locks } = this.#grant;
+    for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock });
+  }
+
+  release(): Promise<void> {
+    return (this.#release ??= this.#giveBack().finally(this.#unuse));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  async #giveBack(): Promise<void> {
+    const { owner, locks } = this.#grant;
+    try {
+      await proposeLock(this.#lease, { type: "lock.release", owner, locks });
+    } catch (error) {
+      // Then it was taken back already, as the signal has told.
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+    }
+  }
+}

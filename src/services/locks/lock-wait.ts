@@ -1,0 +1,123 @@
+/**
+ * One `acquire`, from its request until it is granted, or nothing is left of it.
+ *
+ * LW1. What is granted to somebody who has given up is given back.
+ */
+import { nameOf } from "../../../machines/locks/deadlock.js";
+import type {
+  LockAnswer,
+  LockBlocker,
+  LockGrant,
+  LockNotice,
+  LockRequest,
+  WantedLock,
+} from "../../../machines/locks/requests.js";
+import { DeadlockError } from "../../errors.js";
+import { onAbort } from "../../shared-listeners.js";
+import { answerOf } from "../client/answers.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export const LOCKS = "locks";
+
+/** @throws DeadlockError, RequestRefusedError, LeaseLostError, … */
+export async function proposeLock<Type extends LockAnswer["type"]>(
+  lease: UsedLease,
+  request: LockRequest,
+): Promise<Extract<LockAnswer, { readonly type: Type }>> {
+  const outcome = await lease.propose({ service: LOCKS, request });
+  return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
+}
+
+export interface LockWaitOptions {
+  readonly lease: UsedLease;
+  readonly id: number;
+  readonly owner: string;
+  readonly locks: readonly WantedLock[];
+  /** Does not wait. */
+  readonly isTry: boolean;
+}
+
+export class LockWait {
+  /** Null if it was not to wait, and would have to. */
+  readonly outcome: Promise<LockGrant | null>;
+  readonly #options: LockWaitOptions;
+  /** Resolves when the host has answered the request. */
+  readonly #answered: Promise<void>;
+  #settle: (grant: LockGrant | null) => void = () => {};
+  #fail: (error: unknown) => void = () => {};
+  #isSettled = false;
+  readonly #unuse: () => void;
+  #blocker: LockBlocker | null = null;
+
+  constructor(options: LockWaitOptions) {
+    this.#options = options;
+    this.#unuse = options.lease.use();
+    this.outcome = new Promise((resolve, reject) => {
+      this.#settle = resolve;
+      this.#fail = reject;
+    });
+    const { signal } = options.lease;
+    const forget = onAbort(signal, () => this.#fail(signal.reason));
+    const settled = (): void => {
+      this.#isSettled = true;
+      forget();
+    };
+    this.outcome.then(settled, settled);
+    this.#answered = this.#ask().catch((error: unknown) => this.#fail(error));
+  }
+
+  /** For people: who is in the way, as far as it is known. */
+  get obstacle(): string {
+    if (this.#blocker === null) return "its host has not answered";
+    const { lock, isHolder, sinceMs } = this.#blocker;
+    const since = new Date(sinceMs).toISOString();
+    return `when it was asked for, ${nameOf(this.#blocker)} ${isHolder ? "held" : "waited for"} ${lock} since ${since}`;
+  }
+
+  async #ask(): Promise<void> {
+    const { lease, id, owner, locks, isTry } = this.#options;
+    const request = { type: "lock.acquire", owner, id, locks, timeoutMs: isTry ? 0 : null } as const;
+    const answer = await proposeLock<"lock.granted" | "lock.queued" | "lock.busy">(lease, request);
+    if (answer.type === "lock.granted") this.#settle(answer);
+    else if (answer.type === "lock.busy") this.#settle(null);
+    else this.#blocker = answer.blocker;
+  }
+
+  notified(notice: LockNotice): void {
+    if (notice.type === "lock.granted") this.#settle(notice);
+    else this.#fail(new DeadlockError(notice.message, []));
+  }
+
+  /** What was granted, if anything, is its user's now. */
+  close(): void {
+    this.#unuse();
+  }
+
+  /** Nobody waits for it any more. Resolves when nothing is left of it. */
+  async abandon(): Promise<void> {
+    try {
+      await this.#undo();
+    } catch {
+      // Its lease has ended, and all that was held by it.
+    }
+    this.#unuse();
+  }
+
+  async #undo(): Promise<void> {
+    await this.#answered;
+    if (!this.#isSettled) await this.#cancel();
+    const grant = await this.outcome.catch(() => null);
+    if (grant !== null) await this.#release(grant); // LW1
+  }
+
+  async #cancel(): Promise<void> {
+    const { lease, id, owner } = this.#options;
+    const { wasWaiting } = await proposeLock<"lock.cancelled">(lease, { type: "lock.cancel", owner, id });
+    // Otherwise a notice is on its way.
+    if (wasWaiting) this.#settle(null);
+  }
+
+  async #release({ owner, locks }: LockGrant): Promise<void> {
+    await proposeLock(this.#options.lease, { type: "lock.release", owner, locks });
+  }
+}

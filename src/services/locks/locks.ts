@@ -1,0 +1,150 @@
+/** Locks by name for whoever is in the tree. */
+import type {
+  LockAnswer,
+  LockDescription,
+  LockMode,
+  LockNotice,
+  LockRequest,
+  WantedLock,
+} from "../../../machines/locks/requests.js";
+import { WaitTimeoutError } from "../../errors.js";
+import { delay, known, positiveInteger } from "../../option-checks.js";
+import type { Node } from "../../node/node.js";
+import { answerOf } from "../client/answers.js";
+import { clientOf, type ServiceClient } from "../client/client.js";
+import { GrantedLock, type HeldLock } from "./held-lock.js";
+import { LOCKS, LockWait } from "./lock-wait.js";
+import { Patience } from "../client/patience.js";
+import { text, wantedLocks } from "../client/request-checks.js";
+
+export interface AcquireOptions {
+  /** Any number of readers have a lock together, or one writer. @default "write" */
+  readonly mode?: LockMode;
+  /** How long to wait, milliseconds. @default without limit */
+  readonly timeoutMs?: number;
+  /** Ends the wait, which then rejects with the signal's reason. What is held by then stays held. */
+  readonly signal?: AbortSignal;
+  /**
+   * Names a flow of work in this process: it gets a lock again that it has, and a deadlock between such flows is found. It waits for
+   * one thing at a time. @default a new one
+   */
+  readonly owner?: string;
+}
+
+/** What is to be locked: names, or several with a mode for each. */
+export type Lockable = string | WantedLock | readonly (string | WantedLock)[];
+
+export interface Locks {
+  /**
+   * Waits for a lock, or for several at once, in the order in which they were asked for. Several are granted together or not at all.
+   *
+   * @throws WaitTimeoutError, DeadlockError, RequestRefusedError (`reason`: `QUEUE_FULL`, `TOO_MANY_LOCKS`, `UPGRADE`, …), LeaseLostError,
+   * NotHostedError, the signal's reason
+   * @example
+   * ```ts
+   * await using held = await locks(node).acquire("stock/A1", { timeoutMs: 2_000 });
+   * console.log(held.token);
+   * ```
+   */
+  acquire(what: Lockable, options?: AcquireOptions): Promise<HeldLock>;
+  /** As `acquire`, but null if it would have to wait. */
+  tryAcquire(what: Lockable, options?: Omit<AcquireOptions, "timeoutMs">): Promise<HeldLock | null>;
+  /** Who holds a lock, who waits for it and for whom, since when. */
+  describe(name: string): Promise<LockDescription>;
+  /** The names of locks that are held or waited for, at most `limit`. @default all that begin with "", at most 100 */
+  list(options?: { readonly prefix?: string; readonly limit?: number }): Promise<readonly string[]>;
+}
+
+const services = new WeakMap<ServiceClient, LocksOfNode>();
+
+/**
+ * The locks of the tree that a node is in; its root hosts them, see `hosting`.
+ *
+ * @example
+ * ```ts
+ * await using held = await locks(node).acquire("stock/A1", { timeoutMs: 2_000 });
+ * ```
+ */
+export function locks(node: Node): Locks {
+  const client = clientOf(node);
+  let service = services.get(client);
+  if (service === undefined) services.set(client, (service = new LocksOfNode(client)));
+  return service;
+}
+
+class LocksOfNode implements Locks {
+  readonly #client: ServiceClient;
+  readonly #waits = new Map<number, LockWait>();
+  #ids = 0;
+
+  constructor(client: ServiceClient) {
+    this.#client = client;
+    client.listen(LOCKS, (content) => {
+      const notice = content as LockNotice;
+      this.#waits.get(notice.id)?.notified(notice);
+    });
+  }
+
+  async acquire(what: Lockable, options: AcquireOptions = {}): Promise<HeldLock> {
+    known("options", options, ["mode", "timeoutMs", "signal", "owner"]);
+    const { timeoutMs } = options;
+    if (timeoutMs !== undefined) delay("timeoutMs", timeoutMs);
+    return (await this.#acquire(what, options, false)) as HeldLock;
+  }
+
+  async tryAcquire(what: Lockable, options: Omit<AcquireOptions, "timeoutMs"> = {}): Promise<HeldLock | null> {
+    known("options", options, ["mode", "signal", "owner"]);
+    return this.#acquire(what, options, true);
+  }
+
+  async describe(name: string): Promise<LockDescription> {
+    const answer = await this.#ask<"lock.described">({ type: "lock.describe", name: text("name", name) });
+    return answer.lock;
+  }
+
+  async list({ prefix = "", limit = 100 } = {}): Promise<readonly string[]> {
+    positiveInteger("limit", limit);
+    const answer = await this.#ask<"lock.listed">({ type: "lock.list", prefix, limit });
+    return answer.names;
+  }
+
+  async #ask<Type extends LockAnswer["type"]>(
+    request: LockRequest,
+  ): Promise<Extract<LockAnswer, { readonly type: Type }>> {
+    const outcome = await this.#client.ask({ service: LOCKS, request });
+    return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
+  }
+
+  async #acquire(what: Lockable, options: AcquireOptions, isTry: boolean): Promise<HeldLock | null> {
+    const { mode = "write", timeoutMs = null, signal, owner } = options;
+    if (owner !== undefined) text("owner", owner);
+    const wanted = wantedLocks(what, mode);
+    const id = ++this.#ids;
+    let wait: LockWait | null = null;
+    const timedOut = (): Error => {
+      const names = wanted.map(({ name }) => name).join(", ");
+      return new WaitTimeoutError(`the grant of ${names}`, timeoutMs ?? 0, wait?.obstacle ?? "no host has answered");
+    };
+    const patience = new Patience({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
+    try {
+      const lease = await patience.for(this.#client.lease());
+      wait = this.#begin(new LockWait({ lease, id, owner: options.owner ?? `#${id}`, locks: wanted, isTry }), id);
+      const grant = await patience.for(wait.outcome);
+      const held = grant === null ? null : new GrantedLock({ lease, grant, first: wanted[0]?.name ?? "" });
+      wait.close();
+      return held;
+    } catch (error) {
+      void wait?.abandon();
+      throw error;
+    } finally {
+      patience.close();
+    }
+  }
+
+  #begin(wait: LockWait, id: number): LockWait {
+    this.#waits.set(id, wait);
+    const settled = (): void => void this.#waits.delete(id);
+    wait.outcome.then(settled, settled);
+    return wait;
+  }
+}

@@ -1,0 +1,38 @@
+/** Has a lease renewed as long as this process has keys in the store that end with it. */
+import type { StoreOperation } from "../../../machines/store/requests.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export interface Written {
+  readonly lease: UsedLease;
+  readonly operations: readonly StoreOperation[];
+  /** Of the store after it. */
+  readonly revision: number;
+}
+
+export class LeasedKeys {
+  /** Each with the revision that put it. */
+  readonly #keys = new Map<string, number>();
+  #lease: UsedLease | null = null;
+  #unkeep = (): void => {};
+
+  /** Answers may come in another order than the decisions were made. */
+  written({ lease, operations, revision }: Written): void {
+    if (lease !== this.#lease) this.#begin(lease);
+    const before = this.#keys.size;
+    for (const operation of operations) {
+      if (operation.type === "get") continue;
+      const isLater = revision >= (this.#keys.get(operation.key) ?? 0);
+      if (operation.type === "put" && operation.isLeased === true) this.#keys.set(operation.key, revision);
+      else if (isLater) this.#keys.delete(operation.key);
+    }
+    if (before === 0 && this.#keys.size > 0) this.#unkeep = lease.keep();
+    if (before > 0 && this.#keys.size === 0) this.#unkeep();
+  }
+
+  /** What was put under the lease before has ended with it. */
+  #begin(lease: UsedLease): void {
+    this.#unkeep();
+    this.#keys.clear();
+    this.#lease = lease;
+  }
+}

@@ -1,0 +1,261 @@
+/** Values by key that a whole tree agrees on. */
+import type {
+  StoreAnswer,
+  StoreCompare,
+  StoreHealth,
+  StoreOperation,
+  StorePush,
+  StoreRequest,
+  StoreResult,
+  StoreVersion,
+} from "../../../machines/store/requests.js";
+import { callable, known, list, positiveInteger } from "../../option-checks.js";
+import type { Node } from "../../node/node.js";
+import { answerOf } from "../client/answers.js";
+import { clientOf, type ServiceClient } from "../client/client.js";
+import { LeasedKeys } from "./leased-keys.js";
+import { storeCompare, storeOperation } from "../client/request-checks.js";
+import { STORE } from "../host/store-pushes.js";
+import { StoreWatch } from "./store-watch.js";
+
+export interface PutOptions {
+  /**
+   * The key lasts as long as this process: until it ends, or was silent for a whole lease. Whoever puts the key anew takes it over.
+   * @default false
+   */
+  readonly isLeased?: boolean;
+  /** Of the lock under which it is written: refused (`STALE_TOKEN`) once the key was written under a greater one. @default none */
+  readonly token?: number;
+}
+
+export interface StoreTransaction {
+  /** All must hold for `success`. @default [] */
+  readonly compare?: readonly StoreCompare[];
+  /** Done together if all of `compare` holds. @default [] */
+  readonly success?: readonly StoreOperation[];
+  /** Done together otherwise. @default [] */
+  readonly failure?: readonly StoreOperation[];
+}
+
+export interface StoreDecided {
+  /** Of the store after it. */
+  readonly revision: number;
+  /** Whether all of `compare` held. */
+  readonly succeeded: boolean;
+  /** One for each operation that was done, in their order. */
+  readonly results: readonly StoreResult[];
+}
+
+export interface StoreList {
+  /** All is at least as new: a watch after this revision misses nothing that is not in the list. */
+  readonly revision: number;
+  /** In the order of their keys' UTF-16 units. */
+  readonly entries: readonly StoreVersion[];
+}
+
+export interface StoreHistory {
+  /** The latest first; a deletion has no value. */
+  readonly versions: readonly StoreVersion[];
+  /** `more`: ask on `before` the revision of the last one. `end`: there were none earlier. `forgotten`: there were, once. */
+  readonly rest: "more" | "end" | "forgotten";
+}
+
+export interface StoreWatchOptions {
+  /**
+   * Goes on after this revision: that of a list, or of a change whose revision was read to its end; a transaction's changes have one.
+   * @default the present one, once the host has taken the watch
+   */
+  readonly after?: number;
+  /** Ends the loop. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * All but `watch` throw RequestRefusedError (`reason`: `INVALID_KEY`, `VALUE_TOO_LARGE`, `STORE_FULL`, …), NotHostedError and
+ * NodeEndedError; whatever writes throws LeaseLostError, too: then nobody can say whether it was written.
+ */
+export interface Store {
+  /** The latest version of a key, with its `value`; null if it is not there. */
+  get(key: string): Promise<StoreVersion | null>;
+  /** Writes a value: plain data, not undefined. */
+  put(
+    key: string,
+    value: unknown,
+    options?: PutOptions,
+  ): Promise<{ readonly revision: number; readonly version: number }>;
+  delete(
+    key: string,
+    options?: Pick<PutOptions, "token">,
+  ): Promise<{ readonly revision: number; readonly wasThere: boolean }>;
+  /**
+   * Writes what `change` makes of the value (undefined if it is not there), and returns it. If somebody else writes meanwhile, `change` is
+   * called again with that.
+   *
+   * @example
+   * ```ts
+   * const left = await stores(node).update("stock/A1", (stock: number) => stock - 1);
+   * ```
+   */
+  update<Value>(key: string, change: (value: Value) => Value | Promise<Value>, options?: PutOptions): Promise<Value>;
+  /**
+   * Compares and writes in one decision, of which nobody sees a part.
+   *
+   * @example
+   * ```ts
+   * const { succeeded } = await stores(node).transaction({
+   *   compare: [{ key: "task/7/owner", exists: false }],
+   *   success: [{ type: "put", key: "task/7/owner", value: node.path, isLeased: true }],
+   * });
+   * ```
+   */
+  transaction(transaction: StoreTransaction): Promise<StoreDecided>;
+  /** All keys that begin with a text, or the first `limit` of them. @default all keys */
+  list(prefix?: string, options?: { readonly limit?: number }): Promise<StoreList>;
+  /** Versions of a key, at most `limit`, with time and writer. @default the latest 100 */
+  history(key: string, options?: { readonly before?: number; readonly limit?: number }): Promise<StoreHistory>;
+  /** How much is in the store, and how far back it remembers. */
+  health(): Promise<StoreHealth & { readonly revision: number }>;
+  /**
+   * Every change of keys that begin with a text, in order, once; a deletion has version 0 and no value. It survives reconnects and another
+   * host. It ends with the loop, the signal or the node.
+   *
+   * @throws RequestRefusedError (`reason`: `REVISION_GONE`: list the keys and go on from there; `TOO_MANY_WATCHES`), NotHostedError
+   * @example
+   * ```ts
+   * const { revision, entries } = await stores(node).list("shop/");
+   * for (const { key, value } of entries) console.log(key, value);
+   * for await (const { key, value } of stores(node).watch("shop/", { after: revision })) console.log(key, value);
+   * ```
+   */
+  watch(prefix: string, options?: StoreWatchOptions): AsyncIterableIterator<StoreVersion>;
+}
+
+const services = new WeakMap<ServiceClient, StoreOfNode>();
+
+/**
+ * The store of the tree that a node is in; its root hosts it, see `hosting`.
+ *
+ * @example
+ * ```ts
+ * await stores(node).put("shop/open", true);
+ * console.log((await stores(node).get("shop/open"))?.value);
+ * ```
+ */
+export function stores(node: Node): Store {
+  const client = clientOf(node);
+  let service = services.get(client);
+  if (service === undefined) services.set(client, (service = new StoreOfNode(client)));
+  return service;
+}
+
+type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;
+type Listener = (push: StorePush) => void;
+
+class StoreOfNode implements Store {
+  readonly #client: ServiceClient;
+  readonly #leased = new LeasedKeys();
+  readonly #watches = new Map<number, Listener>();
+  #ids = 0;
+
+  constructor(client: ServiceClient) {
+    this.#client = client;
+    client.listen(STORE, (content) => {
+      const push = content as StorePush;
+      this.#watches.get(push.id)?.(push);
+    });
+  }
+
+  async get(key: string): Promise<StoreVersion | null> {
+    return (await this.#ask<"store.got">({ type: "store.get", key })).entry;
+  }
+
+  async put(key: string, value: unknown, options: PutOptions = {}) {
+    known("options", options, ["isLeased", "token"]);
+    const operation = storeOperation("options", { type: "put", key, value, ...options });
+    const request = { ...operation, type: "store.put" } as const;
+    const { revision, version } = await this.#write<"store.put">(request, () => [operation]);
+    return { revision, version };
+  }
+
+  async delete(key: string, options: Pick<PutOptions, "token"> = {}) {
+    known("options", options, ["token"]);
+    const operation = storeOperation("options", { type: "delete", key, ...options });
+    const request = { ...operation, type: "store.delete" } as const;
+    const { revision, wasThere } = await this.#write<"store.deleted">(request, () => [operation]);
+    return { revision, wasThere };
+  }
+
+  async update<Value>(key: string, change: (value: Value) => Value | Promise<Value>, options: PutOptions = {}) {
+    known("options", options, ["isLeased", "token"]);
+    callable("change", change);
+    for (;;) {
+      const present = await this.get(key);
+      const value = await change(present?.value as Value);
+      const compare = [{ key, revision: present?.revision ?? 0 }];
+      const success = [{ type: "put", key, value, ...options } as const];
+      if ((await this.transaction({ compare, success })).succeeded) return value;
+    }
+  }
+
+  async transaction(transaction: StoreTransaction): Promise<StoreDecided> {
+    known("transaction", transaction, ["compare", "success", "failure"]);
+    const { compare = [], success = [], failure = [] } = transaction;
+    for (const [place, each] of list("compare", compare).entries()) storeCompare(`compare[${place}]`, each);
+    for (const [place, each] of list("success", success).entries()) storeOperation(`success[${place}]`, each);
+    for (const [place, each] of list("failure", failure).entries()) storeOperation(`failure[${place}]`, each);
+    const request = { type: "store.transaction", compare, success, failure } as const;
+    const done = ({ succeeded }: AnswerOf<"store.decided">) => (succeeded ? success : failure);
+    const { revision, succeeded, results } = await this.#write<"store.decided">(request, done);
+    return { revision, succeeded, results };
+  }
+
+  async list(prefix = "", { limit = Number.MAX_SAFE_INTEGER } = {}): Promise<StoreList> {
+    positiveInteger("limit", limit);
+    const ask = (after: string | null, rest: number) =>
+      this.#ask<"store.listed">({ type: "store.list", prefix, after, limit: rest });
+    let { revision, entries, next } = await ask(null, limit);
+    const all = [...entries];
+    while (next !== null && all.length < limit) {
+      ({ entries, next } = await ask(next, limit - all.length));
+      all.push(...entries);
+    }
+    return { revision, entries: all };
+  }
+
+  async history(key: string, { before, limit = 100 }: { readonly before?: number; readonly limit?: number } = {}) {
+    positiveInteger("limit", limit);
+    const request = { type: "store.history", key, before: before ?? null, limit } as const;
+    const { versions, rest } = await this.#ask<"store.remembered">(request);
+    return { versions, rest };
+  }
+
+  async health() {
+    const { health, revision } = await this.#ask<"store.health">({ type: "store.health" });
+    return { ...health, revision };
+  }
+
+  watch(prefix: string, options: StoreWatchOptions = {}): StoreWatch {
+    known("options", options, ["after", "signal"]);
+    const { after = null, signal } = options;
+    const id = ++this.#ids;
+    const listen = (listener: Listener) => {
+      this.#watches.set(id, listener);
+      return () => void this.#watches.delete(id);
+    };
+    return new StoreWatch({ client: this.#client, id, prefix, after, signal, listen });
+  }
+
+  async #ask<Type extends StoreAnswer["type"]>(request: StoreRequest): Promise<AnswerOf<Type>> {
+    return answerOf(await this.#client.ask({ service: STORE, request })) as AnswerOf<Type>;
+  }
+
+  async #write<Type extends StoreAnswer["type"]>(
+    request: StoreRequest,
+    done: (answer: AnswerOf<Type>) => readonly StoreOperation[],
+  ): Promise<AnswerOf<Type>> {
+    const lease = await this.#client.lease();
+    const answer = answerOf(await lease.propose({ service: STORE, request })) as AnswerOf<Type>;
+    this.#leased.written({ lease, operations: done(answer), revision: answer.revision });
+    return answer;
+  }
+}
