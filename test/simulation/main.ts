@@ -1,27 +1,29 @@
-/** `npm run simulate -- [--agreement] [--seeds N] [--nodes M] [--from F] [--seed S] [--jobs N] [--json] [--mutations [--only NAME]]` */
+/** `npm run simulate`: see USAGE. */
 import { parseArgs } from "node:util";
-import { shrink, type SimulationResult } from "fractal-tree/testing";
-import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
-import { tellServices } from "../services/simulation/tell.js";
-import { explain } from "./explain.js";
-import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
 import { runSeeds, type SeedTotals } from "./run-seeds.js";
+import { type Simulation, SIMULATIONS, TREES } from "./simulations.js";
 
-const USAGE = `Usage: npm run simulate -- [--agreement] [--seeds N] [--nodes M] [--from F] [--jobs N] [--json] [--mutations [--only NAME]]
-       npm run simulate -- [--agreement] --seed S [--nodes M]
+const FLAGS = Object.entries(SIMULATIONS).map(([flag, { what }]) => `  --${flag.padEnd(13)}${what}`);
 
-  --agreement    logs with locks, barriers, elections and a store on them, instead of trees
-  --seeds N      how many trees, each of its own seed (default 1,000)
+const USAGE = `Usage: npm run simulate -- [--WHAT] [--seeds N] [--nodes M] [--from F] [--jobs N] [--json] [--mutations [--only NAME]]
+       npm run simulate -- [--WHAT] --seed S [--nodes M]
+
+Simulates ${TREES.what}, or one of these:
+${FLAGS.join("\n")}
+
+  --seeds N      how many runs, each of its own seed (default 1,000)
   --nodes M      nodes of the largest tree; sizes are drawn from 5 to this (default 60)
   --from F       the first seed (default 1)
   --seed S       replays one seed, shrinks its faults if it fails, and tells what happened
   --jobs N       processes (default: one for each core)
-  --mutations    proves that the simulator finds bugs: each of ${MUTATIONS.length} known ones (${AGREEMENT_MUTATIONS.length} of agreement) is switched on and must be noticed
+  --mutations    proves that the simulator finds bugs: each known one is switched on and must be noticed
   --only NAME    this mutation alone
   --json         one line: { seeds, failures, failed, steps, mutations: { caught, total } }`;
 
 /** Time between two lines about how far it is, milliseconds. */
 const TELL_MS = 5_000;
+/** Failed seeds that such a line names. */
+const NAMED_MAX = 20;
 
 class UsageError extends Error {}
 
@@ -29,7 +31,7 @@ type Arguments = ReturnType<typeof parse>;
 
 async function main(given: readonly string[]): Promise<void> {
   const args = parse(given);
-  if (args.seed !== null) return args.agreement ? replayAgreement(args.seed) : replay(args.seed, args.nodes);
+  if (args.seed !== null) return replay(args.seed, args);
   const startedMs = performance.now();
   const totals = await survive(args);
   const mutations = args.mutations ? await mutate(args) : null;
@@ -41,32 +43,32 @@ async function main(given: readonly string[]): Promise<void> {
   if (failed.length > 0 || !isComplete) process.exitCode = 1;
 }
 
-const AGREEMENT = new URL("../services/simulation/seed-worker.ts", import.meta.url);
-
-async function survive({ from, seeds, nodes, jobs, agreement }: Arguments): Promise<SeedTotals> {
+async function survive({ from, seeds, nodes, jobs, simulation }: Arguments): Promise<SeedTotals> {
   let toldMs = performance.now();
   const tell = (totals: SeedTotals): void => {
     if (performance.now() - toldMs < TELL_MS) return;
     toldMs = performance.now();
-    console.error(`${totals.seeds} of ${seeds} seeds, ${totals.failed.length} failed`);
+    const named = totals.failed.slice(0, NAMED_MAX).map(({ seed }) => ` ${seed}`);
+    console.error(
+      `${totals.seeds} of ${seeds} seeds, ${totals.failed.length} failed${named.length > 0 ? ":" : ""}${named.join("")}`,
+    );
   };
-  const program = agreement ? { program: AGREEMENT } : {};
-  const totals = await runSeeds({ from, count: seeds, nodes, tell, ...program, ...(jobs === null ? {} : { jobs }) });
+  const { program } = simulation;
+  const totals = await runSeeds({ from, count: seeds, nodes, tell, program, ...(jobs === null ? {} : { jobs }) });
   // The first failures are enough to begin with.
   for (const { seed, steps, broken } of totals.failed.slice(0, 3)) {
-    if (steps === 0 || agreement) console.error(`seed ${seed}: ${broken[0]?.what}`);
-    else console.error(explain(await shrink({ seed, nodes })));
+    if (steps === 0 || simulation !== TREES) console.error(`seed ${seed}: ${broken[0]?.what}`);
+    else console.error((await simulation.tell(seed, nodes)).text);
   }
   return totals;
 }
 
-async function mutate({ only, nodes, jobs, agreement }: Arguments): Promise<{ caught: number; total: number }> {
-  const run = agreement ? runAgreementMutation : runMutation;
-  const mutations = (agreement ? AGREEMENT_MUTATIONS : MUTATIONS).filter(({ name }) => only === null || name === only);
+async function mutate({ only, nodes, jobs, simulation }: Arguments): Promise<{ caught: number; total: number }> {
+  const mutations = simulation.mutations.filter(({ name }) => only === null || name === only);
   if (mutations.length === 0) throw new UsageError(`there is no mutation ${JSON.stringify(only)}`);
   let caught = 0;
   for (const mutation of mutations) {
-    const { caughtBy, seeds } = await run(mutation, { nodes, ...(jobs === null ? {} : { jobs }) });
+    const { caughtBy, seeds } = await simulation.runMutation(mutation, { nodes, ...(jobs === null ? {} : { jobs }) });
     if (caughtBy !== null) caught++;
     const how =
       caughtBy === null
@@ -77,18 +79,11 @@ async function mutate({ only, nodes, jobs, agreement }: Arguments): Promise<{ ca
   return { caught, total: mutations.length };
 }
 
-async function replay(seed: number, nodes: number): Promise<void> {
-  const result: SimulationResult = await shrink({ seed, nodes });
-  if (result.broken.length === 0)
-    return console.log(`seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`);
-  console.error(explain(result));
-  process.exitCode = 1;
-}
-
-async function replayAgreement(seed: number): Promise<void> {
-  const { text, isGood } = await tellServices(seed);
+async function replay(seed: number, { simulation, nodes }: Arguments): Promise<void> {
+  const { text, isGood } = await simulation.tell(seed, nodes);
+  if (isGood) return console.log(text);
   console.error(text);
-  if (!isGood) process.exitCode = 1;
+  process.exitCode = 1;
 }
 
 function summarize(totals: SeedTotals, tookMs: number): string {
@@ -109,12 +104,12 @@ function parse(args: readonly string[]) {
         seed: { type: "string" },
         jobs: { type: "string" },
         only: { type: "string" },
-        agreement: { type: "boolean", default: false },
+        ...Object.fromEntries(Object.keys(SIMULATIONS).map((flag) => [flag, { type: "boolean" } as const])),
         json: { type: "boolean", default: false },
         mutations: { type: "boolean", default: false },
       },
     });
-    const { seeds, nodes, from, seed, jobs, only = null, agreement, json, mutations } = values;
+    const { seeds, nodes, from, seed, jobs, only = null, json, mutations } = values;
     return {
       seeds: integer("--seeds", seeds, { min: mutations ? 0 : 1 }),
       nodes: integer("--nodes", nodes, { min: 5 }),
@@ -122,13 +117,19 @@ function parse(args: readonly string[]) {
       seed: seed === undefined ? null : integer("--seed", seed, { min: 0 }),
       jobs: jobs === undefined ? null : integer("--jobs", jobs, { min: 1 }),
       only,
-      agreement,
+      simulation: chosen(values),
       json,
       mutations,
     };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));
   }
+}
+
+function chosen(flags: object): Simulation {
+  const named = Object.entries(SIMULATIONS).filter(([flag]) => flag in flags);
+  if (named.length > 1) throw new UsageError("one simulation at a time");
+  return named[0]?.[1] ?? TREES;
 }
 
 function integer(option: string, given: string, { min }: { readonly min: number }): number {

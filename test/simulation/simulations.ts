@@ -1,0 +1,43 @@
+/** Everything that `npm run simulate` can run: trees, or what a flag names. */
+import { shrink } from "fractal-tree/testing";
+import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
+import { tellServices } from "../services/simulation/tell.js";
+import { explain } from "./explain.js";
+import type { MutationResult, MutationRun } from "./mutations/hunt.js";
+import type { Mutation } from "./mutations/mutation.js";
+import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
+
+export interface Simulation {
+  /** What it simulates, for the usage. */
+  readonly what: string;
+  /** Answers each `SeedOrder` with a `SeedReport`. */
+  readonly program: URL;
+  readonly mutations: readonly Mutation[];
+  readonly runMutation: (mutation: Mutation, options: MutationRun) => Promise<MutationResult>;
+  /** Replays one seed, and tells people what happened. */
+  readonly tell: (seed: number, nodes: number) => Promise<{ readonly text: string; readonly isGood: boolean }>;
+}
+
+export const TREES: Simulation = {
+  what: "trees",
+  program: new URL("seed-worker.ts", import.meta.url),
+  mutations: MUTATIONS,
+  runMutation,
+  tell: async (seed, nodes) => {
+    const result = await shrink({ seed, nodes });
+    const isGood = result.broken.length === 0;
+    const text = isGood ? `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps` : explain(result);
+    return { text, isGood };
+  },
+};
+
+/** By their flags. */
+export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
+  agreement: {
+    what: "logs with locks, barriers, elections and a store on them",
+    program: new URL("../services/simulation/seed-worker.ts", import.meta.url),
+    mutations: AGREEMENT_MUTATIONS,
+    runMutation: runAgreementMutation,
+    tell: tellServices,
+  },
+};
