@@ -10,6 +10,11 @@ const ROOT = process.env["BENCH_ROOT"] ?? fileURLToPath(new URL("../..", import.
 const FOLDER = join(ROOT, "benchmarks/peers/");
 const require = createRequire(FOLDER);
 
+/** A package of this folder's manifest. */
+export function requirePeer(name: string): unknown {
+  return require(name);
+}
+
 /** What is used of its types, which are not there until it is installed. */
 interface Broker {
   createService(schema: object): void;
@@ -37,13 +42,14 @@ export async function installPeers(): Promise<void> {
   try {
     await promisify(execFile)("npm", ["ci", "--no-audit", "--no-fund"], { cwd: FOLDER });
   } catch (error) {
-    throw new Error(`Moleculer is missing: run ${command}, or give --no-peers`, { cause: error });
+    throw new Error(`a peer is missing: run ${command}, or give --no-peers`, { cause: error });
   }
 }
 
 function isInstalled(): boolean {
   try {
-    require.resolve("moleculer");
+    const { dependencies } = requirePeer("./package.json") as { readonly dependencies: object };
+    for (const name of Object.keys(dependencies)) require.resolve(name);
     return true;
   } catch {
     return false;

@@ -128,14 +128,14 @@ async function reload(child: ChildProcess): Promise<void> {
 }
 
 /** Resolves once the server writes this into its log from now on. */
-function untilLogged(child: ChildProcess, text: string): Promise<void> {
+export function untilLogged(child: ChildProcess, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = "";
     const settle = (failure?: string): void => {
       clearTimeout(timer);
       child.off("close", ended);
       if (failure === undefined) resolve();
-      else reject(new Error(`nats-server ${failure} and did not say "${text}":\n${log}`));
+      else reject(new Error(`the server ${failure} and did not say "${text}":\n${log}`));
     };
     const ended = (): void => settle("ended");
     const timer = setTimeout(() => settle(`ran for ${PATIENCE_MS} ms`), PATIENCE_MS);
@@ -156,7 +156,7 @@ function configText({ config = "", maxPayloadBytes }: NatsServerOptions): string
   return maxPayloadBytes === undefined ? config : `${config}\nmax_payload: ${maxPayloadBytes}\n`;
 }
 
-function spawnServer(program: string, args: readonly string[]): ChildProcess {
+export function spawnServer(program: string, args: readonly string[]): ChildProcess {
   // With setpriv (Linux) the kernel ends the server even if this process is killed.
   const setpriv = onPath("setpriv");
   const child =
@@ -171,7 +171,7 @@ function spawnServer(program: string, args: readonly string[]): ChildProcess {
   return child;
 }
 
-async function signalChild(child: ChildProcess, signal: NodeJS.Signals, waitForEnd: boolean): Promise<void> {
+export async function signalChild(child: ChildProcess, signal: NodeJS.Signals, waitForEnd: boolean): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   child.ref();
   const exited = once(child, "exit");
