@@ -1,10 +1,11 @@
 /** Barriers between nodes of a tree, in virtual time. */
 import { expect, test } from "vitest";
 import { barriers } from "../../src/services.js";
+import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
-test("all go on together, again and again, the last one to come too", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: all go on together, again and again, the last one to come too", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   const nodes = [shop, a, b];
   const opened = await world.settle(
     Promise.all(nodes.map((node) => barriers(node).open("loaded", { participants: nodes.length }))),
@@ -30,53 +31,59 @@ test("all go on together, again and again, the last one to come too", async () =
   await world.end(shop);
 });
 
-test("a part is enough if that was said; a barrier breaks in time, or when a participant has died, and says who is missing", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const open = (name: string, options: object) =>
-    world.settle(Promise.all([a, b].map((node) => barriers(node).open(name, { participants: 3, ...options }))));
-  const part = await open("part", { threshold: { count: 2 } });
-  const passages = await world.settle(Promise.all(part.map((barrier) => barrier.arrive())));
-  expect(passages).toMatchObject([{ arrived: 2, expected: 3, late: false }, {}]);
+test.for(ENGINES)(
+  "$name: a part is enough if that was said; a barrier breaks in time, or when a participant has died, and says who is missing",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const open = (name: string, options: object) =>
+      world.settle(Promise.all([a, b].map((node) => barriers(node).open(name, { participants: 3, ...options }))));
+    const part = await open("part", { threshold: { count: 2 } });
+    const passages = await world.settle(Promise.all(part.map((barrier) => barrier.arrive())));
+    expect(passages).toMatchObject([{ arrived: 2, expected: 3, late: false }, {}]);
 
-  const [timed] = await open("timed", { timeoutMs: 2_000 });
-  expect(await world.failure(timed?.arrive() ?? Promise.resolve())).toMatchObject({
-    code: "BARRIER_BROKEN",
-    reason: "timeout",
-    message: expect.stringContaining("1 of 3 arrived within 2000 ms"),
-  });
+    const [timed] = await open("timed", { timeoutMs: 2_000 });
+    expect(await world.failure(timed?.arrive() ?? Promise.resolve())).toMatchObject({
+      code: "BARRIER_BROKEN",
+      reason: "timeout",
+      message: expect.stringContaining("1 of 3 arrived within 2000 ms"),
+    });
 
-  const mortal = await open("mortal", { timeoutMs: null });
-  const left = world.failure(mortal[0]?.arrive() ?? Promise.resolve());
-  mortal[1]?.arrive().catch(() => {});
-  await world.run(500);
-  world.kill(b);
-  expect(await left).toMatchObject({ reason: "crash" });
-  await world.end(a);
-  await world.end(shop);
-});
+    const mortal = await open("mortal", { timeoutMs: null });
+    const left = world.failure(mortal[0]?.arrive() ?? Promise.resolve());
+    mortal[1]?.arrive().catch(() => {});
+    await world.run(500);
+    world.kill(b);
+    expect(await left).toMatchObject({ reason: "crash" });
+    await world.end(a);
+    await world.end(shop);
+  },
+);
 
-test("a double barrier is entered and left together; one below another waits for it", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const both = await world.settle(
-    Promise.all([a, b].map((node) => barriers(node).open("job", { participants: 2, isDouble: true }))),
-  );
-  expect(await world.failure(both[0]?.leave() ?? Promise.resolve())).toMatchObject({ reason: "WRONG_GATE" });
-  await world.settle(Promise.all(both.map((barrier) => barrier.enter())));
-  await world.settle(Promise.all(both.map((barrier) => barrier.leave())));
+test.for(ENGINES)(
+  "$name: a double barrier is entered and left together; one below another waits for it",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const both = await world.settle(
+      Promise.all([a, b].map((node) => barriers(node).open("job", { participants: 2, isDouble: true }))),
+    );
+    expect(await world.failure(both[0]?.leave() ?? Promise.resolve())).toMatchObject({ reason: "WRONG_GATE" });
+    await world.settle(Promise.all(both.map((barrier) => barrier.enter())));
+    await world.settle(Promise.all(both.map((barrier) => barrier.leave())));
 
-  await world.settle(barriers(shop).open("all", { participants: ["left", "right"] }));
-  const [left, right] = await world.settle(
-    Promise.all([
-      barriers(a).open("left", { participants: 1, parent: "all" }),
-      barriers(b).open("right", { participants: 1, parent: "all" }),
-    ]),
-  );
-  let isThrough = false;
-  const first = left.arrive().then(() => (isThrough = true));
-  await world.run(1_000);
-  expect(isThrough).toBe(false);
-  await world.settle(Promise.all([first, right.arrive()]));
-  for (const barrier of [...both, left, right]) barrier.close();
-  await world.end(a, b);
-  await world.end(shop);
-});
+    await world.settle(barriers(shop).open("all", { participants: ["left", "right"] }));
+    const [left, right] = await world.settle(
+      Promise.all([
+        barriers(a).open("left", { participants: 1, parent: "all" }),
+        barriers(b).open("right", { participants: 1, parent: "all" }),
+      ]),
+    );
+    let isThrough = false;
+    const first = left.arrive().then(() => (isThrough = true));
+    await world.run(1_000);
+    expect(isThrough).toBe(false);
+    await world.settle(Promise.all([first, right.arrive()]));
+    for (const barrier of [...both, left, right]) barrier.close();
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);

@@ -2,64 +2,71 @@
 import { expect, test } from "vitest";
 import type { Node } from "../../src/index.js";
 import { elections } from "../../src/services.js";
+import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
-test("one node leads at a time, the greatest priority next, an heir before it; who watches hears each change", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const seen: (string | null)[] = [];
-  const watching = elections(shop).watch("reports");
-  const watch = async (): Promise<void> => {
-    for await (const leader of watching) seen.push(leader?.candidate ?? null);
-  };
-  const watched = watch();
-  const stand = (node: Node, id: string, priority = 0) => elections(node).elect("reports", { id, priority });
-  const first = stand(a, "first");
-  const { value: leads } = await world.settle(first.next());
-  expect(await world.failure(stand(a, "first").next())).toMatchObject({ reason: "ALREADY_STANDING" });
-  expect(leads?.signal.aborted).toBe(false);
-  const low = stand(b, "low");
-  const high = stand(a, "high", 5);
-  const heir = stand(b, "heir", 1);
-  const turns = { low: low.next(), high: high.next(), heir: heir.next() };
-  await world.run(1_000);
-  const { candidates } = await world.settle(elections(b).describe("reports"));
-  expect(candidates.map(({ candidate }) => candidate).toSorted()).toEqual(["first", "heir", "high", "low"]);
-  await world.settle(leads?.resign({ to: "heir" }) ?? Promise.resolve());
-  expect(leads?.signal.aborted).toBe(true);
-  const second = (await world.settle(turns.heir)).value;
-  await world.settle(close(heir));
-  const third = (await world.settle(turns.high)).value;
-  await world.settle(close(high));
-  const fourth = (await world.settle(turns.low)).value;
-  const tokens = [leads, second, third, fourth].map((each) => each?.token ?? 0);
-  expect(tokens).toEqual([...new Set(tokens)].toSorted((one, other) => one - other));
-  await world.settle(close(low));
-  await world.run(100);
-  expect(seen).toEqual([null, "first", "heir", "high", "low", null]);
-  await world.settle(close(watching));
-  await world.settle(watched);
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: one node leads at a time, the greatest priority next, an heir before it; who watches hears each change",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const seen: (string | null)[] = [];
+    const watching = elections(shop).watch("reports");
+    const watch = async (): Promise<void> => {
+      for await (const leader of watching) seen.push(leader?.candidate ?? null);
+    };
+    const watched = watch();
+    const stand = (node: Node, id: string, priority = 0) => elections(node).elect("reports", { id, priority });
+    const first = stand(a, "first");
+    const { value: leads } = await world.settle(first.next());
+    expect(await world.failure(stand(a, "first").next())).toMatchObject({ reason: "ALREADY_STANDING" });
+    expect(leads?.signal.aborted).toBe(false);
+    const low = stand(b, "low");
+    const high = stand(a, "high", 5);
+    const heir = stand(b, "heir", 1);
+    const turns = { low: low.next(), high: high.next(), heir: heir.next() };
+    await world.run(1_000);
+    const { candidates } = await world.settle(elections(b).describe("reports"));
+    expect(candidates.map(({ candidate }) => candidate).toSorted()).toEqual(["first", "heir", "high", "low"]);
+    await world.settle(leads?.resign({ to: "heir" }) ?? Promise.resolve());
+    expect(leads?.signal.aborted).toBe(true);
+    const second = (await world.settle(turns.heir)).value;
+    await world.settle(close(heir));
+    const third = (await world.settle(turns.high)).value;
+    await world.settle(close(high));
+    const fourth = (await world.settle(turns.low)).value;
+    const tokens = [leads, second, third, fourth].map((each) => each?.token ?? 0);
+    expect(tokens).toEqual([...new Set(tokens)].toSorted((one, other) => one - other));
+    await world.settle(close(low));
+    await world.run(100);
+    expect(seen).toEqual([null, "first", "heir", "high", "low", null]);
+    await world.settle(close(watching));
+    await world.settle(watched);
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
-test("who is silent for longer than its lease leads no more, knows it, and another one leads", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const former = (await world.settle(elections(a).elect("reports").next())).value;
-  const next = elections(b).elect("reports").next();
-  await world.run(100);
-  world.processOf(a).stop();
-  const later = (await world.settle(next)).value;
-  world.processOf(a).continue();
-  await world.run(10);
-  expect([former?.signal.aborted, later?.signal.aborted]).toEqual([true, false]);
-  expect(later?.token).toBeGreaterThan(former?.token ?? 0);
-  await world.settle(later?.resign() ?? Promise.resolve());
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: who is silent for longer than its lease leads no more, knows it, and another one leads",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const former = (await world.settle(elections(a).elect("reports").next())).value;
+    const next = elections(b).elect("reports").next();
+    await world.run(100);
+    world.processOf(a).stop();
+    const later = (await world.settle(next)).value;
+    world.processOf(a).continue();
+    await world.run(10);
+    expect([former?.signal.aborted, later?.signal.aborted]).toEqual([true, false]);
+    expect(later?.token).toBeGreaterThan(former?.token ?? 0);
+    await world.settle(later?.resign() ?? Promise.resolve());
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
-test("a loop ends with its node, which waits for its body", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: a loop ends with its node, which waits for its body", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   const told: string[] = [];
   const lead = async (): Promise<void> => {
     for await (const { signal } of elections(a).elect("reports")) {

@@ -4,29 +4,33 @@ import { elect, memoryLog } from "../../src/index.js";
 import { hosting, locks, useMachine } from "../../src/services.js";
 import { counter } from "../log/counter.js";
 import { World } from "../node/kit.js";
+import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
-test("any node uses a machine of the user's own: answers, refusals, notices; what it keeps ends with the node", async () => {
-  const { world, shop, a, b } = await hostedTree({ machines: [counter] });
-  const [first, second] = [useMachine(a, counter), useMachine(b, counter)];
-  const told: string[] = [];
-  second.onNotice((content) => told.push(content));
-  expect((await world.settle(first.propose({ name: "n", add: 4 }))).value).toBe(4);
-  expect((await world.settle(second.propose({ name: "n", add: 6 }))).value).toBe(10);
-  await world.until(() => told.length > 0);
-  expect(told).toEqual(["n is 10"]);
-  expect(await world.failure(first.propose({ name: "n", add: -1 }))).toMatchObject({
-    code: "REQUEST_REFUSED",
-    reason: "NEGATIVE",
-    details: { add: -1 },
-  });
-  await world.run(30_000);
-  expect(first.signal?.aborted).toBe(false);
-  first.close();
-  second.close();
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: any node uses a machine of the user's own: answers, refusals, notices; what it keeps ends with the node",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine, machines: [counter] });
+    const [first, second] = [useMachine(a, counter), useMachine(b, counter)];
+    const told: string[] = [];
+    second.onNotice((content) => told.push(content));
+    expect((await world.settle(first.propose({ name: "n", add: 4 }))).value).toBe(4);
+    expect((await world.settle(second.propose({ name: "n", add: 6 }))).value).toBe(10);
+    await world.until(() => told.length > 0);
+    expect(told).toEqual(["n is 10"]);
+    expect(await world.failure(first.propose({ name: "n", add: -1 }))).toMatchObject({
+      code: "REQUEST_REFUSED",
+      reason: "NEGATIVE",
+      details: { add: -1 },
+    });
+    await world.run(30_000);
+    expect(first.signal?.aborted).toBe(false);
+    first.close();
+    second.close();
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
 test("a tree without a host says so, and how to get one", async () => {
   const world = new World();

@@ -1,11 +1,15 @@
 /** A tree whose root hosts services, in virtual time: two leaves, each in a process of its own. */
-import { memoryLog, type Node } from "../../src/index.js";
+import type { Node } from "../../src/index.js";
 import { hosting, type HostingOptions, locks } from "../../src/services.js";
 import { World } from "../node/kit.js";
+import { type Engine, inMemory } from "./engines.js";
 
-export async function hostedTree(options: HostingOptions = {}) {
+export async function hostedTree({
+  engine = inMemory,
+  ...options
+}: HostingOptions & { readonly engine?: Engine } = {}) {
   const world = new World();
-  const log = memoryLog({ clock: world.clock });
+  const log = await engine.open(world);
   const shop = world.node({ path: "shop", ...hosting(log, options) });
   const [a, b] = [world.node({ path: "shop.a" }), world.node({ path: "shop.b" })];
   await world.settle(shop.start());

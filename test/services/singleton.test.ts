@@ -3,30 +3,37 @@ import { expect, test, vi } from "vitest";
 import { memoryLog, type Node } from "../../src/index.js";
 import { singleton } from "../../src/services.js";
 import { World } from "../node/kit.js";
+import { ENGINES } from "./engines.js";
 
-test("one of several processes runs the node; after its end another one does, at once, or after a pause the same", async () => {
-  const world = new World();
-  const log = memoryLog({ clock: world.clock });
-  const nodes: Node[] = [];
-  const create = (): Node => {
-    expect(nodes.every((node) => node.status.state === "DISCONNECTED")).toBe(true);
-    const node = world.node({ path: "billing" });
-    nodes.push(node);
-    return node;
-  };
-  const [a, b] = ["a", "b"].map((id) => singleton("billing", { log, id, create, clock: world.clock }));
-  await world.until(() => nodes.length === 1 && nodes[0]?.state === "SYNCHRONIZED");
-  expect([a?.node === null, b?.node === null]).toEqual([false, true]);
-  await world.settle(a?.stop() ?? Promise.resolve());
-  const stoppedAtMs = world.nowMs;
-  await world.until(() => b?.node?.state === "SYNCHRONIZED");
-  expect(world.nowMs - stoppedAtMs).toBeLessThan(100);
-  void b?.node?.stop();
-  await world.until(() => nodes.length === 3 && nodes[2]?.state === "SYNCHRONIZED");
-  expect(b?.node).toBe(nodes[2]);
-  await world.settle(b?.stop() ?? Promise.resolve());
-  expect(b?.node).toBeNull();
-});
+test.for(ENGINES)(
+  "$name: one of several processes runs the node; after its end another one does, at once, or after a pause the same",
+  async (engine) => {
+    const world = new World();
+    const log = await engine.open(world);
+    const nodes: Node[] = [];
+    const create = (): Node => {
+      expect(nodes.every((node) => node.status.state === "DISCONNECTED")).toBe(true);
+      const node = world.node({ path: "billing" });
+      nodes.push(node);
+      return node;
+    };
+    const stand = (id: string) => singleton("billing", { log, id, create, clock: world.clock });
+    const a = stand("a");
+    await world.until(() => nodes.length === 1 && nodes[0]?.state === "SYNCHRONIZED");
+    const b = stand("b");
+    await world.run(1_000);
+    expect([a.node === null, b.node === null]).toEqual([false, true]);
+    await world.settle(a.stop());
+    const stoppedAtMs = world.nowMs;
+    await world.until(() => b.node?.state === "SYNCHRONIZED");
+    expect(world.nowMs - stoppedAtMs).toBeLessThan(100);
+    void b.node?.stop();
+    await world.until(() => nodes.length === 3 && nodes[2]?.state === "SYNCHRONIZED");
+    expect(b.node).toBe(nodes[2]);
+    await world.settle(b.stop());
+    expect(b.node).toBeNull();
+  },
+);
 
 test("a node that cannot be made is tried again after a pause, and the failure is told", async () => {
   const world = new World();

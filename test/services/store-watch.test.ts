@@ -6,6 +6,7 @@ import { codeOf } from "../../src/mishaps.js";
 import { PUSH_BYTES_MAX, type SizedPush } from "../../src/services/host/messenger.js";
 import { StorePushes } from "../../src/services/host/store-pushes.js";
 import type { World } from "../node/kit.js";
+import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
 /** Reads in the background what a watch gives. */
@@ -23,79 +24,88 @@ const put = async (world: World, node: Node, key: string, value: unknown): Promi
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, place) => place + 1);
 
-test("it gives each change below its prefix once, from a revision on, the changes of a transaction together", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const after = await put(world, a, "x/1", 0);
-  await put(world, a, "x/1", 1);
-  const [first, later] = [reader(b, "x/", { after }), reader(shop, "x/")];
-  await world.run(1_000);
-  await put(world, a, "y/1", "other");
-  const both = ["x/2", "x/3"].map((key, place) => ({ type: "put", key, value: place + 2 }) as const);
-  await world.settle(stores(shop).transaction({ success: both }));
-  await world.settle(stores(a).delete("x/1"));
-  const sinceMs = world.nowMs;
-  await world.until(() => first.seen.length === 4 && later.seen.length === 3);
-  expect(world.nowMs - sinceMs).toBeLessThan(100);
-  await world.run(100_000);
-  expect([first.seen, later.seen]).toEqual([
-    [1, 2, 3, undefined],
-    [2, 3, undefined],
-  ]);
-  await world.end(a, b);
-  await world.end(shop);
-  expect([await first.over, await later.over]).toEqual(["ended", "ended"]);
-});
+test.for(ENGINES)(
+  "$name: it gives each change below its prefix once, from a revision on, the changes of a transaction together",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const after = await put(world, a, "x/1", 0);
+    await put(world, a, "x/1", 1);
+    const [first, later] = [reader(b, "x/", { after }), reader(shop, "x/")];
+    await world.run(1_000);
+    await put(world, a, "y/1", "other");
+    const both = ["x/2", "x/3"].map((key, place) => ({ type: "put", key, value: place + 2 }) as const);
+    await world.settle(stores(shop).transaction({ success: both }));
+    await world.settle(stores(a).delete("x/1"));
+    const sinceMs = world.nowMs;
+    await world.until(() => first.seen.length === 4 && later.seen.length === 3);
+    expect(world.nowMs - sinceMs).toBeLessThan(100);
+    await world.run(100_000);
+    expect([first.seen, later.seen]).toEqual([
+      [1, 2, 3, undefined],
+      [2, 3, undefined],
+    ]);
+    await world.end(a, b);
+    await world.end(shop);
+    expect([await first.over, await later.over]).toEqual(["ended", "ended"]);
+  },
+);
 
-test("it ends with its signal and when the loop is left, also while nothing happens, and the host forgets it", async () => {
-  const { world, shop, a, b } = await hostedTree({ store: { watchesMax: 1 } });
-  const abort = new AbortController();
-  const watch = reader(a, "x", { signal: abort.signal });
-  await world.run(1_000);
-  expect(await world.settle(reader(a, "y").over)).toBe("REQUEST_REFUSED");
-  abort.abort();
-  expect(await watch.over).toBe("ended");
-  const waiting = stores(a).watch("x");
-  const next = waiting.next();
-  await world.run(1_000);
-  expect(await waiting.return?.()).toEqual({ done: true, value: undefined });
-  expect(await next).toEqual({ done: true, value: undefined });
-  const after = await put(world, b, "x", 1);
-  await put(world, b, "x", 2);
-  const leave = async (): Promise<StoreVersion | null> => {
-    for await (const change of stores(a).watch("x", { after })) return change;
-    return null;
-  };
-  expect(await world.settle(leave())).toMatchObject({ value: 2 });
-  expect(await reader(a, "x", { signal: AbortSignal.abort() }).over).toBe("ended");
-  await world.run(30_000);
-  const sinceMs = world.nowMs;
-  await world.run(60_000);
-  expect(world.sent("status.request", { sinceMs })).toEqual([]);
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: it ends with its signal and when the loop is left, also while nothing happens, and the host forgets it",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine, store: { watchesMax: 1 } });
+    const abort = new AbortController();
+    const watch = reader(a, "x", { signal: abort.signal });
+    await world.run(1_000);
+    expect(await world.settle(reader(a, "y").over)).toBe("REQUEST_REFUSED");
+    abort.abort();
+    expect(await watch.over).toBe("ended");
+    const waiting = stores(a).watch("x");
+    const next = waiting.next();
+    await world.run(1_000);
+    expect(await waiting.return?.()).toEqual({ done: true, value: undefined });
+    expect(await next).toEqual({ done: true, value: undefined });
+    const after = await put(world, b, "x", 1);
+    await put(world, b, "x", 2);
+    const leave = async (): Promise<StoreVersion | null> => {
+      for await (const change of stores(a).watch("x", { after })) return change;
+      return null;
+    };
+    expect(await world.settle(leave())).toMatchObject({ value: 2 });
+    expect(await reader(a, "x", { signal: AbortSignal.abort() }).over).toBe("ended");
+    await world.run(30_000);
+    const sinceMs = world.nowMs;
+    await world.run(60_000);
+    expect(world.sent("status.request", { sinceMs })).toEqual([]);
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
-test("a new host goes on with it, and with what was written before it was there", async () => {
-  const { world, log, shop, a, b } = await hostedTree();
-  const watch = reader(a, "x");
-  await world.run(1_000);
-  await put(world, b, "x", 1);
-  world.processOf(a).passes = () => false;
-  await put(world, b, "x", 2);
-  await world.settle(shop.stop({ timeoutMs: 1_000 }));
-  world.processOf(a).passes = () => true;
-  const second = world.node({ path: "shop", ...hosting(log) });
-  await world.settle(second.start());
-  await world.until(() => watch.seen.length === 2);
-  await put(world, b, "x", 3);
-  await world.until(() => watch.seen.length === 3, "a push of the second host", 1_000);
-  expect(watch.seen).toEqual([1, 2, 3]);
-  await world.end(a, b);
-  await world.end(second);
-});
+test.for(ENGINES)(
+  "$name: a new host goes on with it, and with what was written before it was there",
+  async (engine) => {
+    const { world, log, shop, a, b } = await hostedTree({ engine });
+    const watch = reader(a, "x");
+    await world.run(1_000);
+    await put(world, b, "x", 1);
+    world.processOf(a).passes = () => false;
+    await put(world, b, "x", 2);
+    await world.settle(shop.stop({ timeoutMs: 1_000 }));
+    world.processOf(a).passes = () => true;
+    const second = world.node({ path: "shop", ...hosting(log) });
+    await world.settle(second.start());
+    await world.until(() => watch.seen.length === 2);
+    await put(world, b, "x", 3);
+    await world.until(() => watch.seen.length === 3, "a push of the second host", 1_000);
+    expect(watch.seen).toEqual([1, 2, 3]);
+    await world.end(a, b);
+    await world.end(second);
+  },
+);
 
-test("who was cut off for longer than its lease is told what it has missed", async () => {
-  const { world, shop, a, b } = await hostedTree({ leaseMs: 5_000 });
+test.for(ENGINES)("$name: who was cut off for longer than its lease is told what it has missed", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine, leaseMs: 5_000 });
   const watch = reader(a, "x");
   await world.run(1_000);
   world.processOf(a).passes = () => false;
@@ -127,24 +137,27 @@ test.for(["push", "confirmation"])("a %s that gets lost is made good, without an
   await world.end(shop);
 });
 
-test("the older of two processes at a path, which nobody can push to any more, asks by itself", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const after = await put(world, a, "x", 0);
-  const work = async (): Promise<unknown> => {
-    for await (const { value } of stores(older).watch("x", { after })) return value;
-    return null;
-  };
-  const older = world.node({ path: "shop.c", commands: { work } });
-  await world.up(older);
-  const done = shop.command("c", "work", null, { timeoutMs: 100_000 });
-  await world.run(1_000);
-  const newer = world.node({ path: "shop.c" });
-  await world.up(newer);
-  await put(world, a, "x", 1);
-  expect(await world.settle(done)).toBe(1);
-  await world.end(a, b, newer);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: the older of two processes at a path, which nobody can push to any more, asks by itself",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const after = await put(world, a, "x", 0);
+    const work = async (): Promise<unknown> => {
+      for await (const { value } of stores(older).watch("x", { after })) return value;
+      return null;
+    };
+    const older = world.node({ path: "shop.c", commands: { work } });
+    await world.up(older);
+    const done = shop.command("c", "work", null, { timeoutMs: 100_000 });
+    await world.run(1_000);
+    const newer = world.node({ path: "shop.c" });
+    await world.up(newer);
+    await put(world, a, "x", 1);
+    expect(await world.settle(done)).toBe(1);
+    await world.end(a, b, newer);
+    await world.end(shop);
+  },
+);
 
 test("what is too large for a push is asked for", async () => {
   const pushed: SizedPush[] = [];
@@ -162,35 +175,41 @@ test("what is too large for a push is asked for", async () => {
   ]);
 });
 
-test("a reader that is slow gets all, though the host and its process keep few pushes for it", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const watch = stores(a).watch("x");
-  const first = watch.next();
-  await world.run(1_000);
-  const values = upTo(300);
-  await world.settle(Promise.all(values.map((value) => stores(b).put("x", value))));
-  await world.run(10_000);
-  const seen = [(await first).value?.value];
-  while (seen.length < values.length) seen.push((await world.settle(watch.next())).value?.value);
-  expect(seen).toEqual(values);
-  await watch.return?.();
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: a reader that is slow gets all, though the host and its process keep few pushes for it",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const watch = stores(a).watch("x");
+    const first = watch.next();
+    await world.run(1_000);
+    const values = upTo(300);
+    await world.settle(Promise.all(values.map((value) => stores(b).put("x", value))));
+    await world.run(10_000);
+    const seen = [(await first).value?.value];
+    while (seen.length < values.length) seen.push((await world.settle(watch.next())).value?.value);
+    expect(seen).toEqual(values);
+    await watch.return?.();
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
-test("a revision that is gone, or never was, is refused; one that nothing concerns is kept in time", async () => {
-  const { world, shop, a, b } = await hostedTree({ store: { historyMax: 20 } });
-  const after = await put(world, b, "x", 0);
-  const quiet = reader(a, "quiet");
-  await world.run(1_000);
-  for (const value of upTo(100)) await put(world, b, "x", value);
-  const gone = stores(a).watch("x", { after });
-  expect(await world.failure(gone.next())).toMatchObject({ code: "REQUEST_REFUSED", reason: "REVISION_GONE" });
-  expect(await world.settle(reader(a, "x", { after: after + 1_000_000 }).over)).toBe("REQUEST_REFUSED");
-  await world.run(60_000);
-  await put(world, b, "quiet", 1);
-  await world.until(() => quiet.seen.length === 1);
-  await world.end(a, b);
-  await world.end(shop);
-  expect(await quiet.over).toBe("ended");
-});
+test.for(ENGINES)(
+  "$name: a revision that is gone, or never was, is refused; one that nothing concerns is kept in time",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine, store: { historyMax: 20 } });
+    const after = await put(world, b, "x", 0);
+    const quiet = reader(a, "quiet");
+    await world.run(1_000);
+    for (const value of upTo(100)) await put(world, b, "x", value);
+    const gone = stores(a).watch("x", { after });
+    expect(await world.failure(gone.next())).toMatchObject({ code: "REQUEST_REFUSED", reason: "REVISION_GONE" });
+    expect(await world.settle(reader(a, "x", { after: after + 1_000_000 }).over)).toBe("REQUEST_REFUSED");
+    await world.run(60_000);
+    await put(world, b, "quiet", 1);
+    await world.until(() => quiet.seen.length === 1);
+    await world.end(a, b);
+    await world.end(shop);
+    expect(await quiet.over).toBe("ended");
+  },
+);
