@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { agreement } from "./agreement/agreement.js";
 import { type Bench, takeReadings } from "./bench.js";
 import { codec } from "./codec.js";
 import { commands } from "./commands.js";
@@ -22,6 +23,7 @@ import { soak } from "./soak.js";
 import { toTable } from "./table.js";
 
 const BENCHES: readonly Bench[] = [
+  agreement,
   codec,
   commands,
   deep,

@@ -1,0 +1,93 @@
+/**
+ * What agreement costs, beside `request()` of the same client, etcd and JetStream's key-value store. Servers, roots and their
+ * clients are processes of their own.
+ */
+import { existsSync } from "node:fs";
+import { startEtcd } from "../../test/support/etcd.js";
+import { startNatsServer } from "../../test/support/nats-server.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
+import { type Program, together } from "../child-process.js";
+import { installPeers } from "../peers/moleculer.js";
+import type { Role } from "./agreement-process.js";
+import { begin, type Setting } from "./setting.js";
+
+const REQUEST = "request()";
+const FLOOR = "a record to JetStream and back";
+const DECISION = "decision on JetStream";
+const LOCK = "lock on JetStream";
+const IN_MEMORY = "lock in memory";
+const ETCD = "etcd's lock recipe";
+const KV = "compare-and-set on JetStream KV";
+
+type Variant = readonly [variant: string, role: Role, tree: string];
+
+const OURS: readonly Variant[] = [
+  [REQUEST, "requests", "none"],
+  [FLOOR, "records", "records"],
+  [DECISION, "decisions", "decisions"],
+  [LOCK, "locking", "stream"],
+  [IN_MEMORY, "locking", "memory"],
+  ["store", "storing", "stream"],
+  ["barrier of 1,000", "meeting", "crowd"],
+  ["holder killed", "killing", "killing"],
+  ["snapshot of 100,000", "snapshots", "snapshots"],
+  ["takeover", "takeovers", "takeovers"],
+];
+
+const PEERS: readonly Variant[] = [
+  [ETCD, "etcdLocking", "none"],
+  [KV, "kvLocking", "none"],
+];
+
+const atMost = (limit: number) => ({ of: "value", is: "<=", limit }) as const;
+
+export const agreement: Bench = {
+  name: "agreement",
+  question: "What do decisions, locks, barriers, the store and a change of root cost?",
+  runs: 3,
+  warmUps: 1,
+  baseline: REQUEST,
+  goals: {
+    [`${DECISION}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.2, floor: `${FLOOR}, 1 in flight, p50` },
+    [`${DECISION}, 16 in flight, rate`]: { of: "value", is: ">=", limit: 35_000 },
+    [`${DECISION}, 128 in flight, rate`]: { of: "value", is: ">=", limit: 120_000 },
+    [`${LOCK}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5 },
+    [`${IN_MEMORY}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5 },
+    [`${LOCK}, 1 in flight, rate`]: { of: "ratio", is: ">=", limit: 3, against: ETCD },
+    [`${LOCK}, 128 in flight, rate`]: { of: "ratio", is: ">=", limit: 3, against: ETCD },
+    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 10, against: KV },
+    [`${LOCK}, 8 contend, top client`]: atMost(1.2),
+    "holder killed, until the next has the lock, p99": atMost(50),
+    "barrier of 1,000, in 8 nodes, until all are released": atMost(50),
+    "barrier of 1,000, in 1000 nodes, until all are released": atMost(50),
+    "store, from put() to its watcher, p95": atMost(2),
+    "takeover, resigned": atMost(300),
+    "takeover, killed": atMost(8_000),
+    "snapshot of 100,000, longest turn": atMost(20),
+  },
+  chart: ["1 in flight, p50"],
+  notes: [
+    "A lock's figure is that of acquire and release together, from a child over NATS: two requests to the root and two records. Callers in flight have a lock each; those who contend share one, and have a connection each.",
+    "JetStream has one replica on files, and does not wait for the disk. So that etcd (one member, gRPC by `etcd3`) does not either, its data are in /dev/shm where there is one. Its recipe is that of `concurrency.Mutex` with one lease for all: a transaction and a deletion.",
+    "The compare-and-set loop reads a key, sets it by its revision if it is free, and tries again without a pause.",
+    "A takeover lasts from the resignation or SIGKILL until a child has an answer of the next root.",
+  ],
+  stage,
+};
+
+async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+  if (peers) await installPeers();
+  await using server = await startNatsServer({ jetstream: true });
+  await using etcd = peers ? await startEtcd(existsSync("/dev/shm") ? { within: "/dev/shm" } : {}) : null;
+  const at = (tree: string): Setting => ({ servers: server.url, tree, etcd: etcd?.urls ?? [], operations });
+  const roots = ["stream", "memory", "crowd"].map((tree) => begin("candidate", at(tree)));
+  await using _ = together(...(await Promise.all([begin("answering", at("none")), ...roots])));
+  const variants = peers ? [...OURS, ...PEERS] : OURS;
+  const programs = await Promise.all(variants.map(([, role, tree]) => begin(role, at(tree))));
+  await using _programs = together(...programs);
+  await measure(variants.map(([variant], place) => subjectOf(variant, programs[place] as Program)));
+}
+
+function subjectOf(variant: string, program: Program): Subject {
+  return { variant, measure: async () => (await program.ask({})) as readonly Reading[] };
+}

@@ -1,0 +1,53 @@
+/** How soon the root tells those who wait: at a barrier, and for changes of the store. */
+import type { Node } from "fractal-tree";
+import { type Barrier, barriers, stores } from "fractal-tree/services";
+import type { Reading } from "../bench.js";
+import { median, quantile } from "../rows.js";
+import { child, connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
+
+const PARTICIPANTS = 1_000;
+const GENERATIONS = 5;
+
+export async function storing(setting: Setting): Promise<Run> {
+  const writer = stores(await child("writer", await connected(setting)));
+  const watcher = stores(await child("watcher", await connected(setting)));
+  let count = 0;
+  return async () => {
+    const puts = await loaded(() => writer.put(`key${count++ % 128}`, count), [128], setting);
+    const changes = watcher.watch("watched", { after: (await writer.put("watched", 0)).revision });
+    const delaysMs = await repeated(setting.operations ?? 1_000, async () => {
+      const startedAtMs = performance.now();
+      const [seenAtMs] = await Promise.all([changes.next().then(() => performance.now()), writer.put("watched", 1)]);
+      return seenAtMs - startedAtMs;
+    });
+    await changes.return?.();
+    return [...puts, { case: "from put() to its watcher, p95", unit: "ms", value: quantile(delaysMs, 0.95) }];
+  };
+}
+
+/** The nodes live only while they are measured: their heartbeats would trouble all others. */
+export async function meeting(setting: Setting): Promise<Run> {
+  const transport = await connected(setting);
+  return async () => {
+    const nodes = await several(PARTICIPANTS, (place) => child(`p${place}`, transport));
+    const readings = [await meet(nodes.slice(0, 8)), await meet(nodes)];
+    await Promise.all(nodes.map((node) => node.stop()));
+    return readings;
+  };
+}
+
+async function meet(nodes: readonly Node[]): Promise<Reading> {
+  const opened = await Promise.all(nodes.map((node) => barriers(node).open("all", { participants: PARTICIPANTS })));
+  const at = (place: number): Barrier => opened[place % opened.length] as Barrier;
+  const arrive = (place: number): Promise<unknown> => at(place).arrive({ participant: `p${place}` });
+  const delaysMs = await repeated(GENERATIONS, async () => {
+    const others = several(PARTICIPANTS - 1, arrive);
+    while ((await at(0).describe()).arrived < PARTICIPANTS - 1);
+    const startedAtMs = performance.now();
+    await Promise.all([arrive(PARTICIPANTS - 1), others]);
+    return performance.now() - startedAtMs;
+  });
+  await at(0).remove();
+  for (const barrier of opened) barrier.close();
+  return { case: `in ${nodes.length} nodes, until all are released`, unit: "ms", value: median(delaysMs) };
+}
