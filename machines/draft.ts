@@ -60,9 +60,16 @@ export class Draft<Told> implements Tables {
     this.#alarms.set(key, afterMs);
   }
 
-  get effects(): Effects<Told> {
-    const alarms = Array.from(this.#alarms, ([key, afterMs]): AlarmChange => ({ key, afterMs }));
+  get effects(): Required<Effects<Told>> {
+    const alarms: AlarmChange[] = [];
+    for (const [key, afterMs] of this.#alarms) alarms.push({ key, afterMs });
     return { changes: this.#changes(), notices: this.#notices, alarms };
+  }
+
+  /** The decision. Fast because: for `{ ...effects, answer }` Node 20 makes a new hidden class each time. */
+  answering<Answer>(answer: Answer): Effects<Told> & { readonly answer: Answer } {
+    const { changes, notices, alarms } = this.effects;
+    return { changes, notices, alarms, answer };
   }
 
   /** A key that came and went within the decision is no change. */

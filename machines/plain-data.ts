@@ -23,12 +23,11 @@ export function textOfData(value: unknown): string {
 export function bytesOfData(value: unknown): number {
   if (typeof value === "string") return 1 + bytesOfText(value);
   if (!isObject(value)) return typeof value === "boolean" || value === null ? 1 : 9;
-  if (tagOf(value) === DATE) return 9;
-  if (tagOf(value) === BYTES) return 1 + Number(value["byteLength"]);
+  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + bytesOfData(item), 1);
+  if (ArrayBuffer.isView(value)) return 1 + value.byteLength;
   let bytes = 1;
-  if (Array.isArray(value)) for (const item of value) bytes += bytesOfData(item);
-  else for (const key of keysOf(value)) bytes += 1 + bytesOfText(key) + bytesOfData(value[key]);
-  return bytes;
+  for (const key in value) if (value[key] !== undefined) bytes += 1 + bytesOfText(key) + bytesOfData(value[key]);
+  return bytes === 1 && tagOf(value) === DATE ? 9 : bytes;
 }
 
 export function bytesOfText(text: string): number {

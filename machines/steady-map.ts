@@ -2,7 +2,7 @@
  * A map for keys that come and go: locks, leases, waiters.
  *
  * A JavaScript Map in V8 looks through every earlier deletion of a key to find that it is gone: 60 µs for one busy key
- * among 9,000. Here such keys stay in the Map, without a value, until there are more of them than others.
+ * among 9,000. Here such keys stay in the Map, without a value, and are swept out a few at a time.
  */
 
 /** Never used again after its end: whoever stands on it while the map changes still finds the way on. */
@@ -14,10 +14,12 @@ interface Slot<Value> {
   previous: Slot<Value> | null;
 }
 
-const SPARE_MIN = 32;
+/** An ended slot keeps those alive that followed it, so none stays for long. */
+const ENDED_MAX = 32;
 
 export class SteadyMap<Value extends {} | null> {
-  #slots = new Map<string, Slot<Value>>();
+  readonly #slots = new Map<string, Slot<Value>>();
+  #ended: string[] = [];
   #first: Slot<Value> | null = null;
   #last: Slot<Value> | null = null;
   #size = 0;
@@ -45,7 +47,7 @@ export class SteadyMap<Value extends {} | null> {
     if (slot.next === null) this.#last = slot.previous;
     else slot.next.previous = slot.previous;
     this.#size -= 1;
-    if (this.#slots.size > 2 * this.#size + SPARE_MIN) this.#tidy();
+    if (this.#ended.push(key) > ENDED_MAX) this.#tidy();
   }
 
   /** In the order in which the keys were first set. The map may change meanwhile. */
@@ -65,7 +67,7 @@ export class SteadyMap<Value extends {} | null> {
   }
 
   #tidy(): void {
-    this.#slots = new Map();
-    for (let slot = this.#first; slot !== null; slot = slot.next) this.#slots.set(slot.key, slot);
+    for (const key of this.#ended) if (this.get(key) === undefined) this.#slots.delete(key);
+    this.#ended = [];
   }
 }

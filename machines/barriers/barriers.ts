@@ -60,7 +60,7 @@ export function createBarriers(
     decide(tables, proposal, facts): Decision<BarrierAnswer, BarrierNotice> {
       const hall = new Hall(tables);
       const outcome = answer(hall, proposal, facts, limits);
-      return "refusal" in outcome ? outcome : { ...hall.effects, answer: outcome };
+      return "refusal" in outcome ? outcome : hall.answering(outcome);
     },
     left: (tables, lease, facts) => endLease(new Hall(tables), lease, facts).effects,
     rang: (tables, name, facts) => endTime(new Hall(tables), name, facts).effects,

@@ -68,7 +68,7 @@ export function createElections(
     decide: (tables, proposal, facts) => {
       const roll = new Roll(tables);
       const outcome = answer(roll, proposal, facts, limits);
-      return "refusal" in outcome ? outcome : { ...roll.effects, answer: outcome };
+      return "refusal" in outcome ? outcome : roll.answering(outcome);
     },
     left: (tables, lease, facts) => endLease(new Roll(tables), lease, facts).effects,
     rang: () => ({}),

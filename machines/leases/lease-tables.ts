@@ -125,8 +125,8 @@ export function tell(tables: Tables, lease: string, notice: Omit<Told, "number">
 /** What it has not confirmed, oldest first. */
 export function untold(tables: Tables, lease: string, after: number): readonly Told[] {
   const notices = Array.from(tables.entries(toldTable(lease)), ([number, notice]) => ({
-    ...(notice as Omit<Told, "number">),
     number: Number(number),
+    ...(notice as Omit<Told, "number">),
   }));
   return notices.filter(({ number }) => number > after);
 }
@@ -134,8 +134,12 @@ export function untold(tables: Tables, lease: string, after: number): readonly T
 /** The client has all up to this number (LE3). */
 export function confirmTold(tables: Tables, lease: string, upTo: number): readonly Change[] {
   const table = toldTable(lease);
-  const keys = Array.from(tables.entries(table), ([key]) => key).filter((key) => Number(key) <= upTo);
-  return keys.map((key) => ({ table, key }));
+  const changes: Change[] = [];
+  for (const [key] of tables.entries(table)) {
+    if (Number(key) > upTo) break;
+    changes.push({ table, key });
+  }
+  return changes;
 }
 
 function knownTable(lease: string): string {

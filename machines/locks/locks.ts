@@ -60,7 +60,7 @@ function decide(
 ): Decision<LockAnswer, LockNotice> {
   const book = new Book(tables);
   const outcome = answer(book, proposal, facts, limits);
-  return "refusal" in outcome ? outcome : { ...book.effects, answer: outcome };
+  return "refusal" in outcome ? outcome : book.answering(outcome);
 }
 
 function answer(book: Book, { request, lease, caller }: Proposal<LockRequest>, facts: Facts, limits: Limits): Outcome {

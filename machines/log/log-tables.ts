@@ -5,6 +5,7 @@
  * what came after it began.
  */
 import type { Change, Tables } from "../log-machine.js";
+import { SteadyMap } from "../steady-map.js";
 
 interface Entry {
   value: unknown;
@@ -12,13 +13,14 @@ interface Entry {
   readonly since: number;
 }
 
-type Table = Map<string, Entry>;
+type Table = SteadyMap<Entry>;
 
-const EMPTY: Table = new Map();
+/** So many empty tables stay: that of a busy lock is filled again at once, that of an ended lease never. */
+const EMPTIED_MAX = 1_024;
 
 export class LogTables implements Tables {
-  /** A table stays when it is empty: a snapshot may be reading it. */
   readonly #tables = new Map<string, Table>();
+  readonly #emptied = new Set<string>();
 
   get(table: string, key: string): unknown {
     return this.#tables.get(table)?.get(key)?.value;
@@ -28,15 +30,16 @@ export class LogTables implements Tables {
     return this.#tables.get(table)?.size ?? 0;
   }
 
-  *entries(table: string): Iterable<readonly [key: string, value: unknown]> {
-    for (const [key, { value }] of this.#tables.get(table) ?? EMPTY) yield [key, value];
+  entries(table: string): Iterable<readonly [key: string, value: unknown]> {
+    const entries = this.#tables.get(table);
+    return entries === undefined || entries.size === 0 ? [] : valuesOf(entries);
   }
 
   /** Carries out what the record of this index says. */
   apply({ table: name, key, value }: Change, index: number): void {
-    const table = this.#tables.get(name);
-    if (value === undefined) table?.delete(key);
-    else if (table === undefined) this.#tables.set(name, new Map([[key, { value, since: index }]]));
+    let table = this.#tables.get(name);
+    if (table === undefined) this.#tables.set(name, (table = new SteadyMap()));
+    if (value === undefined) this.#delete(name, table, key);
     else set(table, key, value, index);
   }
 
@@ -47,9 +50,20 @@ export class LogTables implements Tables {
     }
   }
 
+  #delete(name: string, table: Table, key: string): void {
+    table.delete(key);
+    if (table.size > 0 || this.#emptied.add(name).size <= EMPTIED_MAX) return;
+    for (const each of this.#emptied) if (this.size(each) === 0) this.#tables.delete(each);
+    this.#emptied.clear();
+  }
+
   clear(): void {
     this.#tables.clear();
   }
+}
+
+function* valuesOf(table: Table): Iterable<readonly [key: string, value: unknown]> {
+  for (const entry of table) yield [entry[0], entry[1].value];
 }
 
 function set(table: Table, key: string, value: unknown, index: number): void {

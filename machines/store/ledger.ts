@@ -6,7 +6,7 @@
  * `leased <lease>` those that end with that client.
  */
 import { Draft } from "../draft.js";
-import type { Effects, Facts, Proposal, Tables } from "../log-machine.js";
+import type { Facts, Proposal, Tables } from "../log-machine.js";
 import { bytesOfData, bytesOfText } from "../plain-data.js";
 import { addKey, removeKey } from "./key-order.js";
 import { STORE_HOST, type StoreNotice, type StoreVersion } from "./requests.js";
@@ -110,14 +110,14 @@ export class Ledger extends Draft<StoreNotice> {
     this.set("deleted", key, this.#progress.last);
   }
 
-  /** What has changed, and the host is told. */
-  close(memory: Memory): Effects<StoreNotice> {
+  /** Ends the decision: the host is told what has changed. */
+  close(memory: Memory): this {
     if (this.#changes.length > 0) {
       this.#forget(memory);
       this.set("progress", "", this.#progress);
       this.tell(STORE_HOST, { type: "store.changed", revision: this.#progress.revision, changes: this.#changes });
     }
-    return this.effects;
+    return this;
   }
 
   #append(key: string, written: Written, before: StoreVersion | null): StoreVersion {

@@ -95,8 +95,8 @@ function write(
   if (wrong !== null) return { refusal: wrong };
   const ledger = new Ledger(tables, proposal, facts);
   return settle(ledger, [operation], proposal.lease, limits, ([result], revision) => ({
-    ...(result as StoreResult),
     revision,
+    ...(result as StoreResult),
   }));
 }
 
@@ -127,7 +127,7 @@ function settle(
   if ("refusal" in results) return results;
   const refusal = refuseSize(ledger, limits);
   if (refusal !== null) return { refusal };
-  return { ...ledger.close(limits), answer: toAnswer(results, ledger.progress.revision) };
+  return ledger.close(limits).answering(toAnswer(results, ledger.progress.revision));
 }
 
 const ALARM = "end ";
@@ -144,5 +144,5 @@ function endLease(tables: Tables, lease: string, facts: Facts, limits: StoreLimi
   }
   endWatches(ledger, lease);
   if (count > LEASED_KEYS_MAX) ledger.wake(`${ALARM}${lease}`, 0);
-  return ledger.close(limits);
+  return ledger.close(limits).effects;
 }

@@ -19,7 +19,7 @@ import type { Decided } from "./decisions.js";
 /** What a machine has decided, once that counts. */
 export interface Step<Answer, Told> {
   /** Undefined where nobody asked, and for a refusal. */
-  readonly answer?: Answer;
+  readonly answer?: Answer | undefined;
   readonly refusal?: Refusal;
   readonly notices: readonly Notice<Told>[];
   readonly alarms: readonly AlarmChange[];
@@ -28,6 +28,9 @@ export interface Step<Answer, Told> {
 /** Tables that no machine can have: machines' names are words. */
 const VERSIONS = "$versions";
 const ALARMS = "$alarms";
+
+/** Names of tables that are remembered: many are those of a lease or a lock, and are never used again. */
+const NAMES_MAX = 16_384;
 
 const NONE: readonly never[] = [];
 
@@ -61,7 +64,7 @@ export class MachineSteps<Request, Answer, Told> {
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decided<Step<Answer, Told>> {
     const decision = this.#machine.decide(this.#own(tables), proposal, facts);
     if ("refusal" in decision) return { result: { refusal: decision.refusal, notices: NONE, alarms: NONE } };
-    return this.#carryOut(decision, { answer: decision.answer });
+    return this.#carryOut(decision, decision.answer);
   }
 
   /** A lease has ended. */
@@ -79,10 +82,11 @@ export class MachineSteps<Request, Answer, Told> {
 
   #carryOut(
     { changes = NONE, notices = NONE, alarms = NONE }: Effects<Told>,
-    answer: Pick<Step<Answer, Told>, "answer"> = {},
+    answer?: Answer,
   ): Decided<Step<Answer, Told>> {
-    const all = [...changes.map((change) => this.#inLog(change)), ...alarms.map((alarm) => this.#alarmInLog(alarm))];
-    return { changes: all, result: { ...answer, notices, alarms } };
+    const all = changes.map((change) => this.#inLog(change));
+    for (const alarm of alarms) all.push(this.#alarmInLog(alarm));
+    return { changes: all, result: { answer, notices, alarms } };
   }
 
   #inLog({ table, key, value }: Change): Change {
@@ -90,7 +94,7 @@ export class MachineSteps<Request, Answer, Told> {
   }
 
   #alarmInLog({ key, afterMs }: AlarmChange): Change {
-    return { table: this.#nameOf(ALARMS), key, ...(afterMs !== null && { value: afterMs }) };
+    return { table: this.#nameOf(ALARMS), key, value: afterMs ?? undefined };
   }
 
   /** The machine's own tables, by the names that it gave them. */
@@ -103,6 +107,7 @@ export class MachineSteps<Request, Answer, Told> {
   }
 
   #nameOf(table: string): string {
+    if (this.#names.size > NAMES_MAX) this.#names.clear();
     let name = this.#names.get(table);
     if (name === undefined) this.#names.set(table, (name = `${this.#machine.name}.${table}`));
     return name;

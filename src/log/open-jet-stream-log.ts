@@ -33,6 +33,8 @@ const FAILURES_BORNE = 25;
 const SHORTENED_BORNE = 5;
 /** The consumer says so often at least that it is there, milliseconds: servers allow no less than 100. */
 const HEARTBEAT_MAX_MS = 1_000;
+/** An acknowledgement is asked for so often at most, milliseconds: each is one more message for server and holder. */
+const ACK_EVERY_MS = 50;
 
 const NOTHING = new Uint8Array(0);
 
@@ -51,6 +53,7 @@ export class OpenJetStreamLog implements OpenLog {
   #heardMs = 0;
   /** The sequence after which a record was written whose acknowledgement is under way; null for none. */
   #writtenAfter: number | null = null;
+  #nextAckMs = 0;
   /** Why the reader is to begin anew. */
   #resetReason: string | null = null;
   /** The stream was not what had been read: the holder of the old one may still be sure. */
@@ -81,9 +84,11 @@ export class OpenJetStreamLog implements OpenLog {
   }
 
   append(record: Uint8Array): void {
-    const { transport, connection } = this.#options;
+    const { transport, connection, clock } = this.#options;
     if (this.#isClosed || this.#subject === "" || !transport.connected) return; // JS3
-    if (this.#writtenAfter !== null) return connection.publish(this.#subject, record);
+    const nowMs = clock.now();
+    if (this.#writtenAfter !== null || nowMs < this.#nextAckMs) return connection.publish(this.#subject, record);
+    this.#nextAckMs = nowMs + ACK_EVERY_MS;
     this.#writtenAfter = this.#reading.last?.sequence ?? 0;
     connection.publish(this.#subject, record, { reply: this.#ackInbox }); // JS2
   }

@@ -104,8 +104,10 @@ function readFacts(): { readonly token: number; readonly wallMs: number } {
   return { token: reader.uint(), wallMs: reader.uint() };
 }
 
-function readContent(decisions: number): Content {
+function readContent(count: number): Content {
   const step = STEPS[reader.uint()];
   const snapshot = reader.nil() || step === undefined ? null : { step, values: reader.bin() };
-  return { snapshot, decisions: Array.from({ length: decisions }, () => reader.bin()) };
+  const decisions: Uint8Array[] = [];
+  while (decisions.length < count) decisions.push(reader.bin());
+  return { snapshot, decisions };
 }

@@ -1,13 +1,12 @@
 /** What becomes of locks when processes end, stand still or cannot be reached, in virtual time. */
 import { expect, test } from "vitest";
-import { memoryLog } from "../../src/index.js";
-import type { Log, LogReader, OpenLog } from "../../src/log/log.js";
 import { hosting, locks } from "../../src/services.js";
 import { World } from "../node/kit.js";
 import { hosting as ownProcess } from "../supervision/hosting.js";
 import { Incarnations } from "../supervision/kit.js";
 import { ENGINES } from "./engines.js";
 import { hostedTree, untilWaiting } from "./kit.js";
+import { slowLog } from "./slow-log.js";
 
 const NAME = "stock/A1";
 
@@ -109,12 +108,11 @@ test.for(ENGINES)(
   },
 );
 
-test.for([
-  ["at the root", "shop.a"],
-  ["further down", "shop.a.b"],
-] as const)("whose process has certainly ended holds nothing from then on: its supervisor is %s", async ([, path]) => {
+const SUPERVISED = ENGINES.flatMap((engine) => ["shop.a", "shop.a.b"].map((path) => ({ engine, path })));
+
+test.for(SUPERVISED)("$engine.name: $path holds nothing once its supervisor saw it exit", async ({ engine, path }) => {
   const world = new World();
-  const shop = world.node({ path: "shop", ...hosting(memoryLog({ clock: world.clock })) });
+  const shop = world.node({ path: "shop", ...hosting(await engine.open(world)) });
   await world.settle(shop.start());
   const supervisor = path === "shop.a" ? shop : world.node({ path: "shop.a" });
   await world.up(...new Set([shop, supervisor]));
@@ -220,19 +218,3 @@ test("a lease grows with the time that answers take, bears what would have ended
   await world.end(b);
   await world.end(shop);
 });
-
-/** What is decided counts after that time. */
-function slowLog(world: World, answerMs: () => number): Log {
-  const log = memoryLog({ clock: world.clock });
-  const open = (name: string, reader: LogReader): OpenLog => {
-    const opened = log.open(name, reader);
-    return {
-      append: (record) => void world.clock.setTimeout(() => opened.append(record), answerMs()),
-      truncate: (sequence) => opened.truncate(sequence),
-      check: () => opened.check(),
-      reread: (reason) => opened.reread(reason),
-      close: () => opened.close(),
-    };
-  };
-  return { ...log, open };
-}

@@ -71,17 +71,15 @@ export class HostCalls {
     input: () => Given<Input>,
     { signal, urgent = false, isLast = false }: HostCallOptions,
   ): Promise<Answered<Exclude<Output, Unsure>>> {
-    const options = { idempotent: true, onOverload: "wait", signal, urgent } as const;
     for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
       signal.throwIfAborted();
       const sentMs = this.#node.clock.now();
-      const answer = await this.#ask(operation, input(), { ...options, timeoutMs: this.#attemptMs }).catch(
-        (error: unknown) => {
-          signal.throwIfAborted();
-          if (isLast && codeOf(error) === "DRAINING") throw error;
-          return this.#unlessHopeless(error);
-        },
-      );
+      const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs: this.#attemptMs } as const;
+      const answer = await this.#ask(operation, input(), options).catch((error: unknown) => {
+        signal.throwIfAborted();
+        if (isLast && codeOf(error) === "DRAINING") throw error;
+        return this.#unlessHopeless(error);
+      });
       this.#took(this.#node.clock.now() - sentMs);
       if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs };
       await this.#pause(pauseMs, signal);

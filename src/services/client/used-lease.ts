@@ -11,8 +11,9 @@ import { callUser, surface } from "../../mishaps.js";
 import type { Node } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
-import { hostContract, type Asked, type Outcome } from "../host/host-contract.js";
+import { hostContract, type Asked, type Outcome, type Outcomes, type Proposal } from "../host/host-contract.js";
 import type { HostCalls } from "./host-calls.js";
+import { Proposals } from "./proposals.js";
 
 export interface UsedLeasePort {
   readonly node: Node;
@@ -37,9 +38,7 @@ export class UsedLease {
   readonly #over = new AbortController();
   readonly #alarm: Alarm;
   readonly #listeners = new Set<(state: LeaseState) => void>();
-  /** Numbers of proposals that are not answered. */
-  readonly #underWay = new Set<number>();
-  #latest = 0;
+  readonly #proposals = new Proposals((proposals, knownBelow) => this.#send(proposals, knownBelow));
   /** The number of the latest notice. */
   #told = 0;
   #uses = 0;
@@ -54,6 +53,8 @@ export class UsedLease {
     this.#held = new HeldLease(leaseMs, sentMs);
     this.#alarm = new Alarm({ clock: port.node.clock, wake: (nowMs) => this.#wake(nowMs) });
     this.#alarm.coverUntil(this.#held.renewAtMs);
+    // With one listener that stays, none is added to these signals and removed again for each request.
+    for (const { signal } of [this.#abort, this.#over]) onAbort(signal, () => {});
   }
 
   /** Aborts when others may have what is held by it, or are to get it soon. */
@@ -104,18 +105,8 @@ export class UsedLease {
   }
 
   /** @throws LeaseLostError; and what keeps the host from deciding it */
-  async propose(asked: Asked): Promise<Outcome> {
-    const number = ++this.#latest; // UL2
-    this.#underWay.add(number);
-    try {
-      const proposed = () => ({ ...asked, lease: this.name, number, knownBelow: this.#knownBelow, told: this.#told });
-      const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.propose, proposed, this.#over);
-      this.#answered(answer.status === "gone", sentMs);
-      this.#over.signal.throwIfAborted();
-      return answer as Outcome;
-    } finally {
-      this.#underWay.delete(number);
-    }
+  propose(asked: Asked): Promise<Outcome> {
+    return this.#proposals.add(asked); // UL2
   }
 
   /** The host tells something, maybe again. */
@@ -143,8 +134,12 @@ export class UsedLease {
     this.#look(this.#port.node.clock.now(), why);
   }
 
-  get #knownBelow(): number {
-    return this.#underWay.size === 0 ? this.#latest + 1 : Math.min(...this.#underWay);
+  async #send(proposals: readonly Proposal[], knownBelow: number): Promise<readonly Outcome[]> {
+    const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told });
+    const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.propose, proposed, this.#over);
+    this.#answered(answer.status === "gone", sentMs);
+    this.#over.signal.throwIfAborted();
+    return (answer as Outcomes).outcomes;
   }
 
   #answered(isGone: boolean, sentMs: number): void {
@@ -160,7 +155,7 @@ export class UsedLease {
     if (this.#state === "lost") return Infinity;
     if (nowMs >= this.#held.renewAtMs && !this.#isRenewing) {
       // Nobody needs it: the next one who does gets another.
-      if (!this.isUsed && this.#underWay.size === 0) {
+      if (!this.isUsed && this.#proposals.isEmpty) {
         this.end("nothing was held by it");
         return Infinity;
       }

@@ -18,10 +18,13 @@ export interface Asked {
   readonly request: unknown;
 }
 
-export interface Proposed extends Asked {
+/** `number` counts the lease's proposals: one that is sent again has the same. The request is encoded as a payload. */
+export type Proposal = readonly [number: number, service: string, request: Uint8Array];
+
+export interface Proposed {
   readonly lease: string;
-  /** Counts the lease's proposals: one that is sent again has the same. */
-  readonly number: number;
+  /** Each is a decision of its own, in this order. */
+  readonly proposals: readonly Proposal[];
   /** The client knows the outcomes of all proposals below this number. */
   readonly knownBelow: number;
   /** The number of the latest notice that it has got. */
@@ -40,6 +43,9 @@ export type Outcome =
   | { readonly status: "answered"; readonly answer: unknown }
   | { readonly status: "refused"; readonly refusal: Refusal };
 
+/** One for each proposal. */
+export type Outcomes = { readonly status: "decided"; readonly outcomes: readonly Outcome[] };
+
 export interface Opening {
   /** Names the client's node among all that ever stood at its path. */
   readonly boot: string;
@@ -57,7 +63,7 @@ export const hostContract = contract("ft-host", 1, {
   open: operation<Opening, Opened | Gone | Unsure>(),
   /** Proves that the client lives. */
   renew: operation<Renewal, Renewed | Gone | Unsure>(),
-  propose: operation<Proposed, Outcome | Gone | Unsure>(),
+  propose: operation<Proposed, Outcomes | Gone | Unsure>(),
   /** Asks what changes nothing, without a lease. */
   ask: operation<Asked, Outcome | Unsure>(),
   /** Gives the lease back with all that is held by it. */
@@ -69,7 +75,7 @@ export type Push = Omit<Told, "number">;
 
 export interface Telling {
   readonly lease: string;
-  /** All that the client has not confirmed, oldest first. */
+  /** The oldest that the client has not confirmed, in their order. */
   readonly notices: readonly Told[];
   readonly pushes: readonly Push[];
 }

@@ -20,13 +20,15 @@ import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { MachineSteps, type Step } from "../../log/machine-steps.js";
-import type { Asked, Opened, Outcome, Proposed, Push, Renewal } from "./host-contract.js";
+import { decodePayload } from "../../protocol/payload.js";
+import type { Asked, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
+import { firstNotices } from "./messenger.js";
 
 export type Machine = LogMachine<unknown, unknown, unknown>;
 
 /** What follows from a decision once it counts. */
 export interface Consequences {
-  readonly notices: readonly (Told & { readonly lease: string })[];
+  readonly notices: readonly Notice<Told>[];
   /** For the host itself: nobody keeps them. */
   readonly own: readonly Push[];
   readonly alarms: readonly ServiceAlarm[];
@@ -51,7 +53,7 @@ interface Renewed {
   readonly leaseMs: number;
 }
 
-type With<Result> = Consequences & { readonly result: Result };
+export type With<Result> = { readonly consequences: Consequences; readonly result: Result };
 type Steps = MachineSteps<unknown, unknown, unknown>;
 
 const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
@@ -68,7 +70,7 @@ export class HostDecisions {
     return (tables, facts) => {
       const begun = Array.from(this.#services, ([service, steps]) => ({ service, ...steps.begin(log, tables) }));
       const leases = Array.from(allLeases(tables));
-      const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((told) => ({ ...told, lease })));
+      const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((content) => ({ lease, content })));
       const alarms = begun.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));
       const changes = begun.flatMap((each) => each.changes ?? []);
       const watches = this.#watches(tables, facts);
@@ -86,10 +88,13 @@ export class HostDecisions {
   open(asked: Lease): Decide<With<Omit<Opened, "status"> | null>> {
     return (tables, facts) => {
       const opened = openLease(tables, asked, facts);
-      if (opened === null) return { result: { ...NOTHING, result: null } };
+      if (opened === null) return only(null);
       const { changes, lease, leaseMs, replaced } = opened;
-      const end = replaced === null ? { result: NOTHING } : this.#end(tables, replaced, facts);
-      return { changes: [...(end.changes ?? []), ...changes], result: { ...end.result, result: { lease, leaseMs } } };
+      const end = replaced === null ? only(null) : this.#end(tables, replaced, facts);
+      return {
+        changes: [...(end.changes ?? []), ...changes],
+        result: { consequences: end.result.consequences, result: { lease, leaseMs } },
+      };
     };
   }
 
@@ -101,40 +106,40 @@ export class HostDecisions {
       const changes = [...confirmTold(tables, lease, told), ...lengthenLease(tables, lease, wantedMs)];
       return {
         changes,
-        result: { notices: untold(tables, lease, told), leaseMs: Math.max(present.leaseMs, wantedMs) },
+        result: { notices: firstNotices(untold(tables, lease, told)), leaseMs: Math.max(present.leaseMs, wantedMs) },
       };
     };
   }
 
   /** Null if there is no such lease of this node. */
-  propose(proposed: Proposed, caller: string | null): Decide<With<Outcome | null>> {
+  propose(proposed: Proposed, proposal: Proposal, caller: string | null): Decide<With<Outcome | null>> {
     return (tables, facts) => {
-      const { lease, number } = proposed;
-      if (leaseOf(tables, lease)?.path !== caller) return { result: { ...NOTHING, result: null } };
+      const { lease, knownBelow, told } = proposed;
+      const [number, service, bytes] = proposal;
+      if (leaseOf(tables, lease)?.path !== caller) return only(null);
       const repetition = repetitionOf(tables, lease, number);
-      if (repetition === null) return this.#proposeNew(tables, proposed, caller, facts);
       // Nobody waits for the answer to an old one.
-      const outcome = repetition.type === "old" ? null : (repetition.outcome as Outcome);
-      return { result: { ...NOTHING, result: outcome } };
+      if (repetition !== null) return only(repetition.type === "old" ? null : (repetition.outcome as Outcome));
+      const request = decodePayload(bytes, "request");
+      const { changes = [], result: step } = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
+      const outcome = outcomeOf(step);
+      // What has changed nothing may be decided anew.
+      if (changes.length + step.notices.length === 0) return only(outcome);
+      const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
+      const { changes: tells, consequences } = follow(tables, service, step, facts);
+      const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
+      return { changes: all, result: { consequences, result: outcome } };
     };
-  }
-
-  #proposeNew(tables: Tables, proposed: Proposed, caller: string | null, facts: Facts): Decided<With<Outcome>> {
-    const { lease, number, knownBelow, told, service, request } = proposed;
-    const { changes = [], result: step } = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
-    const outcome = outcomeOf(step);
-    // What has changed nothing may be decided anew.
-    if (changes.length + step.notices.length === 0) return { result: { ...NOTHING, result: outcome } };
-    const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
-    const { changes: tells, consequences } = follow(tables, service, step, facts);
-    const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
-    return { changes: all, result: { ...consequences, result: outcome } };
   }
 
   /** The decision throws a TypeError for a request that changes something. */
   ask({ service, request }: Asked, caller: string | null): Decide<Outcome> {
     return (tables, facts) => {
-      const known = { ...facts, leaseMsOf: (lease: string) => leaseOf(tables, lease)?.leaseMs ?? 0 };
+      const known = {
+        nowMs: facts.nowMs,
+        token: facts.token,
+        leaseMsOf: (lease: string) => leaseOf(tables, lease)?.leaseMs ?? 0,
+      };
       const { changes = [], result } = this.#stepsOf(service).decide(tables, { request, lease: "", caller }, known);
       if (changes.length > 0) throw new TypeError(`${service} is to be asked this under a lease`);
       return { result: outcomeOf(result) };
@@ -142,18 +147,17 @@ export class HostDecisions {
   }
 
   /** A client was silent for too long. */
-  expire(lease: string): Decide<Consequences> {
+  expire(lease: string): Decide<With<null>> {
     return (tables, facts) => this.#end(tables, lease, facts);
   }
 
   /** A node gives its lease back. */
-  leave(lease: string, caller: string | null): Decide<Consequences> {
-    return (tables, facts) =>
-      leaseOf(tables, lease)?.path === caller ? this.#end(tables, lease, facts) : { result: NOTHING };
+  leave(lease: string, caller: string | null): Decide<With<null>> {
+    return (tables, facts) => (leaseOf(tables, lease)?.path === caller ? this.#end(tables, lease, facts) : only(null));
   }
 
   /** The host's own node ends. */
-  leaveAll(path: string): Decide<Consequences> {
+  leaveAll(path: string): Decide<With<null>> {
     return (tables, facts) => {
       const own = Array.from(allLeases(tables)).find(([, lease]) => lease.path === path);
       return this.#end(tables, own?.[0] ?? "", facts);
@@ -168,17 +172,17 @@ export class HostDecisions {
     };
   }
 
-  ring({ service, key }: ServiceAlarm): Decide<Consequences> {
+  ring({ service, key }: ServiceAlarm): Decide<With<null>> {
     return (tables, facts) => {
       const { changes = [], result } = this.#stepsOf(service).rang(tables, key, facts);
       const { changes: tells, consequences } = follow(tables, service, result, facts);
-      return { changes: [...changes, ...tells], result: consequences };
+      return { changes: [...changes, ...tells], result: { consequences, result: null } };
     };
   }
 
   /** Each service takes back what it kept of the lease. */
-  #end(tables: Tables, lease: string, facts: Facts): Decided<Consequences> {
-    if (leaseOf(tables, lease) === undefined) return { result: NOTHING };
+  #end(tables: Tables, lease: string, facts: Facts): Decided<With<null>> {
+    if (leaseOf(tables, lease) === undefined) return only(null);
     const parts = Array.from(this.#services, ([service, steps]) => {
       const { changes = [], result: step } = steps.left(tables, lease, facts);
       const notices = step.notices.filter((notice) => notice.lease !== lease);
@@ -187,10 +191,13 @@ export class HostDecisions {
     return {
       changes: [...parts.flatMap(({ own, changes }) => [...own, ...changes]), ...endLease(tables, lease)],
       result: {
-        notices: parts.flatMap(({ consequences }) => consequences.notices),
-        own: parts.flatMap(({ consequences }) => consequences.own),
-        alarms: parts.flatMap(({ consequences }) => consequences.alarms),
-        ended: [lease],
+        result: null,
+        consequences: {
+          notices: parts.flatMap(({ consequences }) => consequences.notices),
+          own: parts.flatMap(({ consequences }) => consequences.own),
+          alarms: parts.flatMap(({ consequences }) => consequences.alarms),
+          ended: [lease],
+        },
       },
     };
   }
@@ -209,26 +216,26 @@ function follow(
   { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
   facts: Facts,
 ): { readonly changes: readonly Change[]; readonly consequences: Consequences } {
-  const told = notices.flatMap((notice) => toldOf(tables, service, notice, facts));
-  const own = notices.filter(({ lease }) => lease === STORE_HOST);
-  return {
-    changes: told.map(({ change }) => change),
-    consequences: {
-      notices: told.map(({ notice }) => notice),
-      own: own.map(({ content }) => ({ service, content })),
-      alarms: alarms.map((alarm) => ({ ...alarm, service })),
-      ended: [],
-    },
-  };
+  if (notices.length + alarms.length === 0) return { changes: [], consequences: NOTHING };
+  const changes: Change[] = [];
+  const told: Notice<Told>[] = [];
+  const own: Push[] = [];
+  for (const { lease, content } of notices) {
+    if (lease === STORE_HOST) own.push({ service, content });
+    for (const change of tell(tables, lease, { service, content }, facts)) {
+      changes.push(change);
+      told.push({ lease, content: { number: Number(change.key), service, content } });
+    }
+  }
+  const named = alarms.map(({ key, afterMs }) => ({ service, key, afterMs }));
+  return { changes, consequences: { notices: told, own, alarms: named, ended: NOTHING.ended } };
+}
+
+/** A decision that changes nothing. */
+function only<Result>(result: Result): Decided<With<Result>> {
+  return { result: { consequences: NOTHING, result } };
 }
 
 function outcomeOf({ answer, refusal }: Step<unknown, unknown>): Outcome {
   return refusal === undefined ? { status: "answered", answer } : { status: "refused", refusal };
-}
-
-function toldOf(tables: Tables, service: string, { lease, content }: Notice<unknown>, facts: Facts) {
-  return tell(tables, lease, { service, content }, facts).map((change) => ({
-    change,
-    notice: { service, content, lease, number: Number(change.key) },
-  }));
 }

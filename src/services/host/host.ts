@@ -4,6 +4,7 @@
  *
  * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing.
  * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
+ * HS3. An alarm that a decision has set anew does not ring at its old time, also before that decision counts.
  */
 import { LeaseBook } from "../../../machines/log/lease-book.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
@@ -16,7 +17,7 @@ import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
 import type { Timer } from "../../time/clock.js";
 import type { Gone, hostContract, Opened, Opening, Renewal, Unsure } from "./host-contract.js";
-import { type Consequences, HostDecisions, type Machine, type ServiceAlarm } from "./host-decisions.js";
+import { type Consequences, HostDecisions, type Machine, type ServiceAlarm, type With } from "./host-decisions.js";
 import { Messenger } from "./messenger.js";
 import { StorePushes } from "./store-pushes.js";
 
@@ -45,6 +46,8 @@ export class Host {
   readonly #leases: LeaseBook;
   readonly #look: Alarm;
   readonly #alarms = new Map<string, Timer>();
+  /** Changes of alarms that are decided, and do not count yet. */
+  readonly #unconfirmed = new Set<readonly ServiceAlarm[]>();
   readonly #forget: (() => void)[] = [];
   #isOpen = true;
 
@@ -104,9 +107,9 @@ export class Host {
     propose: (proposed, { caller }) =>
       this.#ifSure(async () => {
         this.#heard(proposed);
-        const { result, ...rest } = await this.#port.term.decide(this.#decisions.propose(proposed, caller));
-        this.#follow(rest);
-        return result ?? GONE;
+        const decided = proposed.proposals.map((each) => this.#decide(this.#decisions.propose(proposed, each, caller)));
+        const outcomes = await Promise.all(decided);
+        return outcomes.every((outcome) => outcome !== null) ? { status: "decided", outcomes } : GONE;
       }),
     ask: (asked, { caller }) => this.#ifSure(() => this.#port.term.decide(this.#decisions.ask(asked, caller))),
     leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
@@ -119,10 +122,8 @@ export class Host {
 
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
     const leaseMs = this.#lengthFor(wantedMs);
-    const opened = await this.#port.term.decide(this.#decisions.open({ boot, attempt, path, leaseMs }));
-    const { result, ...consequences } = opened;
+    const result = await this.#decide(this.#decisions.open({ boot, attempt, path, leaseMs }));
     if (result === null) return GONE;
-    this.#follow(consequences);
     this.#add(result.lease, path, result.leaseMs);
     return { status: "opened", ...result };
   }
@@ -150,9 +151,26 @@ export class Host {
     return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), LENGTHENING_MAX * leaseMs);
   }
 
-  async #end(decide: Decide<Consequences>): Promise<Gone> {
-    this.#follow(await this.#port.term.decide(decide));
+  async #end(decide: Decide<With<null>>): Promise<Gone> {
+    await this.#decide(decide);
     return GONE;
+  }
+
+  /** Decides, and does what follows once that counts. */
+  async #decide<Result>(decide: Decide<With<Result>>): Promise<Result> {
+    let alarms: readonly ServiceAlarm[] = [];
+    try {
+      const { consequences, result } = await this.#port.term.decide((tables, facts) => {
+        const decided = decide(tables, facts);
+        ({ alarms } = decided.result.consequences);
+        if (alarms.length > 0) this.#unconfirmed.add(alarms);
+        return decided;
+      });
+      this.#follow(consequences);
+      return result;
+    } finally {
+      if (alarms.length > 0) this.#unconfirmed.delete(alarms);
+    }
   }
 
   #add(lease: string, path: string | null, leaseMs: number): void {
@@ -171,7 +189,7 @@ export class Host {
       this.#leases.forget(lease);
       this.#messenger.delete(lease);
     }
-    for (const { lease, ...notice } of notices) this.#messenger.tell(lease, notice);
+    for (const { lease, content } of notices) this.#messenger.tell(lease, content);
     for (const notice of own) this.#pushes.take(notice);
     for (const alarm of alarms) this.#set(alarm);
   }
@@ -200,11 +218,21 @@ export class Host {
     if (present !== undefined) clock.clearTimeout(present);
     this.#alarms.delete(name);
     if (alarm.afterMs === null || !this.#isOpen) return;
-    const ring = (): void => {
-      this.#alarms.delete(name);
-      this.#end(this.#decisions.ring(alarm)).catch(unlessOver);
-    };
-    this.#alarms.set(name, clock.setTimeout(ring, alarm.afterMs));
+    this.#alarms.set(
+      name,
+      clock.setTimeout(() => this.#ring(name, alarm), alarm.afterMs),
+    );
+  }
+
+  #ring(name: string, { service, key }: ServiceAlarm): void {
+    this.#alarms.delete(name);
+    const later = { service, key, afterMs: BUSY_MS };
+    const isSame = (other: ServiceAlarm): boolean => other.key === key && other.service === service;
+    for (const alarms of this.#unconfirmed) if (alarms.some(isSame)) return this.#set(later); // HS3
+    this.#decide(this.#decisions.ring(later)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
+      else if (!this.#alarms.has(name)) this.#set(later);
+    });
   }
 }
 

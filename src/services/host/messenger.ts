@@ -1,10 +1,11 @@
 /**
- * Tells clients what became of what they wait for: by calls of the host to their nodes, each with all that its client has not
+ * Tells clients what became of what they wait for: by calls of the host to their nodes, each with what its client has not
  * confirmed, repeated until it does. Whoever cannot be reached, as the older process at a path, hears it with its next renewal.
  *
  * Pushes go with them, but only the latest are kept for whoever does not answer: their clients find out what is missing, and ask.
  */
 import type { Told } from "../../../machines/leases/lease-tables.js";
+import { bytesOfData } from "../../../machines/plain-data.js";
 import type { Clock } from "../../time/clock.js";
 import { clientContract, type Push, type Telling } from "./host-contract.js";
 
@@ -29,16 +30,17 @@ export interface SizedPush extends Push {
 interface Recipient {
   readonly lease: string;
   readonly path: string;
-  notices: readonly Told[];
-  pushes: readonly SizedPush[];
+  notices: Told[];
+  pushes: SizedPush[];
   isBusy: boolean;
 }
 
 const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
 const REPEAT_NOTICE_MS = 500;
 
-/** What the pushes in one call take together: it fits into a message. */
+/** What the pushes in one call take together, and the notices: both fit into a message. */
 export const PUSH_BYTES_MAX = 131_072;
+const NOTICES_BYTES_MAX = 131_072;
 /** Pushes that wait for one client. */
 const PUSHES_MAX = 256;
 
@@ -63,7 +65,7 @@ export class Messenger {
   tell(lease: string, notice: Told): void {
     const recipient = this.#recipients.get(lease);
     if (recipient === undefined) return;
-    recipient.notices = [...recipient.notices, notice];
+    recipient.notices.push(notice);
     if (!recipient.isBusy) void this.#deliver(recipient);
   }
 
@@ -71,14 +73,14 @@ export class Messenger {
   push(lease: string, push: SizedPush): void {
     const recipient = this.#recipients.get(lease);
     if (recipient === undefined) return;
-    keep(recipient, [...recipient.pushes, push]);
+    if (recipient.pushes.push(push) > PUSHES_MAX) recipient.pushes.shift();
     if (!recipient.isBusy) void this.#deliver(recipient);
   }
 
   /** The client has all up to this number. */
   confirmed(lease: string, number: number): void {
     const recipient = this.#recipients.get(lease);
-    if (recipient === undefined || recipient.notices.length === 0) return;
+    if (recipient === undefined || (recipient.notices[0]?.number ?? Infinity) > number) return;
     recipient.notices = recipient.notices.filter((notice) => notice.number > number);
   }
 
@@ -95,13 +97,14 @@ export class Messenger {
   }
 
   async #tell(recipient: Recipient): Promise<boolean> {
-    const { lease, path, notices } = recipient;
+    const { lease, path } = recipient;
+    const notices = firstNotices(recipient.notices);
     const sized = takePushes(recipient);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
     const isTaken = await this.#port.call(path, clientContract.tell, telling, CALL).catch(() => false);
     if (isTaken) this.confirmed(lease, notices.at(-1)?.number ?? 0);
-    else keep(recipient, [...sized, ...recipient.pushes]);
+    else recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
     return isTaken;
   }
 
@@ -110,8 +113,12 @@ export class Messenger {
   }
 }
 
-function keep(recipient: Recipient, pushes: readonly SizedPush[]): void {
-  recipient.pushes = pushes.slice(-PUSHES_MAX);
+/** As many as fit into one message, one at least. */
+export function firstNotices(notices: readonly Told[]): readonly Told[] {
+  let bytes = 0;
+  const isTooMany = (notice: Told): boolean => (bytes += bytesOfData(notice)) > NOTICES_BYTES_MAX;
+  const tooMany = notices.length < 2 ? -1 : notices.findIndex(isTooMany);
+  return notices.slice(0, tooMany === -1 ? notices.length : Math.max(1, tooMany));
 }
 
 /** As many as fit into one call. */

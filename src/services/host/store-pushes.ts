@@ -34,8 +34,8 @@ export class StorePushes {
     for (const { lease, content } of pushes) {
       const bytes = PUSH_OVERHEAD_BYTES + bytesOfData(content.changes);
       const fits = bytes <= PUSH_BYTES_MAX;
-      const told = { service: STORE, content: fits ? content : withoutChanges(content) };
-      this.#messenger.push(lease, { ...told, bytes: fits ? bytes : PUSH_OVERHEAD_BYTES });
+      const told = fits ? content : withoutChanges(content);
+      this.#messenger.push(lease, { service: STORE, content: told, bytes: fits ? bytes : PUSH_OVERHEAD_BYTES });
     }
   }
 }

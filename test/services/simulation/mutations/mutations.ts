@@ -45,7 +45,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
       {
         file: HOST,
         find: "import type { StoreOptions }",
-        replace: 'import type { Told } from "../../machines/leases/lease-tables.js";\nimport type { StoreOptions }',
+        replace: 'import type { Told } from "../../../machines/leases/lease-tables.js";\nimport type { StoreOptions }',
       },
     ],
   },
