@@ -77,7 +77,7 @@ export type { Decide, Decided } from "./log/decisions.js";
 export type { ElectOptions, Election } from "./log/elect.js";
 export type { Asker, HostedMachine, HostMachineOptions } from "./log/host-machine.js";
 export type { Leader, WatchLeaderOptions } from "./log/leader.js";
-export type { Log, LogReader, OpenLog } from "./log/log.js";
+export type { Author, Log, LogReader, OpenLog } from "./log/log.js";
 export type { MemoryLogOptions } from "./log/memory-log.js";
 export type { ResignOptions, Term } from "./log/term.js";
 export type { Clock, Random, Timer } from "./time/clock.js";

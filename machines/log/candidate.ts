@@ -79,6 +79,8 @@ export class Candidate<Content> {
   #sinceMs = 0;
   /** How long it waits for an answer to its question; null until that is drawn. */
   #waitMs: number | null = null;
+  /** The place whose last record is of a writer that is certainly not sure any more. */
+  #deserted: Place | null = null;
   /** When each claim was sent that may still count, by its term. */
   readonly #claims = new Map<number, number>();
 
@@ -113,6 +115,12 @@ export class Candidate<Content> {
   /** Somebody has shown a higher term elsewhere: the next claim is above it. */
   outranked(term: number): void {
     this.#termMin = Math.max(this.#termMin, term + 1); // L2
+  }
+
+  /** The engine takes the writer of the last record that counts for gone: others may claim, unless it writes again first. */
+  deserted(): void {
+    this.#deserted = this.#place;
+    if (this.#holding?.sent.length === 0) this.#holding.asked();
   }
 
   /** The log is read anew. Returns own records of which nobody knows whether they count. */
@@ -212,7 +220,7 @@ export class Candidate<Content> {
   /** Nobody holds the log, or only this one did before the log was read anew. */
   get #isVacant(): boolean {
     const { holder } = this.#place;
-    return holder === "" || holder === this.#options.id;
+    return holder === "" || holder === this.#options.id || this.#deserted === this.#place;
   }
 
   #readAsk({ by }: AskRecord, nowMs: number): Reading<Content> {

@@ -7,7 +7,7 @@
 import type { ResignRecord, WriteRecord } from "./record.js";
 
 /** How much faster one clock may run than another. */
-const CLOCK_DRIFT = 0.02;
+export const CLOCK_DRIFT = 0.02;
 
 /** What a holder has written, with whatever the runtime keeps of it. */
 export interface Sent<Content> {

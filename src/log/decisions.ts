@@ -57,13 +57,15 @@ export class Decisions {
   /** Those that were written and have not come back. */
   #written = 0;
   #token: number;
+  /** The latest token when the turn began. */
+  #takenToken: number;
   #wallMs: number;
   readonly #nextToken = (): number => ++this.#token;
 
   /** `token` and `wallMs` are the latest of the log. */
   constructor(port: DecisionsPort, { token, wallMs }: { readonly token: number; readonly wallMs: number }) {
     this.#port = port;
-    this.#token = token;
+    this.#token = this.#takenToken = token;
     this.#wallMs = wallMs;
   }
 
@@ -82,10 +84,16 @@ export class Decisions {
   take(): Turn {
     const turn = { decisions: this.#decisions, waiting: this.#waiting, token: this.#token, wallMs: this.#now() };
     this.#written += this.#waiting.length;
+    this.#takenToken = this.#token;
     this.#decisions = [];
     this.#waiting = [];
     this.#bytes = RECORD_OVERHEAD_BYTES;
     return turn;
+  }
+
+  /** Whether the next holder has to know of this turn. */
+  get hasChanges(): boolean {
+    return this.#decisions.length > 0 || this.#token !== this.#takenToken;
   }
 
   get isEmpty(): boolean {

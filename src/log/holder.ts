@@ -24,6 +24,8 @@ export interface HolderPort {
   readonly tables: LogTables;
   readonly snapshots: SnapshotHistory;
   append(bytes: Uint8Array): void;
+  /** That of the open log, if it has one. */
+  readonly confirm: ((confirmed: () => void) => void) | null;
 }
 
 const NOTHING = new Uint8Array(0);
@@ -38,6 +40,8 @@ export class Holder {
   #isOver = false;
   /** A part of it has not come back. */
   #isPartOpen = false;
+  /** Turns that changed nothing and wait for the engine's word instead of a record, oldest first. */
+  readonly #reads = new Set<readonly Waiting[]>();
 
   constructor(port: HolderPort, holding: Holding<Outgoing>, place: Place) {
     this.#port = port;
@@ -50,7 +54,7 @@ export class Holder {
       recordBytesMax,
       decisionsMax,
       nextIndex: () => holding.nextIndex,
-      flush: () => this.flush(),
+      flush: () => this.#endTurn(),
     };
     this.decisions = new Decisions(decisionsPort, place);
   }
@@ -59,6 +63,19 @@ export class Holder {
   flush(): void {
     const { decisions, waiting, ...facts } = this.decisions.take();
     this.#write({ decisions, snapshot: null }, facts, waiting);
+  }
+
+  /** What was read behind a record that is under way counts only with that, and so follows it as a record. */
+  #endTurn(): void {
+    const { confirm } = this.#port;
+    if (confirm === null || this.decisions.hasChanges || this.holding.sent.length > 0) return this.flush();
+    const { waiting } = this.decisions.take();
+    this.#reads.add(waiting);
+    confirm(() => this.#confirmed(waiting)); // L3
+  }
+
+  #confirmed(read: readonly Waiting[]): void {
+    if (this.#reads.delete(read)) this.decisions.returned(read);
   }
 
   /** Writes these again, as they are. */
@@ -77,6 +94,7 @@ export class Holder {
 
   /** A record of its own came back and counts. */
   returned({ waiting, isPart }: Outgoing): void {
+    for (const read of this.#reads) this.#confirmed(read);
     this.decisions.returned(waiting);
     if (isPart) this.#port.clock.defer(() => this.#partReturned());
     else this.#goOn();
@@ -100,7 +118,9 @@ export class Holder {
     this.#isOver = true;
     const written = lost.flatMap(({ content }) => content.waiting);
     for (const each of written) each.fail(new TermOverError(this.#port.name, status));
-    for (const each of this.decisions.take().waiting) each.fail(new TermOverError(this.#port.name, "notStarted"));
+    const unwritten = [...this.#reads, this.decisions.take().waiting].flat();
+    this.#reads.clear();
+    for (const each of unwritten) each.fail(new TermOverError(this.#port.name, "notStarted"));
   }
 
   #write(content: Content, facts: Pick<WriteRecord, "token" | "wallMs">, waiting: readonly Waiting[]): void {

@@ -4,6 +4,8 @@
  * LG1. All readers of a log get the same records in the same order, and each of them everything that is left of it. What is
  *      appended comes back in that order, or is lost; it may come late, and more than once.
  * L8. A reader that has missed anything, or whose log is not what it read, is told to begin anew, before it gets more.
+ * LG2. An engine that vouches loses nothing that was appended, and no author is gone for anybody while it is sure for itself. Of
+ *      one reader's records, the author of a later one is not gone before that of an earlier one.
  */
 
 /** Keeps logs, each under its name. */
@@ -15,6 +17,11 @@ export interface Log {
   readonly silenceMs: number;
   /** How long what a process holds is kept for it without a word, milliseconds, unless somebody wants it otherwise. */
   readonly leaseMs: number;
+  /**
+   * The engine knows who lives, and names the `Author` of each record: holders write nothing to show that they are there, and
+   * candidates do not ask. @default false
+   */
+  readonly vouches?: boolean;
   /** Largest record, bytes. */
   readonly recordBytesMax: number;
   /**
@@ -24,10 +31,22 @@ export interface Log {
   open(name: string, reader: LogReader): OpenLog;
 }
 
+/** Whoever appended a record, as an engine that vouches knows it at this moment. */
+export interface Author {
+  /** It is this reader, and nobody takes it for gone. */
+  readonly isSure: boolean;
+  /** It is not sure, and never will be again. */
+  readonly isGone: boolean;
+}
+
 /** Is never called from within a call to the log. */
 export interface LogReader {
   /** `sequence` grows from one to the next. The bytes are the reader's. */
-  record(bytes: Uint8Array, sequence: number): void;
+  record(bytes: Uint8Array, sequence: number, author?: Author): void;
+  /** An author may have become sure, unsure or gone. */
+  reconsider?(): void;
+  /** Whether it holds the log: an engine with a leader of its own moves that here. */
+  readonly isHolder?: boolean;
   /**
    * All that there was has been read. `doubtMs`: how long somebody may still be sure to hold an earlier log of this name,
    * milliseconds.
@@ -42,6 +61,8 @@ export interface LogReader {
 export interface OpenLog {
   /** Never blocks nor throws for an outage; nothing tells whether the record has arrived, but its coming back. */
   append(record: Uint8Array): void;
+  /** Calls back when the reader has got all that anybody had got before this call, unless it begins anew first. Writes nothing. */
+  confirm?(confirmed: () => void): void;
   /** Removes all records before the one of this sequence, which is the first from now on. */
   truncate(sequence: number): void;
   /** Somebody knows of records that this reader has not got: has the log look whether it is still what was read. */

@@ -7,7 +7,7 @@ import { Alarm } from "../time/alarm.js";
 import type { Clock, Random } from "../time/clock.js";
 import type { Decide } from "./decisions.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
-import type { Log, LogReader, OpenLog } from "./log.js";
+import type { Author, Log, LogReader, OpenLog } from "./log.js";
 import { type Content, decodeRecord, encodeRecord } from "./record-codec.js";
 import { Replica } from "./replica.js";
 import { SnapshotHistory } from "./snapshots.js";
@@ -38,6 +38,8 @@ export class Member implements LogReader {
   readonly #log: OpenLog;
   #snapshots: SnapshotHistory;
   #holder: Holder | null = null;
+  /** Of the last record that counts, where the engine vouches. */
+  #author: Author | undefined;
   /** Nothing was read since the log began anew. */
   #isUnread = true;
   /** What it knows is wrong, until the log begins anew. */
@@ -49,7 +51,8 @@ export class Member implements LogReader {
     this.#options = options;
     const { log, name, id, candidate, clock, snapshotEvery } = options;
     const courtesyMs = log.silenceMs === Infinity ? COURTESY_MS : log.silenceMs / 10;
-    this.#candidate = new Candidate({ id, name: candidate, silenceMs: log.silenceMs, courtesyMs });
+    const silenceMs = log.vouches === true ? Infinity : log.silenceMs;
+    this.#candidate = new Candidate({ id, name: candidate, silenceMs, courtesyMs });
     this.#snapshots = new SnapshotHistory(snapshotEvery);
     this.#alarm = new Alarm({ clock, wake: (nowMs) => this.#wake(nowMs) });
     this.#log = log.open(name, this);
@@ -76,7 +79,7 @@ export class Member implements LogReader {
 
   /** Whether nobody else can hold the log now. */
   get isSure(): boolean {
-    return this.#candidate.isSure(this.#options.clock.now());
+    return this.#candidate.isSure(this.#options.clock.now()) && this.#author?.isSure !== false; // LG2
   }
 
   /** Whether it has read all that there was. */
@@ -126,7 +129,7 @@ export class Member implements LogReader {
 
   // What the log tells
 
-  record(bytes: Uint8Array, sequence: number): void {
+  record(bytes: Uint8Array, sequence: number, author?: Author): void {
     if (this.#isStale) return;
     const decoded = decodeRecord(bytes);
     if (decoded === null) return;
@@ -135,8 +138,13 @@ export class Member implements LogReader {
     if (this.#isUnread) this.#beginWith(record, content);
     const reading = this.#candidate.read(record, this.#options.clock.now());
     if (reading.verdict === "odd") this.#log.check();
+    if (reading.verdict === "counts") this.#author = author;
     if (reading.verdict === "counts") this.#counted(record, content, { sequence, bytes: bytes.length, reading });
     this.#look();
+  }
+
+  reconsider(): void {
+    if (!this.#isStale) this.#look();
   }
 
   caughtUp(doubtMs: number): void {
@@ -203,7 +211,8 @@ export class Member implements LogReader {
     const { recordBytesMax } = log;
     const { tables } = this.#replica;
     const append = (bytes: Uint8Array): void => this.#log.append(bytes);
-    return { name, clock, recordBytesMax, decisionsMax, tables, snapshots: this.#snapshots, append };
+    const confirm = this.#log.confirm?.bind(this.#log) ?? null;
+    return { name, clock, recordBytesMax, decisionsMax, tables, snapshots: this.#snapshots, append, confirm };
   }
 
   #beginAnew(): void {
@@ -225,6 +234,7 @@ export class Member implements LogReader {
   #look(): void {
     const { clock, changed } = this.#options;
     if (this.#holder !== null && !this.#isStanding) this.resign();
+    if (this.#author?.isGone === true) this.#candidate.deserted();
     const nowMs = clock.now();
     this.#alarm.coverUntil(
       this.#candidate.wakeAtMs(nowMs) <= nowMs ? this.#wake(nowMs) : this.#candidate.wakeAtMs(nowMs),
