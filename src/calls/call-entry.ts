@@ -2,11 +2,12 @@
 import type { CommandState } from "../../machines/command.js";
 import type { Meta, Origin } from "../protocol/messages.js";
 import type { CallSink, Outcome } from "./call.js";
+import type { Payload } from "../protocol/payload.js";
 
 /** What a call says to whomever it goes. */
 export interface CallContent {
   readonly name: string;
-  readonly input: Uint8Array;
+  readonly input: Payload;
   /** Monotonic time at which it expires, milliseconds. */
   readonly deadlineAtMs: number;
   /** Monotonic time after which it is not sent: whoever passes it on must tell its caller so in time. @default its deadline */

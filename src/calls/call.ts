@@ -5,12 +5,12 @@ import type { CommandStatus } from "../../machines/command.js";
 import type { CommandErrorCode } from "../errors.js";
 import { sendableText } from "../protocol/fields.js";
 import type { Meta, Origin } from "../protocol/messages.js";
-import { UNDEFINED_PAYLOAD } from "../protocol/payload.js";
+import { detached, type Payload, payloadBytes, UNDEFINED_PAYLOAD } from "../protocol/payload.js";
 
 /** What a call says to its executor, as the message has it that brought it. */
 export interface Call {
   readonly name: string;
-  readonly input: Uint8Array;
+  readonly input: Payload;
   readonly meta: Meta | null;
   /** Null: the parent made the call, and none led to it. */
   readonly origin: Origin | null;
@@ -38,7 +38,7 @@ export interface Outcome extends HandlerFailure {
   /** Empty when completed. */
   readonly code: CommandErrorCode | "";
   readonly message: string;
-  readonly output: Uint8Array;
+  readonly output: Payload;
 }
 
 export const NOTHING_TOLD: HandlerFailure = { handlerCode: "", retryable: false, details: UNDEFINED_PAYLOAD };
@@ -57,9 +57,9 @@ export interface CallSink {
 
 /** Thousands of them are kept, and an output is all that tells them apart. */
 class Completion implements Outcome {
-  readonly output: Uint8Array;
+  readonly output: Payload;
 
-  constructor(output: Uint8Array) {
+  constructor(output: Payload) {
     this.output = output;
   }
 
@@ -92,15 +92,15 @@ class Completion implements Outcome {
 const NOTHING = new Completion(UNDEFINED_PAYLOAD);
 const SHORT = Array.from({ length: 0x100 }, (_, byte) => new Completion(Uint8Array.of(byte)));
 
-export function completed(output: Uint8Array): Outcome {
+export function completed(output: Payload): Outcome {
   if (output.length > 1) return new Completion(output);
-  return output.length === 0 ? NOTHING : (SHORT[output[0] as number] as Outcome);
+  return output.length === 0 ? NOTHING : (SHORT[payloadBytes(output)[0] as number] as Outcome);
 }
 
 /** With bytes of its own: an answer is a view of all that came with it. */
 export function copyOutcome({ status, code, message, handlerCode, output, retryable, details }: Outcome): Outcome {
   const failure = { handlerCode, retryable, details: new Uint8Array(details) };
-  return { status, code, message, output: new Uint8Array(output), ...failure };
+  return { status, code, message, output: detached(output), ...failure };
 }
 
 export function uncompleted(

@@ -28,6 +28,7 @@ import {
 import type { CommandRun, DownMessage, Message } from "./messages.js";
 import type { Reader } from "./reader.js";
 import { TEXT_BYTES_MAX, type Writer } from "./writer.js";
+import { payloadBytes } from "./payload.js";
 
 /**
  * Its functions write a message, and read what was written. An object of a kind has its properties in the same order
@@ -118,7 +119,7 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
       writer.text(message.commandId);
       writer.text(message.target);
       writer.text(message.name);
-      writer.bin(message.input);
+      writer.bin(payloadBytes(message.input));
       writer.int(message.deadlineMs);
       writer.bool(message.idempotent);
       writer.int(message.minSyncVersion);
@@ -151,7 +152,7 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
     write(writer, message, optionals) {
       writer.text(message.requestId);
       writeFailure(writer, message);
-      writer.bin(message.output);
+      writer.bin(payloadBytes(message.output));
       writeFailureDetails(writer, message, optionals);
     },
     read: (reader, seq, optionals) => ({

@@ -4,6 +4,7 @@
  * Field order on the wire is the order of the layouts in `layouts.ts`.
  */
 import type { Epoch } from "../../machines/epoch.js";
+import type { Payload } from "./payload.js";
 
 /** Versions that this implementation speaks. */
 export const PROTOCOL_VERSION_MIN = 1;
@@ -94,7 +95,7 @@ export interface CommandRun extends Sequenced {
   /** Path below the receiver, or empty for the receiver itself. */
   readonly target: string;
   readonly name: string;
-  readonly input: Uint8Array;
+  readonly input: Payload;
   /** Time left, milliseconds, recomputed at every hop. */
   readonly deadlineMs: number;
   readonly idempotent: boolean;
@@ -119,7 +120,7 @@ export interface CommandReply extends Sequenced {
   readonly code: string;
   readonly message: string;
   readonly handlerCode: string;
-  readonly output: Uint8Array;
+  readonly output: Payload;
   readonly retryable: boolean;
   readonly details: Uint8Array;
 }
@@ -234,7 +235,7 @@ export interface StatusRequest extends Sequenced {
   readonly kind: "status.request";
   readonly requestId: string;
   readonly name: string;
-  readonly input: Uint8Array;
+  readonly input: Payload;
   readonly deadlineMs: number;
   readonly meta: Meta | null;
   /** Null: the child itself made the call, and none led to it. */
@@ -250,7 +251,7 @@ export interface StatusCall extends Sequenced {
   /** From the root. */
   readonly path: string;
   readonly name: string;
-  readonly input: Uint8Array;
+  readonly input: Payload;
   readonly deadlineMs: number;
   readonly idempotent: boolean;
   readonly meta: Meta | null;
@@ -332,7 +333,7 @@ export interface ReadySubtree extends Sequenced {
 export interface CompleteCommand extends Sequenced {
   readonly kind: "complete.command";
   readonly commandId: string;
-  readonly output: Uint8Array;
+  readonly output: Payload;
 }
 
 export interface CompleteShutdown extends Sequenced {

@@ -7,6 +7,7 @@
 import { UnsupportedPayloadError } from "../errors.js";
 import { isBytes, isDate } from "../realms.js";
 import { packr } from "./msgpack.js";
+import { PayloadCopy } from "./payload-copy.js";
 import { decodeValue } from "./payload-decoder.js";
 import { PayloadEncoder } from "./payload-encoder.js";
 import { survey } from "./well-formed.js";
@@ -15,6 +16,9 @@ const sent = new PayloadEncoder();
 const kept = new PayloadEncoder();
 
 const PAYLOADS = { allowTimestamps: true };
+
+/** An input or a result on its way. */
+export type Payload = Uint8Array | PayloadCopy;
 
 /** Zero bytes stand for undefined. */
 export const UNDEFINED_PAYLOAD = new Uint8Array(0);
@@ -34,6 +38,28 @@ export function encodeKept(value: unknown, field: string): Uint8Array {
   return encodeBy(kept, value, field);
 }
 
+/**
+ * Copies a list or map of plain JSON that takes `copyBytesMax` at most, and encodes anything else.
+ *
+ * @throws UnsupportedPayloadError
+ */
+export function toPayload(value: unknown, field: "input" | "result", copyBytesMax: number): Payload {
+  const encoder = field === "input" ? sent : kept;
+  if (copyBytesMax <= 0 || typeof value !== "object" || value === null) return encodeBy(encoder, value, field);
+  const copy = new PayloadCopy(value, field, copyBytesMax);
+  return copy.length <= copyBytesMax ? copy : encodeBy(encoder, copy.value, field);
+}
+
+/** As it is written on the wire. */
+export function payloadBytes(payload: Payload): Uint8Array {
+  return payload instanceof PayloadCopy ? encodePayload(payload.value, "payload") : payload;
+}
+
+/** To be kept: bytes are a view of all that came with them. */
+export function detached(payload: Payload): Payload {
+  return payload instanceof PayloadCopy ? payload : new Uint8Array(payload);
+}
+
 function encodeBy(encoder: PayloadEncoder, value: unknown, field: string): Uint8Array {
   if (value === undefined) return UNDEFINED_PAYLOAD;
   const encoded = encoder.encode(value);
@@ -46,13 +72,14 @@ function encodeBy(encoder: PayloadEncoder, value: unknown, field: string): Uint8
  *
  * @throws UnsupportedPayloadError when the bytes are no payload
  */
-export function decodePayload(bytes: Uint8Array, field: string): unknown {
-  if (bytes.length === 0) return undefined;
+export function decodePayload(payload: Payload, field: string): unknown {
+  if (payload instanceof PayloadCopy) return payload.read();
+  if (payload.length === 0) return undefined;
   try {
-    return decodeValue(bytes);
+    return decodeValue(payload);
   } catch {
     // Other types, no payload, or names that cannot be set since somebody has frozen what all objects inherit.
-    return decodeRarely(bytes, field);
+    return decodeRarely(payload, field);
   }
 }
 

@@ -19,6 +19,7 @@ import {
 } from "./fields.js";
 import type { CompleteCommand, UpMessage } from "./messages.js";
 import { TEXT_BYTES_MAX } from "./writer.js";
+import { payloadBytes } from "./payload.js";
 
 /** Headers of a text and a payload. */
 const COMPLETION_REST_BYTES = 2 * 5;
@@ -80,7 +81,7 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
     write(writer, message, optionals) {
       writer.text(message.requestId);
       writer.text(message.name);
-      writer.bin(message.input);
+      writer.bin(payloadBytes(message.input));
       writer.int(message.deadlineMs);
       writeMeta(writer, message.meta);
       writeProvenance(writer, message, optionals);
@@ -104,7 +105,7 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
       writer.text(message.requestId);
       writer.text(message.path);
       writer.text(message.name);
-      writer.bin(message.input);
+      writer.bin(payloadBytes(message.input));
       writer.int(message.deadlineMs);
       writer.bool(message.idempotent);
       writeMeta(writer, message.meta);
@@ -215,7 +216,7 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
   "complete.command": {
     write(writer, message) {
       writer.text(message.commandId);
-      writer.bin(message.output);
+      writer.bin(payloadBytes(message.output));
     },
     read: (reader, seq) => ({ kind: "complete.command", seq, commandId: readId(reader), output: reader.bin() }),
   },

@@ -10,7 +10,7 @@ test("keeps an answer without the frame that it came in", () => {
   frame.fill(0);
   const output = memory.recall("call", 1)?.output;
   expect(output).toEqual(new Uint8Array([7, 7, 7]));
-  expect(output?.buffer.byteLength).toBe(3);
+  expect(output).toHaveProperty("buffer.byteLength", 3);
 });
 
 const failure = (details: Uint8Array) =>

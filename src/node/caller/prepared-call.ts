@@ -16,7 +16,7 @@ import {
 import { isMeta } from "../../protocol/fields.js";
 import type { Meta, Origin } from "../../protocol/messages.js";
 import { assertPath } from "../../protocol/path.js";
-import { encodePayload } from "../../protocol/payload.js";
+import { toPayload } from "../../protocol/payload.js";
 import type { NodeCore } from "../core/core.js";
 import type { CommandOptions, RetryOptions } from "../options/calls.js";
 import { assertCommandName } from "../options/commands.js";
@@ -69,7 +69,7 @@ export function prepareCall(
   const call: PreparedCall = {
     key: options.commandId ?? null,
     name,
-    input: encodePayload(input, "input"),
+    input: toPayload(input, "input", core.copyBytesMax()),
     startedAtMs: nowMs,
     deadlineAtMs: nowMs + timeoutMs,
     idempotent: flag("idempotent", idempotent),

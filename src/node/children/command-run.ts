@@ -2,6 +2,7 @@
 import { type CallContent, type OutgoingCall, timeLeftMs } from "../../calls/call-entry.js";
 import type { CommandRun, Meta, Origin } from "../../protocol/messages.js";
 import type { NodeCore } from "../core/core.js";
+import type { Payload } from "../../protocol/payload.js";
 
 export function toCommandRun(call: Omit<OutgoingCall, "sink">, core: NodeCore): CommandRun {
   return new OutgoingRun(call, core);
@@ -32,7 +33,7 @@ class OutgoingRun implements CommandRun {
     return this.#content.name;
   }
 
-  get input(): Uint8Array {
+  get input(): Payload {
     return this.#content.input;
   }
 

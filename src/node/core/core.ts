@@ -14,6 +14,9 @@ import { NodeEmitter } from "./events.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
+/** Of the largest ones; 16 kB each by default. */
+const COPIES_IN_A_FRAME = 64;
+
 const NO_BYTES = new Uint8Array(0);
 
 const SILENT: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
@@ -111,6 +114,13 @@ export class NodeCore {
   /** Names the node, which is told what its parts cannot deal with. */
   ownedBy(owner: CoreOwner): void {
     this.#owner = owner;
+  }
+
+  /** Up to this size, bytes, inputs and results are copied instead of encoded; none where frames leave the thread. */
+  copyBytesMax(): number {
+    const { transport } = this.options;
+    // A copy knows its size only roughly: far below the limit that does not matter.
+    return transport.route === undefined ? 0 : Math.floor(transport.maxPayloadBytes / COPIES_IN_A_FRAME);
   }
 
   /** Where to publish frames to a subject that many go to. */

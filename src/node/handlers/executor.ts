@@ -20,7 +20,7 @@ import { KnownCalls } from "../../calls/known-calls.js";
 import { Registry } from "../../calls/registry.js";
 import { textOf, toError } from "../../mishaps.js";
 import type { Meta, Origin } from "../../protocol/messages.js";
-import { decodePayload, encodeKept, encodePayload } from "../../protocol/payload.js";
+import { decodePayload, type Payload, toPayload, encodePayload } from "../../protocol/payload.js";
 import { Alarm, type AlarmPort } from "../../time/alarm.js";
 import type { Clock } from "../../time/clock.js";
 import type { NodeCore } from "../core/core.js";
@@ -428,7 +428,7 @@ export class Executor implements AlarmPort {
 
   #encodeResult(entry: Entry, result: unknown): Outcome {
     try {
-      const output = encodeKept(result, "result");
+      const output = toPayload(result, "result", this.#core.copyBytesMax());
       if (output.length <= this.#core.maxBodyBytes()) return completed(output);
       return uncompleted("failed", "RESULT_NOT_SENDABLE", `the result of ${output.length} bytes exceeds the transport`);
     } catch (error) {
@@ -468,7 +468,7 @@ export class InvalidResult extends Error {}
 /** A handler refuses its input with this; the call counts as not started. */
 export class InvalidInput extends Error {}
 
-function decodeInput(input: Uint8Array): unknown {
+function decodeInput(input: Payload): unknown {
   try {
     return decodePayload(input, "input");
   } catch (error) {
