@@ -96,10 +96,7 @@ const untilMended: Check = async (tree, shoot) => {
   await tree.calm();
   expect(tree.ends.filter((end) => !ENDS.test(end))).toEqual([]);
   if (await tree.serves()) return;
-  tree.node("shop").fail("for the sake of another session");
-  tree.node("shop.a").fail("for the sake of another session");
-  await tree.world.run(1);
-  await tree.isWhole();
+  await tree.renewSessions();
   expect(await tree.serves()).toBe(true);
 };
 

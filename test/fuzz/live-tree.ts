@@ -146,6 +146,13 @@ export class LiveTree {
     return this.world.until(() => this.isSynchronized(), "the tree is SYNCHRONIZED", RECOVERY_MS);
   }
 
+  /** Each node has to fail for that: a parent that does leaves its healthy children their sessions. */
+  async renewSessions(): Promise<void> {
+    for (const path of PATHS) this.node(path).fail("for the sake of another session");
+    await this.world.run(1);
+    await this.isWhole();
+  }
+
   /** Whether calls get through. */
   async serves(): Promise<boolean> {
     const outcomes = await this.world.settle(Promise.all(this.#round()), 2 * CALL_TIMEOUT_MS);

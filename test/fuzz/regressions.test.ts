@@ -1,5 +1,6 @@
 /** What the fuzzer found, each as the few frames that it came down to. */
 import { expect, test } from "vitest";
+import { REASON_DRAINING } from "../../src/protocol/messages.js";
 import { type Knowledge, knowledgeOf } from "./knowledge.js";
 import { LiveTree } from "./live-tree.js";
 import { said } from "./speech.js";
@@ -69,5 +70,16 @@ test("an offer in the name of a parent with the greatest of all epochs does not 
   broker.publish("ft.local.down.shop.a", said("", "init.open", offer));
   await tree.world.run(20_000);
   expect(tree.node("shop.a").status.dropped).toHaveProperty("impossible epoch", 1);
+  await expectMended(tree);
+});
+
+test("a leaf in whose name somebody said that it drains serves again in its next session", async () => {
+  const tree = await LiveTree.grow(1);
+  await tree.calm();
+  await tree.world.run(5_000);
+  const { session } = knowledgeOf(tree.world.wire, "", "shop.a.x");
+  tree.world.broker.publish("ft.local.up.shop.a.x", said(session, "status.report", { reasons: REASON_DRAINING }));
+  expect(await tree.serves()).toBe(false);
+  await tree.renewSessions();
   await expectMended(tree);
 });
