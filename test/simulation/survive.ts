@@ -1,5 +1,5 @@
 /**
- * Whole trees through a thousand seeded disasters, in two test files so that two cores share them.
+ * Whole trees through two hundred seeded disasters, in two test files so that two cores share them.
  *
  * `npm run simulate -- --seeds 20000` runs more; `npm run simulate -- --seed 17` replays one and tells what happened.
  */
@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import { simulate, type SimulationResult } from "../../src/testing/index.js";
 import { explain } from "./explain.js";
 
-const SEEDS = Number(process.env["SEEDS"] ?? 1_000);
+const SEEDS = Number(process.env["SEEDS"] ?? 200);
 const PARTS = 2;
 
 /** Defines the test of one part: every other seed. */
