@@ -10,6 +10,7 @@ import type { RequestOptions } from "../../node/options/calls.js";
 import type { Callable, Given } from "../../node/options/operation.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Unsure } from "../host/host-contract.js";
+import { askOwnHost } from "../host/own-host.js";
 
 export interface Answered<Answer> {
   readonly answer: Answer;
@@ -77,11 +78,12 @@ export class HostCalls {
       const options = { idempotent: true, onOverload: "wait", signal, urgent, timeoutMs: this.#attemptMs } as const;
       const answer = await this.#ask(operation, input(), options).catch((error: unknown) => {
         signal.throwIfAborted();
-        if (isLast && codeOf(error) === "DRAINING") throw error;
+        if (isLast && (codeOf(error) === "DRAINING" || this.#node.path === this.#host)) throw error;
         return this.#unlessHopeless(error);
       });
       this.#took(this.#node.clock.now() - sentMs);
       if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs };
+      if (isLast && this.#node.path === this.#host) throw new NotHostedError(this.#host);
       await this.#pause(pauseMs, signal);
     }
   }
@@ -99,8 +101,22 @@ export class HostCalls {
     input: Given<Input>,
     options: RequestOptions,
   ): Promise<Output> {
-    if (this.#node.path === this.#host) return this.#node.call(this.#host, operation, input, options);
+    if (this.#node.path === this.#host) return this.#askItself(operation, input, options);
     return this.#node.request(operation, input, options);
+  }
+
+  /** Not as an idempotent call, which would wait for a successor when the node stops: `untilAnswered` repeats it. */
+  #askItself<Input, Output>(
+    operation: Callable<Input, Output>,
+    input: Given<Input>,
+    options: RequestOptions,
+  ): Promise<Output> {
+    return this.#node.call(this.#host, operation, input, { ...options, idempotent: false }).catch((error: unknown) => {
+      const isRefused = codeOf(error) === "DRAINING" || codeOf(error) === "UNAVAILABLE";
+      const answer = isRefused ? askOwnHost(this.#node, operation.command, input) : null;
+      if (answer === null) throw error;
+      return answer as Promise<Output>;
+    });
   }
 
   #unlessHopeless(error: unknown): Unsure {

@@ -18,6 +18,7 @@ import { Host } from "./host.js";
 import { hostContract } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
+import { setOwnHost } from "./own-host.js";
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
@@ -45,7 +46,9 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
     const election = "open" in on ? elect(node.path, { log: on, clock: node.clock }) : null;
     term = election === null ? (on as Term) : await firstTerm(election, signal);
     const host = new Host({ node, term, machines, leaseMs, store: options.store ?? {} });
+    setOwnHost(node, host.handlers);
     node.onStop("host", async () => {
+      setOwnHost(node, null);
       host.close();
       await election?.close();
     });

@@ -1,0 +1,21 @@
+/** The host that a node has itself. A node that stops takes no calls, not even its own, while its hooks still have things to give back. */
+import type { Node } from "../../node/node.js";
+
+/** By the names of the operations; they need nothing of a call but its caller. */
+type Handlers = Readonly<Record<string, (input: never, context: never) => unknown>>;
+
+const hosts = new WeakMap<Node, Handlers>();
+
+/** Until the host closes. */
+export function setOwnHost(node: Node, handlers: Handlers | null): void {
+  if (handlers === null) hosts.delete(node);
+  else hosts.set(node, handlers);
+}
+
+/** As a call of the node to itself, with copies both ways; null if it has no host that is open. */
+export function askOwnHost(node: Node, command: string, input: unknown): Promise<unknown> | null {
+  const handler = hosts.get(node)?.[command.slice(command.lastIndexOf(".") + 1)];
+  if (handler === undefined) return null;
+  const answer = handler(structuredClone(input) as never, { caller: node.path } as never);
+  return Promise.resolve(answer).then((value) => structuredClone(value));
+}
