@@ -13,6 +13,7 @@ import { candidacyMachine } from "../machines/log/candidacy.js";
 import { lockMachine } from "../machines/locks/lock.js";
 import { supervisedChildMachine } from "../machines/supervised-child.js";
 import { taskMachine } from "../machines/tasks/task.js";
+import { runMachine, stepMachine } from "../machines/workflows/lifecycles.js";
 
 const FILE = new URL("machines.md", import.meta.url);
 
@@ -25,6 +26,8 @@ const MACHINES: readonly (readonly [file: string, machine: AnyStateMachine])[] =
   ["machines/locks/lock.ts", lockMachine],
   ["machines/barriers/barrier.ts", barrierMachine],
   ["machines/tasks/task.ts", taskMachine],
+  ["machines/workflows/lifecycles.ts", runMachine],
+  ["machines/workflows/lifecycles.ts", stepMachine],
 ];
 
 type StateNode = AnyStateMachine["root"];

@@ -22,6 +22,7 @@ export { STORE_HOST } from "./store/requests.js";
 export { StoreWatches } from "./store/watches.js";
 export { taskMachine, taskTable } from "./tasks/task.js";
 export { createTasks } from "./tasks/tasks.js";
+export { runMachine, stepMachine } from "./workflows/lifecycles.js";
 export { noteRestart, restartsLeft } from "./restart-intensity.js";
 export { supervisedChildMachine, supervisedChildTable } from "./supervised-child.js";
 export { SteadyMap } from "./steady-map.js";

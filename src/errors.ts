@@ -6,6 +6,8 @@ import type { BarrierNotice, BreakReason } from "../machines/barriers/requests.j
 import type { Cycle } from "../machines/locks/deadlock.js";
 import type { Refusal } from "../machines/log-machine.js";
 import type { TaskEnd } from "../machines/tasks/requests.js";
+import type { GraphFault } from "../machines/workflows/graph.js";
+import type { WorkflowState } from "../machines/workflows/views.js";
 import { propertyOf, textOf } from "./mishaps.js";
 
 export type ErrorCode =
@@ -40,7 +42,16 @@ export type ErrorCode =
   | "STALE_TOKEN"
   | "TASK_FAILED"
   | "TASK_REVOKED"
+  | OrchestrationErrorCode
   | CommandErrorCode;
+
+type OrchestrationErrorCode =
+  | "WORKFLOW_NOT_FOUND"
+  | "WORKFLOW_REFUSED"
+  | "WORKFLOW_FAILED"
+  | "BAD_DEPENDENCY"
+  | "STATE_UNAVAILABLE"
+  | "INVALID_HANDOFF";
 
 /** Why a command or a request did not complete. */
 export type CommandErrorCode =
@@ -545,6 +556,79 @@ export class CommandError extends FractalTreeError {
     this.handlerCode = details.handlerCode === "" ? undefined : details.handlerCode;
     this.retryable = details.retryable ?? false;
     this.details = details.details;
+  }
+}
+
+/** A run or a definition is not there, or its state does not allow what was asked. The base of all errors of workflows. */
+export class OrchestrationError extends FractalTreeError {
+  override readonly name: string = "OrchestrationError";
+  declare readonly code: OrchestrationErrorCode;
+}
+
+/** The steps of a workflow are no DAG. */
+export class DependencyError extends OrchestrationError {
+  override readonly name = "DependencyError";
+  readonly reason: GraphFault["reason"];
+  /** The step; the step and what it depends on; or the cycle, in which each depends on the next. */
+  readonly path: readonly string[];
+
+  constructor({ reason, path }: GraphFault) {
+    const messages = {
+      duplicate: `two steps have the id ${path[0]}`,
+      unknown: `step ${path[0]} depends on ${path[1]}, which is no step of the workflow`,
+      self: `step ${path[0]} depends on itself`,
+      cycle: `steps depend on each other in a cycle: ${path.join(" → ")}`,
+    };
+    super("BAD_DEPENDENCY", messages[reason]);
+    this.reason = reason;
+    this.path = path;
+  }
+}
+
+/** A run has failed, or was cancelled. */
+export class ExecutionError extends OrchestrationError {
+  override readonly name = "ExecutionError";
+  readonly runId: string;
+  readonly status: WorkflowState["status"];
+  /** The ids of the steps that failed it. */
+  readonly failed: readonly string[];
+
+  constructor({ id, status, failed, steps }: Pick<WorkflowState, "id" | "status" | "failed" | "steps">) {
+    const [first = ""] = failed;
+    const where = `step ${first}${failed.length > 1 ? ` and ${failed.length - 1} more` : ""}`;
+    super(
+      "WORKFLOW_FAILED",
+      status === "failed" ? `run ${id} failed at ${where}: ${steps[first]?.error?.message}` : `run ${id} was ${status}`,
+    );
+    this.runId = id;
+    this.status = status;
+    this.failed = failed;
+  }
+}
+
+/** Whatever keeps the runs cannot be used: the message says what to do. */
+export class StateManagerError extends OrchestrationError {
+  override readonly name = "StateManagerError";
+
+  constructor(reason: string, remedy: string, cause?: unknown) {
+    super("STATE_UNAVAILABLE", `${reason}; ${remedy}`, { cause });
+  }
+}
+
+/** A message is no handoff of a version that this process reads. */
+export class HandoffValidationError extends OrchestrationError {
+  override readonly name = "HandoffValidationError";
+  readonly issues: readonly { readonly field: string; readonly rule: string }[];
+
+  constructor(issues: HandoffValidationError["issues"]) {
+    super(
+      "INVALID_HANDOFF",
+      `invalid handoff: ${issues
+        .slice(0, 10)
+        .map(({ field, rule }) => `${field} ${rule}`)
+        .join("; ")}`,
+    );
+    this.issues = issues;
   }
 }
 

@@ -4,13 +4,14 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseOptions, UsageError } from "./usage.js";
 
-const USAGE = "usage: fractal-tree demo | agreement [options] | --help | --version";
+const USAGE = "usage: fractal-tree demo | agreement | workflow [options] | --help | --version";
 
 const HELP = `${USAGE}
 
 Commands
   demo          shows a tree at work that loses a node: see fractal-tree demo --help
   agreement     shows a lock that protects a counter while processes are killed: see fractal-tree agreement --help
+  workflow      shows a workflow whose orchestrator is killed: see fractal-tree workflow --help
 
 Options
   --help, -h    prints this
@@ -23,6 +24,7 @@ type Command = (args: readonly string[]) => Promise<number>;
 const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ["demo", async () => (await import("./demo/command.js")).demo],
   ["agreement", async () => (await import("./agreement/command.js")).agreement],
+  ["workflow", async () => (await import("./workflow/command.js")).workflow],
 ]);
 
 async function main([first, ...rest]: readonly string[]): Promise<number> {

@@ -27,6 +27,8 @@ const TESTED = [
   "supervised-process",
   "supervised-remote",
   "supervised-worker",
+  "workflow-approval", // in test/postgres
+  "workflow-patterns",
 ];
 
 const running = new Set<ChildProcess>();
@@ -273,4 +275,17 @@ describe("the service", () => {
     expect(answers.filter(({ status }) => status !== 200 && status !== null)).toEqual([]);
     await orders.terminate();
   });
+});
+
+it("workflow-patterns shows each pattern", async () => {
+  expect((await run("workflow-patterns")).trimEnd().split("\n")).toEqual([
+    "sequential { C: 'C(B(A()))' }",
+    "parallel { A: 'A()', B: 'B()', C: 'C()' }",
+    "diamond { D: 'D(B(A()) C(A()))' }",
+    "retry { flaky: 'attempt 3' }",
+    "completed, although step slow took longer than 20 ms (timeoutMs)",
+    "ExecutionError: run r1 failed at step flaky: busy",
+    "re-run of [ 'flaky', 'C' ] { C: 'C(mended)' }",
+    "run r1 is paused, 1 of 3 steps have ended; step flaky waits until the run is resumed",
+  ]);
 });

@@ -14,6 +14,7 @@ const PREAMBLE = `import { type ChildFailure, type Commands, contract, createNod
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { barriers, elections, guardRequests, guardTransaction, hosting, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
 import { mergers } from "fractal-tree/machines";
+import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 declare const node: Node;

@@ -59,6 +59,11 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
     new errors.TaskFailedError({ id: "t1", state: "dead", message: "attempt 3 failed", by: null, isLarge: false }),
   TaskRevokedError: () => new errors.TaskRevokedError("t1", "shop.a cancelled it"),
   BarrierBrokenError: () => new errors.BarrierBrokenError(BROKEN),
+  OrchestrationError: () => new errors.OrchestrationError("WORKFLOW_NOT_FOUND", "there is no run r1"),
+  DependencyError: () => new errors.DependencyError({ reason: "cycle", path: ["a", "b", "a"] }),
+  ExecutionError: () => new errors.ExecutionError({ id: "r1", status: "cancelled", failed: [], steps: {} }),
+  StateManagerError: () => new errors.StateManagerError("PostgreSQL 11 is too old", "use version 12 or newer"),
+  HandoffValidationError: () => new errors.HandoffValidationError([{ field: "message", rule: "must be object" }]),
   CommandError: () => new errors.CommandError(COMMAND_ERROR),
 };
 

@@ -21,7 +21,12 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
   observe: ["services"],
-  workflows: ["services"],
+  workflows: ["workflows/orchestration"],
+  "workflows/orchestration": ["workflows/execution"],
+  "workflows/execution": ["workflows/handoff"],
+  "workflows/handoff": ["workflows/definition"],
+  "workflows/definition": ["workflows/state"],
+  "workflows/state": ["services"],
   services: [
     "services/locks",
     "services/barriers",

@@ -2,6 +2,7 @@
 import { shrink } from "fractal-tree/testing";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
+import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { explain } from "./explain.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
@@ -40,4 +41,5 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
     runMutation: runAgreementMutation,
     tell: tellServices,
   },
+  workflows: WORKFLOWS,
 };

@@ -12,9 +12,9 @@ const DEBIAN = "/usr/lib/postgresql";
 
 const HOW_TO = `PostgreSQL was not found. The tests in test/postgres need its programs: install them (Debian, Ubuntu: apt-get install postgresql).`;
 
-/** The folder of its programs, which are installed where that is possible. */
+/** The folder of its programs: `POSTGRES_BIN`, or those of Debian, which are installed where that is possible. */
 export async function findPostgres(): Promise<string> {
-  return onDisk() ?? (await installed("postgresql", onDisk, HOW_TO));
+  return process.env["POSTGRES_BIN"] ?? onDisk() ?? (await installed("postgresql", onDisk, HOW_TO));
 }
 
 function onDisk(): string | undefined {
@@ -25,6 +25,8 @@ function onDisk(): string | undefined {
 export interface Postgres extends AsyncDisposable {
   /** Of its socket: `new PsqlClient(folder)` connects from any process. */
   readonly folder: string;
+  /** For `pg`. */
+  readonly connectionString: string;
   connect(): PsqlClient;
 }
 
@@ -36,8 +38,10 @@ export async function startPostgres(programs: string): Promise<Postgres> {
   execFileSync(join(programs, "initdb"), ["-D", data, "-A", "trust", "-U", "test", "-N"], { ...user, stdio: "ignore" });
   const server = spawn(join(programs, "postgres"), ["-D", data, "-k", folder, "-c", "listen_addresses="], { ...user });
   for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
+  server.stderr.resume(); // a server whose log nobody reads stands still
   return {
     folder,
+    connectionString: `postgresql://test@/postgres?host=${folder}`,
     connect: () => new PsqlClient(folder),
     [Symbol.asyncDispose]: async () => {
       const exited = once(server, "exit");

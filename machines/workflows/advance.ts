@@ -1,0 +1,94 @@
+/** What follows in a run without anybody doing anything: steps get ready, are skipped, get their elements; the run ends. */
+import { failurePolicyOf, type FailurePolicy, type StepMap } from "./definition.js";
+import { isName, NAME_RULE } from "./records.js";
+import { partOf } from "./references.js";
+import type { StepError } from "./retry.js";
+import type { Run, StepFields } from "./run.js";
+import type { Step } from "./step.js";
+import { namesOf } from "./steps.js";
+
+/** Of one run, elements included. */
+export const STEPS_MAX = 100_000;
+
+export function advance(run: Run): void {
+  if (run.status !== "running" && run.status !== "cancelling") return;
+  const { unreviewed } = run.steps;
+  for (const step of unreviewed) review(run, step);
+  unreviewed.length = 0;
+  if (run.steps.open > 0) return;
+  run.turn(failuresOf(run, "error").length > 0 ? "run.failed" : "run.completed");
+  run.note({ type: "run.ended" });
+}
+
+/** A mapped step that failed of its elements is not among them: these are. */
+export function failuresOf(run: Run, severity: FailurePolicy["severity"]): readonly Step[] {
+  return [...run.steps.byId.values()].filter(
+    (step) =>
+      step.record.status === "failed" &&
+      step.mapping === null &&
+      failurePolicyOf(step.definition).severity === severity,
+  );
+}
+
+/** An error that is ours, not an executor's. */
+export function stepError(code: string, message: string): StepError {
+  return { name: "ExecutionError", code, message };
+}
+
+export function dueAfter(run: Run, delayMs: number | undefined): number | undefined {
+  return delayMs === undefined ? undefined : run.nowMs + delayMs;
+}
+
+function review(run: Run, step: Step): void {
+  const { status } = step.record;
+  if (status === "running" && step.mapping?.open === 0) gather(run, step, step.mapping.members);
+  if (step.isPaused) return;
+  if (status === "pending") trigger(run, step);
+  else if (status === "waiting" && step.signal !== undefined) {
+    run.move(step, "step.completed", { result: step.signal.value, by: step.signal.by, signal: undefined });
+  }
+}
+
+function trigger(run: Run, step: Step): void {
+  const { verdict, definition } = step;
+  if (verdict === "wait") return;
+  if (verdict !== "run") run.move(step, `step.${verdict}`);
+  else if (step.isGroup) expand(run, step, definition.map as StepMap);
+  else if (step.vertex.kind !== "signal") run.steps.enqueue(step);
+  else run.move(step, "step.awaited", { startedMs: run.nowMs, dueMs: dueAfter(run, definition.timeoutMs) });
+}
+
+function expand(run: Run, group: Step, { over, nameBy }: StepMap): void {
+  const names = group.lead === null ? undefined : namesOf(group.lead.record);
+  const found = names === undefined ? elementsOf(run.fill(group, over), nameBy) : { names };
+  const refuse = (why: string): void =>
+    run.move(group, "step.failed", { error: stepError("INVALID_MAP", `step ${group.id}: ${why}`) });
+  if (typeof found === "string") return refuse(found);
+  const total = run.steps.byId.size + (found.names ?? found.elements ?? []).length;
+  if (total > STEPS_MAX) return refuse(`a run has at most ${STEPS_MAX} steps, got ${total}; map over batches`);
+  run.move(group, "step.started", { startedMs: run.nowMs, ...found });
+  run.steps.addMembers(group);
+}
+
+/** Or what is wrong with them. */
+function elementsOf(elements: unknown, nameBy: StepMap["nameBy"]): StepFields | string {
+  if (!Array.isArray(elements)) return `map.over must be a list, got ${elements === null ? "null" : typeof elements}`;
+  if (nameBy === undefined) return { elements };
+  const names = new Set<string>();
+  for (const element of elements as readonly unknown[]) {
+    const given = nameBy === true ? element : partOf(element, nameBy);
+    const name = typeof given === "number" ? String(given) : given;
+    if (!isName(name)) return `the name of element ${names.size} (map.nameBy) must be a number or ${NAME_RULE}`;
+    if (names.has(name)) return `two elements have the name ${name} (map.nameBy)`;
+    names.add(name);
+  }
+  return { elements, names: [...names] };
+}
+
+function gather(run: Run, group: Step, members: readonly Step[]): void {
+  const failed = members.filter(({ record }) => record.status === "failed");
+  if (members.some(({ record }) => record.status === "upstream_failed")) return run.move(group, "step.upstream_failed");
+  if (failed.length === 0) return run.move(group, "step.completed");
+  const message = `${failed.length} of ${members.length} elements failed, first ${failed[0]?.id}`;
+  run.move(group, "step.failed", { error: stepError("ELEMENTS_FAILED", message) });
+}

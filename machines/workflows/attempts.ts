@@ -1,0 +1,131 @@
+/**
+ * What the owner of a run decides: attempts begin, end, take too long, and are lost with their processes.
+ *
+ * WA1. Of a step only the attempt with its present token counts.
+ * WA2. The loss of a process costs no attempt; losses have a bound of their own.
+ * WA3. No more attempts are under way than `maxParallel`.
+ */
+import { dueAfter, stepError } from "./advance.js";
+import type { StepEvent } from "./lifecycles.js";
+import { retryDelayMs, type StepError } from "./retry.js";
+import type { Run, StepFields } from "./run.js";
+import type { Step } from "./step.js";
+
+export type AttemptOutcome =
+  | { readonly status: "completed"; readonly result?: unknown }
+  | { readonly status: "failed"; readonly error: StepError }
+  /** `unrunnable`: it has certainly not begun. `lost`: whoever ran it is gone. */
+  | { readonly status: "skipped" | "unrunnable" | "lost"; readonly reason: string };
+
+export interface AttemptRules {
+  readonly interruptionsMax: number;
+  readonly random: () => number;
+  /** Whether the owner has this executor. */
+  readonly canRun: (type: string) => boolean;
+}
+
+/** Steps that one change starts: a wide run leaves room for others between its transactions. */
+const STARTS_MAX = 128;
+
+/** A node or a worker that is missing is asked again after half the time for which the step has been under way. */
+const ASK_MIN_MS = 200;
+const ASK_MAX_MS = 60_000;
+
+/** Null if that attempt counts no more. */
+export function attemptOf(run: Run, id: string, token: number): Step | null {
+  const step = run.steps.byId.get(id);
+  return step?.isAtWork === true && step.record.token === token ? step : null; // WA1
+}
+
+export function startSteps(run: Run, { canRun }: AttemptRules): void {
+  const token = run.summary.version + 1;
+  for (let count = 0; count < STARTS_MAX; count += 1) {
+    const step = run.startable; // WA3
+    if (step === undefined) return;
+    const { kind, type, definition } = step.vertex;
+    const { firstToken = token, startedMs = run.nowMs } = step.record;
+    if (kind === "local" && !canRun(type)) {
+      run.move(step, "step.stranded", { reason: `no executor of the type ${type} is registered at ${run.owner}` });
+    } else run.move(step, "step.started", { token, firstToken, startedMs, dueMs: dueAfter(run, definition.timeoutMs) });
+  }
+}
+
+/** Steps whose executor has come are ready again. */
+export function reviveSteps(run: Run, { canRun }: AttemptRules): void {
+  for (const step of run.steps.stranded) if (canRun(step.vertex.type)) run.move(step, "step.returned");
+}
+
+export function endAttempt(run: Run, step: Step, outcome: AttemptOutcome, rules: AttemptRules): void {
+  switch (outcome.status) {
+    case "completed":
+      return run.move(step, "step.completed", { result: outcome.result, error: undefined });
+    case "failed":
+      return fail(run, step, outcome.error, rules);
+    case "skipped":
+      return run.move(step, "step.skipped", { reason: outcome.reason });
+    case "lost":
+      return interrupt(run, step, outcome.reason, rules);
+    case "unrunnable": {
+      const delayMs = Math.min(Math.max((run.nowMs - (step.record.startedMs ?? 0)) / 2, ASK_MIN_MS), ASK_MAX_MS);
+      return tryLater(run, step, "step.stranded", { reason: outcome.reason, dueMs: run.nowMs + delayMs });
+    }
+  }
+}
+
+/** Does what is due by now. */
+export function ringAlarms(run: Run, rules: AttemptRules): void {
+  for (
+    let step = run.steps.nextAlarmed;
+    step !== undefined && step.alarmMs <= run.nowMs;
+    step = run.steps.nextAlarmed
+  ) {
+    const { status } = step.record;
+    if (step.deadlineMs <= run.nowMs) timeOut(run, step, "totalTimeoutMs", rules);
+    else if (status === "running" || status === "waiting") timeOut(run, step, "timeoutMs", rules);
+    else run.move(step, "step.returned");
+  }
+}
+
+/** The run gets another owner, whose predecessor is gone. */
+export function takeOver(run: Run, owner: string, rules: AttemptRules): void {
+  const reason = `${run.owner} is gone`;
+  run.note({ type: "run.takenOver", by: owner, reason });
+  for (const step of attachedSteps(run)) interrupt(run, step, reason, rules);
+  run.owner = owner;
+}
+
+/** The owner leaves in order: what it has not finished counts as not begun. */
+export function letGo(run: Run): void {
+  for (const step of attachedSteps(run)) tryLater(run, step, "step.returned", {});
+  run.owner = null;
+}
+
+function attachedSteps(run: Run): readonly Step[] {
+  return [...run.steps.byId.values()].filter((step) => step.isAtWork && !step.isDetached);
+}
+
+function timeOut(run: Run, step: Step, limit: "timeoutMs" | "totalTimeoutMs", rules: AttemptRules): void {
+  const error = stepError("TIMED_OUT", `step ${step.id} took longer than ${step.definition[limit]} ms (${limit})`);
+  run.giveUp(step);
+  if (step.isAtWork) fail(run, step, error, rules);
+  else run.move(step, "step.failed", { error });
+}
+
+function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules): void {
+  const failures = (step.record.failures ?? 0) + 1;
+  const dueMs = run.nowMs + (retryDelayMs(step.definition.retry, { error, failures, random: random() }) ?? Infinity);
+  if (dueMs >= step.deadlineMs) run.move(step, "step.failed", { error, failures });
+  else tryLater(run, step, "step.delayed", { error, failures, dueMs });
+}
+
+function interrupt(run: Run, step: Step, reason: string, { interruptionsMax }: AttemptRules): void {
+  const interruptions = (step.record.interruptions ?? 0) + 1; // WA2
+  if (interruptions <= interruptionsMax) return tryLater(run, step, "step.returned", { interruptions });
+  const message = `step ${step.id} lost its process ${interruptions} times (interruptionsMax), and may be what ends it: ${reason}`;
+  run.move(step, "step.failed", { interruptions, error: stepError("INTERRUPTED", message) });
+}
+
+function tryLater(run: Run, step: Step, event: StepEvent, fields: StepFields): void {
+  if (step.record.isCancelling === true) run.move(step, "step.cancelled", { ...fields, dueMs: undefined });
+  else run.move(step, event, fields);
+}

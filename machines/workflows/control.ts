@@ -1,0 +1,117 @@
+/**
+ * What people do to a run: pause, resume, cancel, signal, settle a step. Each returns why it is refused, or null.
+ *
+ * WC1. What is refused has changed nothing; what is done leaves an event that says who did it.
+ */
+import { stepError } from "./advance.js";
+import { hasEnded } from "./lifecycles.js";
+import type { Attribution } from "./records.js";
+import { reopenFailed } from "./rewind.js";
+import type { Run } from "./run.js";
+import { branchOf, type Step } from "./step.js";
+
+/** Without `step` and `branch` the whole run is meant. */
+export interface PauseOptions extends Attribution {
+  /** This step alone. */
+  readonly step?: string;
+  /** This step and all that depend on it. */
+  readonly branch?: string;
+}
+
+export interface CancelOptions extends Attribution {
+  /** `graceful` lets attempts finish that are under way; `immediate` aborts their signals and drops their results. @default "graceful" */
+  readonly mode?: "graceful" | "immediate";
+  /** Only this step and all that depend on it. @default the whole run */
+  readonly branch?: string;
+}
+
+export interface SignalOptions extends Attribution {
+  /** One element of a mapped step, such as `approve[eu]`. @default all of them */
+  readonly step?: string;
+}
+
+export interface StepUpdate extends Attribution {
+  readonly status: "completed" | "failed" | "skipped";
+  /** JSON. */
+  readonly result?: unknown;
+}
+
+type Refusal = string | null;
+
+export function setPaused(run: Run, to: "paused" | "resumed", options: PauseOptions): Refusal {
+  const { branch, step: id = branch, by, reason } = options;
+  if (id === undefined ? !run.turn(`run.${to}`) : hasEnded(run)) return `it is ${run.status}`;
+  if (id !== undefined) {
+    const first = run.steps.byId.get(id);
+    if (first === undefined) return `it has no step ${id}`;
+    if (branch === undefined && to === "paused" && hasEnded(first.record))
+      return `step ${id} is ${first.record.status}`;
+    if (to === "resumed" && first.group?.isPaused === true) return `all of step ${first.group.id} is paused`;
+    for (const step of branch === undefined ? [first] : branchOf(first)) hold(run, step, to);
+  }
+  run.note({ type: `${scopeOf(options)}.${to}`, step: id, by, reason }); // WC1
+  return null;
+}
+
+function hold(run: Run, step: Step, to: "paused" | "resumed"): void {
+  if (hasEnded(step.record) || step.isPaused === (to === "paused")) return;
+  run.amend(step, { isPaused: to === "paused" || undefined });
+  reviewMembers(run, step);
+}
+
+export function cancel(run: Run, options: CancelOptions): Refusal {
+  const { mode = "graceful", branch, by, reason } = options;
+  if (hasEnded(run) && run.status !== "cancelled") return `it is ${run.status}`;
+  const first = branch === undefined ? null : run.steps.byId.get(branch);
+  if (first === undefined) return `it has no step ${branch}`;
+  if (first === null) run.turn("run.cancelled");
+  for (const step of first === null ? run.steps.byId.values() : branchOf(first)) {
+    if (step.isAtWork && mode === "graceful") run.amend(step, { isCancelling: true });
+    else if (!hasEnded(step.record)) {
+      run.giveUp(step);
+      run.move(step, "step.cancelled", { by, reason });
+    }
+  }
+  run.note({ type: `${scopeOf(options)}.cancelled`, step: branch, by, reason });
+  return null;
+}
+
+/** One that comes before its step waits is kept for it. */
+export function signal(run: Run, name: string, value: unknown, { step: id, by = "", reason }: SignalOptions): Refusal {
+  const step = run.steps.byId.get(id ?? run.plan.definition.steps.find((each) => each.signal === name)?.id ?? "");
+  if (step?.definition.signal !== name)
+    return `it has no step ${id === undefined ? "" : `${id} `}for the signal ${name}`;
+  if (hasEnded(step.record)) return `step ${step.id} is ${step.record.status}`;
+  if (step.signal !== undefined) return `step ${step.id} has its signal from ${step.signal.by} already`;
+  if (step.alarmMs <= run.nowMs) return `the time of step ${step.id} is over`;
+  run.amend(step, { signal: { value, by } });
+  reviewMembers(run, step);
+  run.note({ type: "step.signalled", step: step.id, by, reason });
+  return null;
+}
+
+export function updateStep(run: Run, id: string, { status, result, by, reason }: StepUpdate): Refusal {
+  const found = run.steps.byId.get(id);
+  if (found === undefined) return `it has no step ${id}`;
+  if (found.mapping !== null) return `step ${id} ends with its elements: update these`;
+  if (hasEnded(found.record)) {
+    if (found.record.status !== "failed") return `step ${id} is ${found.record.status}`;
+    const refusal = reopenFailed(run, found);
+    if (refusal !== null) return refusal;
+  }
+  const step = run.steps.byId.get(id) as Step;
+  const error = status === "failed" ? stepError("FAILED_BY_HAND", reason ?? `${by} has failed it`) : undefined;
+  run.giveUp(step);
+  run.move(step, `step.${status}`, { result, error, by, reason });
+  run.note({ type: "step.updated", step: id, by, reason });
+  return null;
+}
+
+function reviewMembers(run: Run, { mapping }: Step): void {
+  for (const member of mapping?.members ?? []) run.steps.unreviewed.push(member);
+}
+
+function scopeOf({ step, branch }: PauseOptions): string {
+  if (branch !== undefined) return "branch";
+  return step === undefined ? "run" : "step";
+}

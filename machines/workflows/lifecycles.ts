@@ -1,0 +1,93 @@
+/** The lives of a run and of one of its steps. */
+import { setup } from "xstate";
+import { lifecycleTable } from "../lifecycle.js";
+
+export type StepEnd = "completed" | "failed" | "skipped" | "upstream_failed" | "cancelled";
+export type StepStatus = "pending" | "running" | "waiting" | "retrying" | "unrunnable" | StepEnd;
+export type StepEvent = `step.${"started" | "awaited" | "delayed" | "stranded" | "returned" | StepEnd}`;
+
+const ENDS = {
+  "step.completed": "completed",
+  "step.failed": "failed",
+  "step.skipped": "skipped",
+  "step.cancelled": "cancelled",
+} as const;
+
+export const stepMachine = setup({ types: { events: {} as { readonly type: StepEvent } } }).createMachine({
+  id: "step",
+  description:
+    "One step of a workflow's run. A re-run or a rollback puts a new one in its place, unless it was cancelled.",
+  initial: "pending",
+  states: {
+    pending: {
+      description: "Waits for its dependencies, for room, or to be resumed.",
+      on: {
+        "step.started": "running",
+        "step.awaited": "waiting",
+        "step.stranded": "unrunnable",
+        "step.upstream_failed": "upstream_failed",
+        ...ENDS,
+      },
+    },
+    running: {
+      description: "One attempt is under way, by a token of its own; of a mapped step, its elements are.",
+      on: {
+        "step.delayed": "retrying",
+        "step.stranded": "unrunnable",
+        "step.returned": "pending",
+        "step.upstream_failed": "upstream_failed",
+        ...ENDS,
+      },
+    },
+    waiting: { description: "Waits for a signal.", on: ENDS },
+    retrying: { description: "Between two attempts.", on: { "step.returned": "pending", ...ENDS } },
+    unrunnable: { description: "Nobody has its executor.", on: { "step.returned": "pending", ...ENDS } },
+    completed: { description: "It has its result.", type: "final" },
+    failed: { description: "Its attempts or its time are used up.", type: "final" },
+    skipped: { description: "Its trigger rule or its executor says that it is not needed.", type: "final" },
+    upstream_failed: { description: "Its trigger rule cannot hold, for a failure before it.", type: "final" },
+    cancelled: { description: "Somebody has called it off, for good.", type: "final" },
+  },
+});
+
+export const stepTable = lifecycleTable<StepStatus, StepEvent>(stepMachine);
+
+export type RunStatus = "pending" | "running" | "paused" | "cancelling" | "completed" | "failed" | "cancelled";
+export type RunEvent = `run.${"resumed" | "paused" | "cancelled" | "completed" | "failed" | "reopened" | "rolledBack"}`;
+
+const OPEN = {
+  "run.resumed": "running",
+  "run.paused": "paused",
+  "run.rolledBack": "paused",
+  "run.cancelled": "cancelling",
+} as const;
+const ENDED = { "run.reopened": "running", "run.rolledBack": "paused" } as const;
+
+export const runMachine = setup({ types: { events: {} as { readonly type: RunEvent } } }).createMachine({
+  id: "run",
+  description: "One run of a workflow.",
+  initial: "pending",
+  states: {
+    pending: { description: "Created, and not started.", on: OPEN },
+    running: {
+      description: "Its steps begin as soon as they can.",
+      on: { ...OPEN, "run.completed": "completed", "run.failed": "failed" },
+    },
+    paused: { description: "No step begins; those that run go on.", on: OPEN },
+    cancelling: {
+      description: "Waits for the attempts that were under way.",
+      on: { "run.cancelled": "cancelling", "run.completed": "cancelled", "run.failed": "cancelled" },
+    },
+    completed: { description: "All steps have ended, and none has failed that must not.", on: ENDED },
+    failed: { description: "All steps have ended, and one has failed that must not.", on: ENDED },
+    cancelled: { description: "Nothing brings it back.", type: "final" },
+  },
+});
+
+export const runTable = lifecycleTable<RunStatus, RunEvent>(runMachine);
+
+const ENDED_STATUSES: ReadonlySet<string> = new Set(["completed", "failed", "skipped", "upstream_failed", "cancelled"]);
+
+export function hasEnded({ status }: { readonly status: StepStatus | RunStatus }): boolean {
+  return ENDED_STATUSES.has(status);
+}

@@ -1,0 +1,135 @@
+/** What is written down of a run. All of it is JSON; times are milliseconds since 1970 by the writer's clock. */
+import type { WorkflowDefinition } from "./definition.js";
+import type { RunStatus, StepStatus } from "./lifecycles.js";
+import type { StepError } from "./retry.js";
+
+export type Values = Readonly<Record<string, unknown>>;
+
+/** What a run is to do. Only a re-run or a rollback changes it. */
+export interface Plan {
+  readonly definition: WorkflowDefinition;
+  readonly variables: Values;
+  readonly context: Values;
+  readonly maxParallel: number;
+}
+
+/** A run without its steps. */
+export interface RunSummary {
+  readonly id: string;
+  readonly name: string;
+  readonly status: RunStatus;
+  /** Counts its transactions from 1. */
+  readonly version: number;
+  readonly tags: readonly string[];
+  /** The run of which it is a step, and how many are above it. */
+  readonly parent: string | null;
+  readonly depth: number;
+  /** The orchestrator that runs it; null while there is nothing to do, or nobody has taken it. */
+  readonly owner: string | null;
+  /** From when on it needs an orchestrator: 0 for now, null for not until somebody acts on it. */
+  readonly dueMs: number | null;
+  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `workflow`. */
+  readonly waitsFor: readonly string[];
+  /** Counts steps; the total grows when a mapped step gets its elements. */
+  readonly progress: { readonly ended: number; readonly total: number };
+  readonly createdMs: number;
+  readonly updatedMs: number;
+  readonly endedMs: number | null;
+}
+
+/** A step to which nothing has happened has none. */
+export interface StepRecord {
+  readonly id: string;
+  readonly status: StepStatus;
+  readonly result?: unknown;
+  /** Of the latest attempt that failed, until one succeeds. */
+  readonly error?: StepError | undefined;
+  /** Attempts that failed. */
+  readonly failures?: number | undefined;
+  /** Attempts that ended with their process. */
+  readonly interruptions?: number | undefined;
+  /** The version of the run by which it was last started. */
+  readonly token?: number | undefined;
+  /** The version by which it was first started. */
+  readonly firstToken?: number | undefined;
+  readonly startedMs?: number | undefined;
+  readonly endedMs?: number | undefined;
+  /** When its attempt or its wait is over, or the next attempt is due. */
+  readonly dueMs?: number | undefined;
+  /** What its executor has last reported. */
+  readonly progress?: unknown;
+  /** Why it is unrunnable, skipped or cancelled. */
+  readonly reason?: string | undefined;
+  /** Who has signalled, settled or cancelled it. */
+  readonly by?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+  /** Its present attempt is the last: it was cancelled gracefully. */
+  readonly isCancelling?: boolean | undefined;
+  /** A signal that has come and is not its result yet. */
+  readonly signal?: { readonly value: unknown; readonly by: string } | undefined;
+  /** Of a mapped step: its elements, unless it follows another one's, and their names, unless they are indexes. */
+  readonly elements?: readonly unknown[] | undefined;
+  readonly names?: readonly string[] | undefined;
+}
+
+/** A task or a child workflow that nobody waits for any more, and that is still to be told. */
+export interface Recall {
+  readonly kind: "task" | "workflow";
+  readonly step: string;
+  readonly token: number;
+}
+
+/** Goes into the run's history. */
+export interface Attribution {
+  /** Who does it. @default the path of the node */
+  readonly by?: string;
+  readonly reason?: string;
+}
+
+/** What somebody did to a run, or what became of it. */
+export interface WorkflowEvent {
+  readonly type: string;
+  readonly by?: string | undefined;
+  readonly step?: string | undefined;
+  /** To which it was rolled back. */
+  readonly version?: number;
+  readonly reason?: string | undefined;
+}
+
+/** One transaction: what leads from the version before to this one. */
+export interface RunChange {
+  readonly version: number;
+  readonly atMs: number;
+  /** The process that wrote it. */
+  readonly writer: string;
+  readonly status: RunStatus;
+  readonly events: readonly WorkflowEvent[];
+  /** Those that have changed, as they are afterwards. */
+  readonly steps: readonly StepRecord[];
+  /** If it has changed. */
+  readonly plan?: Plan | undefined;
+  /** All that are open afterwards. */
+  readonly recalls?: readonly Recall[] | undefined;
+}
+
+/** A run at one version, but for its summary. */
+export interface Snapshot {
+  readonly plan: Plan;
+  readonly steps: readonly StepRecord[];
+  readonly recalls: readonly Recall[];
+}
+
+/** What all changes from the first one on lead to. */
+export function snapshotOf(changes: readonly RunChange[]): Snapshot {
+  const steps = new Map<string, StepRecord>();
+  for (const change of changes) for (const step of change.steps) steps.set(step.id, step);
+  const plan = changes.findLast((change) => change.plan !== undefined)?.plan as Plan;
+  return { plan, steps: [...steps.values()], recalls: changes.at(-1)?.recalls ?? [] };
+}
+
+export const NAME_RULE = "a text of 1 to 200 characters, without control characters";
+
+/** Fit for a key of the store and a text column. */
+export function isName(value: unknown): value is string {
+  return typeof value === "string" && value.length <= 200 && /^[^\p{Cc}\p{Cs}]+$/u.test(value);
+}

@@ -1,0 +1,46 @@
+/** Whether and when a step that failed is tried again. Jitter as in M. Brooker, "Exponential Backoff And Jitter", 2015. */
+
+/** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
+export interface RetryPolicy {
+  /** The first one included. Attempts that ended with their process do not count. @default 3 */
+  readonly maxAttempts?: number;
+  /** @default 1_000 */
+  readonly initialDelayMs?: number;
+  /** @default 60_000, or initialDelayMs if that is longer */
+  readonly maxDelayMs?: number;
+  /** @default 2 */
+  readonly exponentialBase?: number;
+  /** The part of a delay that may be taken off at random, 0 to 1. @default 0.2 */
+  readonly jitter?: number;
+  /** Names and codes of errors after which there is no further attempt. @default [] */
+  readonly nonRetryable?: readonly string[];
+}
+
+/** What is kept of an error. */
+export interface StepError {
+  readonly name: string;
+  readonly message: string;
+  readonly code?: string;
+  /** No further attempt is to follow. */
+  readonly isFinal?: boolean;
+  /** The next attempt follows after so long, whatever the policy's delays are. */
+  readonly retryAfterMs?: number;
+}
+
+export interface Failed {
+  readonly error: StepError;
+  /** This one included. */
+  readonly failures: number;
+  /** In [0, 1). */
+  readonly random: number;
+}
+
+/** Null if no attempt follows. */
+export function retryDelayMs(policy: RetryPolicy | undefined, { error, failures, random }: Failed): number | null {
+  if (policy === undefined || error.isFinal === true) return null;
+  const { maxAttempts = 3, initialDelayMs = 1_000, exponentialBase = 2, jitter = 0.2, nonRetryable = [] } = policy;
+  if (failures >= maxAttempts || nonRetryable.some((each) => each === error.name || each === error.code)) return null;
+  const { maxDelayMs = Math.max(60_000, initialDelayMs) } = policy;
+  const growth = Math.min(exponentialBase ** (failures - 1), Number.MAX_SAFE_INTEGER);
+  return Math.ceil(error.retryAfterMs ?? Math.min(maxDelayMs, initialDelayMs * growth) * (1 - jitter * random));
+}

@@ -1,0 +1,155 @@
+/**
+ * Going back: a re-run from some steps, a rollback to a version. Both make a new version and remove nothing from the history.
+ *
+ * WW1. What was cancelled stays so, be it a run or a step.
+ */
+import { isSameData } from "../plain-data.js";
+import { failuresOf } from "./advance.js";
+import { hasEnded } from "./lifecycles.js";
+import type { Attribution, Plan, StepRecord } from "./records.js";
+import { namesIn } from "./references.js";
+import type { Run } from "./run.js";
+import type { Step } from "./step.js";
+import { Steps } from "./steps.js";
+
+export interface Rerun {
+  readonly plan: Plan;
+  /** Null for those that failed the run. */
+  readonly from: readonly string[] | null;
+  readonly downstream: boolean;
+}
+
+/** What a re-run does, by the ids of the steps. */
+export interface RerunDifference {
+  /** Of the run that was compared: give it as `expectedVersion` to get just this. */
+  readonly version: number;
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+  /** Their definition differs, or a variable that they name. */
+  readonly changed: readonly string[];
+  /** Names of the variables that differ. */
+  readonly variables: readonly string[];
+  /** They have begun or ended, and begin anew. */
+  readonly reset: readonly string[];
+  /** They have ended, and stay as they are. */
+  readonly kept: readonly string[];
+}
+
+/** Returns what it has done, or why it is refused. */
+export function rerun(run: Run, { plan, from, downstream }: Rerun): RerunDifference | string {
+  if (isCalledOff(run)) return `it is ${run.status}, which is final`;
+  const compared = compare(run.plan, plan);
+  const next = new Steps(plan, run.steps.records);
+  for (const id of from ?? []) {
+    const step = next.byId.get(id);
+    if (step === undefined) return `it has no step ${id}`;
+    if (isCancelled(step)) return `step ${id} is cancelled, which is final`;
+  }
+  const named = [...(from ?? failuresOf(run, "error").map(({ id }) => id)), ...compared.changed, ...compared.added];
+  const isSame = named.length === 0 && isSameData(run.plan, plan);
+  if (isSame) return "no step has failed and nothing is changed: say by `from` what is to run again";
+  const firsts = named.flatMap((id) => next.byId.get(id) ?? []);
+  const records = resetFrom(firsts, () => downstream);
+  const reset = new Set(records.map(({ id }) => id));
+  const kept = [...next.byId.values()]
+    .filter(({ id, record }) => hasEnded(record) && !reset.has(id))
+    .map(({ id }) => id);
+  const dropped = [...next.strays.values()].filter(({ status }) => status !== "cancelled" && status !== "pending");
+  run.rewrite(plan, [...records, ...dropped.map(anew), ...cancelledAmong(run, compared.changed)]);
+  run.turn("run.reopened");
+  return { version: run.summary.version, ...compared, reset: [...reset], kept };
+}
+
+/** A step that failed is open again, and so is what did not run for that. */
+export function reopenFailed(run: Run, step: Step): string | null {
+  if (isCalledOff(run) || isCancelled(step)) return `step ${step.id} was cancelled, which is final`;
+  run.rewrite(run.plan, resetFrom([step], isRuledOut));
+  run.turn("run.reopened");
+  return null;
+}
+
+/** The run is paused afterwards; what was under way at that version begins anew. */
+export function rollBack(run: Run, { plan, steps, version }: Run, { by, reason }: Attribution): string | null {
+  if (!run.turn("run.rolledBack")) return `it is ${run.status}, which is final`; // WW1
+  const earlier = new Map(steps.records.map((record) => [record.id, record]));
+  const records = run.steps.records.flatMap((record): readonly StepRecord[] => {
+    const step = run.steps.byId.get(record.id);
+    if (step === undefined ? record.status === "cancelled" : isCancelled(step))
+      return hasEnded(record) ? [] : [anew(record)];
+    const restored = restore(earlier.get(record.id) ?? { id: record.id, status: "pending" });
+    return isSameData(record, restored) ? [] : [restored];
+  });
+  run.rewrite(plan, records);
+  run.note({ type: "run.rolledBack", version, by, reason });
+  return null;
+}
+
+function restore(record: StepRecord): StepRecord {
+  if (hasEnded(record) || (record.names ?? record.elements) !== undefined) return record;
+  return { id: record.id, status: "pending", isPaused: record.isPaused, signal: record.signal };
+}
+
+function compare(before: Plan, after: Plan) {
+  const names = Object.keys({ ...before.variables, ...after.variables });
+  const variables = names.filter((name) => !isSameData(before.variables[name], after.variables[name]));
+  const rest = new Map(before.definition.steps.map((step) => [step.id, step]));
+  const [added, changed]: [string[], string[]] = [[], []];
+  for (const step of after.definition.steps) {
+    const isSame =
+      isSameData(rest.get(step.id), step) && !namesIn(step, "variable").some((name) => variables.includes(name));
+    if (!rest.delete(step.id)) added.push(step.id);
+    else if (!isSame) changed.push(step.id);
+  }
+  return { added, removed: [...rest.keys()], changed, variables };
+}
+
+/** New records for these steps and for the successors that are `wanted`. A mapped step of which only some elements are among them keeps the others. */
+function resetFrom(firsts: readonly Step[], wanted: (successor: Step) => boolean): readonly StepRecord[] {
+  const reset = new Set(firsts);
+  const reopened = new Set<Step>();
+  for (const step of reset) {
+    if (isCancelled(step)) continue; // WW1
+    for (const member of step.mapping?.members ?? []) reset.add(member);
+    for (const next of step.successors) if (wanted(next) || (step.isGroup && next.lead === step)) reset.add(next);
+    const { group } = step;
+    if (group === null || reopened.has(group)) continue;
+    reopened.add(group);
+    for (const next of group.successors) if (wanted(next) && next.lead !== group) reset.add(next);
+  }
+  const begun = [...reset].filter((step) => !isCancelled(step) && hasBegun(step.record));
+  const groups = [...reopened].filter((group) => !reset.has(group) && hasEnded(group.record));
+  return [...begun.map(({ record }) => anew(record)), ...groups.map(({ record }) => reopen(record))];
+}
+
+/** An attempt that was let finish cannot do so under another definition. */
+function cancelledAmong(run: Run, changed: readonly string[]): readonly StepRecord[] {
+  const finishing = [...run.steps.byId.values()].filter((step) => step.isAtWork && isCancelled(step));
+  return finishing.filter(({ definition }) => changed.includes(definition.id)).map(({ record }) => anew(record));
+}
+
+function anew(record: StepRecord): StepRecord {
+  const { id, isPaused, isCancelling } = record;
+  if (isCancelling === true) return { id, status: "cancelled" };
+  return { id, status: "pending", isPaused: hasEnded(record) ? undefined : isPaused };
+}
+
+function reopen(record: StepRecord): StepRecord {
+  return { ...record, status: "running", error: undefined, endedMs: undefined, signal: undefined, isPaused: undefined };
+}
+
+function hasBegun({ status, startedMs }: StepRecord): boolean {
+  return status !== "pending" || startedMs !== undefined;
+}
+
+/** Its trigger rule has ended it, and neither its executor nor a person. */
+function isRuledOut({ record }: Step): boolean {
+  return hasEnded(record) && record.startedMs === undefined && record.by === undefined;
+}
+
+function isCancelled({ record, group }: Step): boolean {
+  return record.status === "cancelled" || record.isCancelling === true || group?.record.status === "cancelled";
+}
+
+function isCalledOff({ status }: Run): boolean {
+  return status === "cancelled" || status === "cancelling";
+}

@@ -1,0 +1,171 @@
+/**
+ * One run of a workflow in memory, and what has changed since it was last written. The files beside this one decide on it.
+ *
+ * WR1. A status changes as its machine allows; only `rewrite` takes back that a step has ended.
+ * WR2. A task or a child workflow that is given up is noted as a recall in the same change.
+ */
+import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
+import type { Plan, Recall, RunChange, RunSummary, Snapshot, StepRecord, WorkflowEvent } from "./records.js";
+import { fillIn } from "./references.js";
+import type { Step } from "./step.js";
+import { Steps } from "./steps.js";
+
+export type StepFields = Omit<StepRecord, "id" | "status">;
+export type RunIdentity = Pick<RunSummary, "id" | "tags" | "parent" | "depth" | "createdMs">;
+
+const WAITS_MAX = 100;
+
+export class Run {
+  /** As of the last change. */
+  summary: RunSummary;
+  plan: Plan;
+  steps: Steps;
+  status: RunStatus;
+  owner: string | null;
+  recalls: Recall[];
+  /** The time of what is decided next. */
+  nowMs: number;
+  #changed = new Map<string, StepRecord>();
+  #events: WorkflowEvent[] = [];
+  #writtenPlan: Plan | null;
+
+  constructor(summary: RunSummary, { plan, steps, recalls }: Snapshot) {
+    this.summary = summary;
+    this.plan = plan;
+    this.steps = new Steps(plan, steps);
+    this.status = summary.status;
+    this.owner = summary.owner;
+    this.recalls = [...recalls];
+    this.nowMs = summary.updatedMs;
+    this.#writtenPlan = summary.version === 0 ? null : plan;
+  }
+
+  /** One that is not written yet. */
+  static create({ id, tags, parent, depth, createdMs }: RunIdentity, plan: Plan): Run {
+    const summary: RunSummary = {
+      id,
+      name: plan.definition.name ?? "workflow",
+      status: "pending",
+      version: 0,
+      tags,
+      parent,
+      depth,
+      owner: null,
+      dueMs: null,
+      waitsFor: [],
+      progress: { ended: 0, total: 0 },
+      createdMs,
+      updatedMs: createdMs,
+      endedMs: null,
+    };
+    return new Run(summary, { plan, steps: [], recalls: [] });
+  }
+
+  /** The next one as soon as something has changed. */
+  get version(): number {
+    const isSame = this.#changed.size + this.#events.length === 0 && this.owner === this.summary.owner;
+    return this.summary.version + (isSame ? 0 : 1);
+  }
+
+  /** The step to start now, if there is one and room for it. */
+  get startable(): Step | undefined {
+    return this.status === "running" && this.steps.running < this.plan.maxParallel ? this.steps.nextReady : undefined;
+  }
+
+  /** From when on it needs an orchestrator. */
+  get dueMs(): number | null {
+    const { running, stranded, nextAlarmed } = this.steps;
+    const hasWork = running + stranded.size + this.recalls.length > 0 || this.startable !== undefined;
+    if (hasWork) return 0;
+    return nextAlarmed === undefined ? null : Math.ceil(nextAlarmed.alarmMs);
+  }
+
+  note(event: WorkflowEvent): void {
+    this.#events.push(event);
+  }
+
+  /** False if its status does not allow that (WR1). */
+  turn(event: RunEvent): boolean {
+    const status = runTable[this.status][event];
+    this.status = status ?? this.status;
+    return status !== undefined;
+  }
+
+  move(step: Step, event: StepEvent, fields: StepFields = {}): void {
+    const status = stepTable[step.record.status][event];
+    if (status === undefined) throw new Error(`step ${step.id} is ${step.record.status}: ${event} cannot be`); // WR1
+    const endedMs = hasEnded({ status }) ? this.nowMs : undefined;
+    this.#put(step, Object.assign({}, step.record, { status, dueMs: undefined, reason: undefined, endedMs }, fields));
+  }
+
+  amend(step: Step, fields: StepFields): void {
+    this.#put(step, { ...step.record, ...fields });
+  }
+
+  /** Nobody waits for its present attempt any more, if it has one. */
+  giveUp({ isAtWork, isDetached, vertex, id, record }: Step): void {
+    if (isAtWork && isDetached)
+      this.recalls.push({ kind: vertex.kind as Recall["kind"], step: id, token: record.token ?? 0 }); // WR2
+  }
+
+  /** Goes on by this plan, with these records in the place of those of their steps. */
+  rewrite(plan: Plan, records: readonly StepRecord[]): void {
+    for (const record of records) {
+      const step = this.steps.byId.get(record.id);
+      if (step !== undefined) this.giveUp(step);
+      this.#changed.set(record.id, record);
+    }
+    this.plan = plan;
+    this.steps = new Steps(plan, [...this.steps.records, ...records]);
+  }
+
+  /** A value of a step's definition with its references filled in. */
+  fill(step: Step, value: unknown): unknown {
+    const result = (id: string): unknown => this.steps.byId.get(id)?.result;
+    return fillIn(value, { variables: this.plan.variables, item: step.element, result });
+  }
+
+  /** Makes the next version of what has changed; null if nothing has. */
+  takeChange(writer: string): RunChange | null {
+    const { status, version, nowMs: atMs } = this;
+    if (version === this.summary.version) return null;
+    const plan = this.plan === this.#writtenPlan ? undefined : this.plan;
+    const recalls = this.recalls.length === 0 ? undefined : [...this.recalls];
+    const [events, steps] = [this.#events, [...this.#changed.values()]];
+    this.#changed = new Map();
+    this.#events = [];
+    this.#writtenPlan = this.plan;
+    this.summary = this.summarize(version);
+    return { version, atMs, writer, status, events, steps, plan, recalls };
+  }
+
+  summarize(version: number): RunSummary {
+    const { status, owner, dueMs, nowMs: updatedMs } = this;
+    const { id, name, tags, parent, depth, createdMs } = this.summary;
+    const { waits, open, byId } = this.steps;
+    const waitsFor = waits.size === 0 ? [] : [...waits.keys()].slice(0, WAITS_MAX);
+    const progress = { ended: byId.size - open, total: byId.size };
+    const endedMs = hasEnded(this) ? (this.summary.endedMs ?? updatedMs) : null;
+    return {
+      id,
+      name,
+      status,
+      version,
+      tags,
+      parent,
+      depth,
+      owner,
+      dueMs,
+      waitsFor,
+      progress,
+      createdMs,
+      updatedMs,
+      endedMs,
+    };
+  }
+
+  #put(step: Step, record: StepRecord): void {
+    this.steps.put(step, record);
+    this.#changed.set(record.id, record);
+  }
+}

@@ -1,0 +1,134 @@
+/** One step of a run in memory: its record, and what follows from the records of the others. */
+import { failurePolicyOf, type StepDefinition } from "./definition.js";
+import type { Vertex } from "./graph.js";
+import type { Heap } from "./heap.js";
+import { hasEnded } from "./lifecycles.js";
+import type { StepRecord } from "./records.js";
+import { type Tally, type Verdict, verdictOf } from "./trigger-rules.js";
+
+/** What a mapped step has once its list is known. */
+export interface Mapping {
+  readonly members: Step[];
+  /** Members that have not ended, and that run. */
+  open: number;
+  running: number;
+  /** Ready, but beyond the step's own `maxParallel`. */
+  readonly overflow: Heap<Step>;
+  results: readonly unknown[] | null;
+}
+
+export class Step {
+  readonly vertex: Vertex;
+  /** Among all steps of the run. */
+  readonly place: number;
+  /** The mapped step of which it runs one element. */
+  readonly group: Step | null;
+  readonly tally: Tally = { open: 0, completed: 0, failed: 0, upstream_failed: 0, skipped: 0 };
+  readonly successors: Step[] = [];
+  record: StepRecord;
+  /** In its group. */
+  index = 0;
+  /** Whom it follows depth first. */
+  lead: Step | null = null;
+  mapping: Mapping | null = null;
+  isQueued = false;
+
+  constructor(vertex: Vertex, record: StepRecord, place: number, group: Step | null) {
+    this.vertex = vertex;
+    this.record = record;
+    this.place = place;
+    this.group = group;
+  }
+
+  get id(): string {
+    return this.record.id;
+  }
+
+  get definition(): StepDefinition {
+    return this.vertex.definition;
+  }
+
+  get isGroup(): boolean {
+    return this.group === null && this.definition.map !== undefined;
+  }
+
+  /** An attempt is under way, and takes room. */
+  get isAtWork(): boolean {
+    return this.record.status === "running" && !this.isGroup;
+  }
+
+  /** Its attempts outlive the orchestrator: the next one finds them by their names. */
+  get isDetached(): boolean {
+    return this.vertex.kind === "task" || this.vertex.kind === "workflow";
+  }
+
+  get isPaused(): boolean {
+    return this.record.isPaused === true || this.group?.record.isPaused === true;
+  }
+
+  get signal(): StepRecord["signal"] {
+    return this.record.signal ?? this.group?.record.signal;
+  }
+
+  /** What the trigger rules of others take it for. */
+  get countsAs(): keyof Tally {
+    const { status } = this.record;
+    if (status === "failed") return DOWNSTREAM[failurePolicyOf(this.definition).downstream];
+    if (status === "cancelled") return "skipped";
+    return hasEnded(this.record) ? (status as keyof Tally) : "open";
+  }
+
+  get verdict(): Verdict {
+    if (this.group !== null) return verdictOf("all_success", this.tally);
+    if (this.lead?.mapping === null || this.lead === null)
+      return verdictOf(this.definition.trigger ?? "all_success", this.tally);
+    // Each element waits for its own lead, and nobody for all of them.
+    const { countsAs } = this.lead;
+    return verdictOf("all_success", { ...this.tally, [countsAs]: this.tally[countsAs] - 1 });
+  }
+
+  get result(): unknown {
+    const { mapping } = this;
+    if (mapping === null || mapping.open > 0) return this.record.result;
+    return (mapping.results ??= mapping.members.map(({ record }) => record.result ?? null));
+  }
+
+  get element(): unknown {
+    if (this.group === null) return undefined;
+    return (this.lead === null ? this.group.record.elements?.[this.index] : this.lead.result) ?? null;
+  }
+
+  /** When all its attempts must be over. */
+  get deadlineMs(): number {
+    return (this.record.startedMs ?? Infinity) + (this.definition.totalTimeoutMs ?? Infinity);
+  }
+
+  /** When time alone changes it. */
+  get alarmMs(): number {
+    if (hasEnded(this.record) || this.isGroup || this.signal !== undefined) return Infinity;
+    return Math.min(this.record.dueMs ?? Infinity, this.deadlineMs);
+  }
+
+  get waitsFor(): string | null {
+    const { status } = this.record;
+    if (status === "waiting") return `signal:${this.definition.signal}`;
+    if (status === "unrunnable") return `executor:${this.vertex.type}`;
+    if (status === "retrying") return "retry";
+    return this.vertex.kind === "workflow" && this.isAtWork ? "workflow" : null;
+  }
+
+  follow(dependency: Step): void {
+    dependency.successors.push(this);
+    this.tally[dependency.countsAs] += 1;
+  }
+}
+
+const DOWNSTREAM = { continue: "completed", skip: "skipped", fail: "failed" } as const;
+
+/** A step, its elements, and all that depends on them. */
+export function branchOf(first: Step): ReadonlySet<Step> {
+  const branch = new Set([first]);
+  for (const step of branch)
+    for (const next of [...step.successors, ...(step.mapping?.members ?? [])]) branch.add(next);
+  return branch;
+}

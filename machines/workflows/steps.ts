@@ -1,0 +1,153 @@
+/**
+ * All steps of a run, with the counts and queues by which a change costs as much as the step has successors.
+ *
+ * WS1. All of it follows from plan and records: whoever loads a run knows what its writer knew.
+ */
+import { graphOf, type Vertex } from "./graph.js";
+import { Heap } from "./heap.js";
+import { hasEnded } from "./lifecycles.js";
+import type { Plan, StepRecord } from "./records.js";
+import { Step } from "./step.js";
+
+export class Steps {
+  /** Each after its dependencies. */
+  readonly byId = new Map<string, Step>();
+  /** Records of steps that the run does not have as it is now. */
+  readonly strays: Map<string, StepRecord>;
+  /** Something has changed that may let them go on. */
+  readonly unreviewed: Step[] = [];
+  /** How many wait for what. */
+  readonly waits = new Map<string, number>();
+  /** Those that no executor of the orchestrator can run. */
+  readonly stranded = new Set<Step>();
+  open = 0;
+  running = 0;
+  readonly #ready = new Heap(isBefore);
+  readonly #alarms = new Heap<{ readonly atMs: number; readonly step: Step }>((one, other) => one.atMs < other.atMs);
+
+  constructor(plan: Plan, records: readonly StepRecord[]) {
+    this.strays = new Map(records.map((record) => [record.id, record]));
+    for (const vertex of graphOf(plan.definition) as readonly Vertex[]) {
+      const step = this.#add(vertex, vertex.definition.id, null); // WS1
+      for (const id of vertex.dependencies) step.follow(this.byId.get(id) as Step);
+      if (vertex.definition.map?.order === "depth") step.lead = this.byId.get(vertex.source ?? "") ?? null;
+      if (step.isGroup) this.addMembers(step);
+    }
+  }
+
+  get records(): readonly StepRecord[] {
+    return [...Array.from(this.byId.values(), ({ record }) => record), ...this.strays.values()];
+  }
+
+  /** Makes a step for each element that the record of a mapped step has. */
+  addMembers(group: Step): void {
+    const names = namesOf(group.record);
+    if (names === undefined) return;
+    group.mapping = { members: [], open: 0, running: 0, overflow: new Heap(isBefore), results: null };
+    for (const name of names) {
+      const member = this.#add(group.vertex, `${group.id}[${name}]`, group);
+      member.index = group.mapping.members.push(member) - 1;
+      member.lead = group.lead?.mapping?.members[member.index] ?? null;
+      if (member.lead !== null) member.follow(member.lead);
+    }
+    this.unreviewed.push(group, ...group.successors.filter(({ lead }) => lead === group));
+  }
+
+  /** The step has not ended before. */
+  put(step: Step, record: StepRecord): void {
+    const { alarmMs } = step;
+    this.#count(step, -1);
+    step.record = record;
+    this.#count(step, 1);
+    if (step.alarmMs !== alarmMs) this.#watch(step);
+    if (hasEnded(record)) this.#tellSuccessors(step);
+    else if (record.status !== "running") this.unreviewed.push(step);
+    if (step.group !== null && !step.isAtWork) this.#refill(step.group);
+  }
+
+  enqueue(step: Step): void {
+    if (!step.isQueued) this.#ready.add(step);
+    step.isQueued = true;
+  }
+
+  /** The most urgent one that can start; it stays that until its record changes. */
+  get nextReady(): Step | undefined {
+    for (let step = this.#ready.first; step !== undefined; step = this.#ready.first) {
+      const isReady = step.record.status === "pending" && !step.isPaused;
+      if (isReady && hasRoom(step.group)) return step;
+      this.#ready.take();
+      step.isQueued = isReady;
+      if (isReady) step.group?.mapping?.overflow.add(step);
+      else if (step.group !== null) this.#refill(step.group);
+    }
+    return undefined;
+  }
+
+  /** The one that time changes first. */
+  get nextAlarmed(): Step | undefined {
+    const alarms = this.#alarms;
+    while (alarms.first !== undefined && alarms.first.atMs !== alarms.first.step.alarmMs) alarms.take();
+    return alarms.first?.step;
+  }
+
+  #add(vertex: Vertex, id: string, group: Step | null): Step {
+    const step = new Step(vertex, this.strays.get(id) ?? { id, status: "pending" }, this.byId.size, group);
+    this.strays.delete(id);
+    this.byId.set(id, step);
+    this.#count(step, 1);
+    this.#watch(step);
+    this.unreviewed.push(step);
+    return step;
+  }
+
+  #count(step: Step, sign: 1 | -1): void {
+    if (hasEnded(step.record)) return;
+    const running = step.isAtWork ? sign : 0;
+    this.open += sign;
+    this.running += running;
+    const mapping = step.group?.mapping ?? null;
+    if (mapping !== null) {
+      mapping.open += sign;
+      mapping.running += running;
+    }
+    const { waitsFor } = step;
+    if (waitsFor === null) return;
+    const waiting = (this.waits.get(waitsFor) ?? 0) + sign;
+    if (waiting === 0) this.waits.delete(waitsFor);
+    else this.waits.set(waitsFor, waiting);
+    if (step.record.status === "unrunnable" && step.vertex.kind === "local")
+      this.stranded[sign > 0 ? "add" : "delete"](step);
+  }
+
+  #watch(step: Step): void {
+    const atMs = step.alarmMs;
+    if (atMs !== Infinity) this.#alarms.add({ atMs, step });
+  }
+
+  #tellSuccessors({ successors, countsAs, group }: Step): void {
+    for (const next of successors) {
+      next.tally.open -= 1;
+      next.tally[countsAs] += 1;
+      this.unreviewed.push(next);
+    }
+    if (group?.mapping?.open === 0) this.unreviewed.push(group);
+  }
+
+  #refill(group: Step): void {
+    const next = hasRoom(group) ? group.mapping?.overflow.take() : undefined;
+    if (next !== undefined) this.#ready.add(next);
+  }
+}
+
+function hasRoom(group: Step | null): boolean {
+  return (group?.mapping?.running ?? 0) < (group?.definition.map?.maxParallel ?? Infinity);
+}
+
+export function namesOf({ names, elements }: StepRecord): readonly string[] | undefined {
+  return names ?? elements?.map((_, index) => String(index));
+}
+
+function isBefore(one: Step, other: Step): boolean {
+  const ahead = (one.definition.priority ?? 0) - (other.definition.priority ?? 0);
+  return (ahead || one.vertex.rank - other.vertex.rank || other.place - one.place) > 0;
+}

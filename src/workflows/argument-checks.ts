@@ -1,0 +1,71 @@
+/** The options of each call. */
+import { runTable, stepTable } from "../../machines/workflows/lifecycles.js";
+import { abortSignal, delay, flag, list, positiveInteger, record } from "../option-checks.js";
+import { anything, type Check, count, fields, listOf, rule, words } from "./definition/fields.js";
+import { checkName } from "./definition/json.js";
+
+const oneOrMore =
+  (check: Check): Check =>
+  (option, value) =>
+    (Array.isArray(value) ? listOf(check) : check)(option, value);
+
+/** Longer than a name: that of an element is added. */
+export const checkStepId = rule(
+  "a text without control characters",
+  (id: unknown) => typeof id === "string" && /^\P{Cc}+$/u.test(id),
+);
+
+const reason = rule(
+  "a text of at most 2000 characters",
+  (text: unknown) => typeof text === "string" && text.length <= 2_000,
+);
+
+const WAIT = { timeoutMs: delay, signal: abortSignal };
+const RUN = {
+  id: checkName,
+  variables: record,
+  context: record,
+  tags: listOf(checkName, 32),
+  maxParallel: positiveInteger,
+  writes: list,
+};
+const CHANGE = { by: checkName, reason, expectedVersion: positiveInteger, writes: list };
+
+export const CHECKS = {
+  wait: fields(WAIT),
+  create: fields(RUN),
+  run: fields({ ...RUN, ...WAIT }),
+  get: fields({ version: positiveInteger }),
+  history: fields({ from: positiveInteger, limit: positiveInteger }),
+  pause: fields({ ...CHANGE, step: checkStepId, branch: checkStepId }),
+  cancel: fields({ ...CHANGE, mode: words("graceful", "immediate"), branch: checkStepId }),
+  signal: fields({ ...CHANGE, step: checkStepId }),
+  update: fields({ ...CHANGE, status: words("completed", "failed", "skipped"), result: anything }, ["status"]),
+  rerun: fields({
+    ...CHANGE,
+    from: oneOrMore(checkStepId),
+    downstream: flag,
+    variables: record,
+    inputs: record,
+    workflow: anything,
+    dryRun: flag,
+  }),
+  rollback: fields(CHANGE),
+  list: fields({
+    ids: listOf(checkName),
+    status: oneOrMore(words(...Object.keys(runTable))),
+    name: checkName,
+    tag: checkName,
+    parent: (option, id: string | null) => id === null || checkName(option, id),
+    waitsFor: checkStepId,
+    step: fields({
+      id: checkStepId,
+      status: words(...Object.keys(stepTable).filter((status) => status !== "pending")),
+    }),
+    createdSinceMs: count,
+    createdBeforeMs: count,
+    endedBeforeMs: count,
+    limit: positiveInteger,
+    offset: count,
+  }),
+};

@@ -1,0 +1,44 @@
+/** The usual shapes of a workflow. They only write `dependencies`, and can be put into each other. */
+import type { StepDefinition } from "../../../machines/workflows/definition.js";
+
+/** A step, its id alone, or several. */
+export type StepsLike = string | StepDefinition | readonly StepsLike[];
+
+/** Side by side: `parallel("a", "b", "c")`. */
+export function parallel(...parts: readonly StepsLike[]): StepDefinition[] {
+  return parts.flatMap(toSteps);
+}
+
+/**
+ * One after the other: the first steps of each part depend on the last ones of the part before.
+ *
+ * @example
+ * ```ts
+ * const steps = sequential("build", parallel("lint", "test"), { id: "deploy", timeoutMs: 60_000 });
+ * ```
+ */
+export function sequential(...parts: readonly StepsLike[]): StepDefinition[] {
+  const stages = parts.map(toSteps).filter((steps) => steps.length > 0);
+  return stages.flatMap((steps, place) => (place === 0 ? steps : after(stages[place - 1] ?? [], steps)));
+}
+
+/** Fan-out and fan-in: `diamond("split", ["left", "right"], "join")`. */
+export function diamond(first: StepsLike, middle: readonly StepsLike[], last: StepsLike): StepDefinition[] {
+  return sequential(first, middle, last);
+}
+
+function toSteps(part: StepsLike): StepDefinition[] {
+  if (typeof part === "string") return [{ id: part }];
+  return Array.isArray(part) ? (part as readonly StepsLike[]).flatMap(toSteps) : [part as StepDefinition];
+}
+
+function after(before: readonly StepDefinition[], steps: readonly StepDefinition[]): StepDefinition[] {
+  const needed = new Set(before.flatMap(({ dependencies = [] }) => dependencies));
+  const last = before.map(({ id }) => id).filter((id) => !needed.has(id));
+  const own = new Set(steps.map(({ id }) => id));
+  const follow = (step: StepDefinition): StepDefinition => {
+    const { dependencies = [] } = step;
+    return dependencies.some((id) => own.has(id)) ? step : { ...step, dependencies: [...dependencies, ...last] };
+  };
+  return steps.map(follow);
+}

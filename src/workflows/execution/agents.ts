@@ -1,0 +1,97 @@
+/** Executors at other nodes than the orchestrator's. They need no state: a step arrives as a handoff, and its outcome is the answer. */
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { WrongStateError } from "../../errors.js";
+import { callUser } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { contract, operation } from "../../node/options/contract.js";
+import { callable, record } from "../../option-checks.js";
+import type { TaskHandler, TaskWorker } from "../../services/tasks/task-worker.js";
+import { tasks, type WorkOptions } from "../../services/tasks/tasks.js";
+import { checkName } from "../definition/json.js";
+import { HandoffProtocol } from "../handoff/protocol.js";
+import type { HandoffMessage } from "../handoff/schema.js";
+import { fromHandoff } from "./assignment.js";
+import { execute, type Executor } from "./executor.js";
+
+/** Executors by the type of step that they run. */
+export type Executors = Readonly<Record<string, Executor>>;
+
+/** What `serveSteps` serves: any node may hand work to it by `node.call(path, stepsContract.run, message)`. */
+export const stepsContract = contract("steps", 1, { run: operation<HandoffMessage, AttemptOutcome>() });
+
+export const taskTypeOf = (type: string): string => `step:${type}`;
+
+/**
+ * Runs the steps whose `node` is this one, until the returned function is called.
+ *
+ * @throws InvalidOptionError, also if the node serves steps already
+ * @example
+ * ```ts
+ * serveSteps(node, { resize: ({ input }) => `small-${String(input)}` });
+ * ```
+ */
+export function serveSteps(node: Node, executors: Executors): () => void {
+  const byType = checkExecutors(executors);
+  return node.serve(stepsContract, { run: (message, call) => answer(node, byType, message, call) });
+}
+
+/**
+ * Makes the node a worker for steps with `needs`, by the options of `tasks(node).work`, and throws as that does.
+ *
+ * @example
+ * ```ts
+ * await workSteps(node, { train: ({ input }) => ({ model: input }) }, { capabilities: ["gpu"], slots: 2 });
+ * ```
+ */
+export async function workSteps(
+  node: Node,
+  executors: Executors,
+  options: Omit<WorkOptions, "types"> = {},
+): Promise<TaskWorker> {
+  const byType = checkExecutors(executors);
+  const handler: TaskHandler = (task) => answer(node, byType, task.input, task);
+  const handlers = Object.fromEntries([...byType.keys()].map((type) => [taskTypeOf(type), handler]));
+  return tasks(node).work(handlers, { id: `${node.path}/steps`, ...options });
+}
+
+/** @throws InvalidOptionError */
+export function checkExecutors(executors: Executors): ReadonlyMap<string, Executor> {
+  const entries = Object.entries(record("executors", executors));
+  return new Map(entries.map(([type, executor]) => [checkName("type", type), callable(`executors.${type}`, executor)]));
+}
+
+interface Carrier {
+  readonly signal: AbortSignal;
+  readonly progress: (value: unknown) => unknown;
+}
+
+async function answer(
+  node: Node,
+  executors: ReadonlyMap<string, Executor>,
+  message: unknown,
+  carrier: Carrier,
+): Promise<AttemptOutcome> {
+  const handoff = HandoffProtocol.validate(message);
+  const { agentType } = handoff.target;
+  const executor = executors.get(agentType);
+  if (executor === undefined)
+    return { status: "unrunnable", reason: `${node.path} serves no executor of the type ${agentType}` };
+  const { signal } = carrier;
+  const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
+  const outcome = await execute(executor, fromHandoff(handoff), {
+    handoff,
+    signal,
+    progress,
+    write: refuseWrite,
+    valueBytesMax: Infinity,
+  });
+  return signal.aborted && outcome.status === "failed"
+    ? { status: "lost", reason: `${node.path} has given it up` }
+    : outcome;
+}
+
+function refuseWrite(): never {
+  throw new WrongStateError(
+    "only an executor of the orchestrator can write in the run's transaction; use idempotencyKey here",
+  );
+}

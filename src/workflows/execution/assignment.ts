@@ -1,0 +1,78 @@
+/** From a step of a run to what its executor gets, directly or as a handoff message. */
+import { createHash } from "node:crypto";
+import type { RunSummary } from "../../../machines/workflows/records.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import type { Step } from "../../../machines/workflows/step.js";
+import { HandoffProtocol } from "../handoff/protocol.js";
+import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
+import type { Assignment } from "./executor.js";
+
+export function assignmentOf(run: Run, step: Step): Assignment {
+  const { failures = 0, token = 0, firstToken } = step.record;
+  const { definition, dependencies, source } = step.vertex;
+  const { id: runId, createdMs } = run.summary;
+  return {
+    runId,
+    stepId: step.id,
+    step: definition,
+    input: definition.input === undefined ? step.element : run.fill(step, definition.input),
+    previousResults: dependencies
+      .filter((id) => id !== source)
+      .map((id) => previousResultOf(run.steps.byId.get(id) as Step)),
+    variables: run.plan.variables,
+    workflowContext: run.plan.context,
+    attempt: failures + 1,
+    token,
+    idempotencyKey: `${runId}/${step.id}/${createdMs}.${firstToken}`,
+  };
+}
+
+function previousResultOf({ id, record: { status, error }, result }: Step): PreviousResult {
+  return { stepId: id, status, result, error };
+}
+
+/** The id of an attempt's task or child workflow, which every orchestrator works out alike. It begins as `childPrefix` says. */
+export function attemptId({ id, createdMs }: RunSummary, stepId: string, token: number): string {
+  const digest = createHash("sha256")
+    .update(JSON.stringify([id, createdMs, stepId, token]))
+    .digest("base64url");
+  return `${`${id}/${stepId}`.slice(0, 110).toWellFormed()}.${digest.slice(0, 12)}`;
+}
+
+/** `summary` is of the version that started the attempt, `path` of the orchestrator. */
+export function toHandoff(assignment: Assignment, summary: RunSummary, path: string): HandoffMessage {
+  const { runId, stepId, step, input, previousResults, variables, workflowContext: shared, ...numbers } = assignment;
+  const { type = step.id, agentId = step.node ?? type, description = stepId } = step;
+  return HandoffProtocol.create({
+    handoffId: attemptId(summary, stepId, assignment.token),
+    timestamp: new Date(summary.updatedMs).toISOString(),
+    workflowId: runId,
+    sourceAgentId: path,
+    sourceAgentType: "orchestrator",
+    targetAgentId: agentId,
+    targetAgentType: type,
+    taskDescription: description,
+    context: { input, previousResults, variables, shared },
+    progress: { completedSteps: summary.progress.ended, totalSteps: summary.progress.total },
+    metadata: { stepId, step: { ...step, map: undefined, input: undefined }, ...numbers },
+  });
+}
+
+/** Also of a message that no orchestrator has made. */
+export function fromHandoff({
+  handoffId,
+  workflowId: runId = "",
+  target,
+  context,
+  metadata = {},
+}: HandoffMessage): Assignment {
+  const { input, previousResults = [], variables = {}, shared: workflowContext = {} } = context;
+  const {
+    stepId = target.agentType,
+    step = { id: stepId },
+    attempt = 1,
+    token = 0,
+    idempotencyKey = handoffId,
+  } = metadata as Partial<Assignment>;
+  return { runId, stepId, step, input, previousResults, variables, workflowContext, attempt, token, idempotencyKey };
+}

@@ -1,0 +1,72 @@
+/** One attempt at a step, as the run's owner has it under way. */
+import type { RunSummary } from "../../../machines/workflows/records.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import type { Step } from "../../../machines/workflows/step.js";
+import { WrongStateError } from "../../errors.js";
+import type { Node } from "../../node/node.js";
+import type { HandoffMessage } from "../handoff/schema.js";
+import type { StateManager, UserWrite } from "../state/state-manager.js";
+import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
+import type { Assignment, Surroundings } from "./executor.js";
+
+export interface AttemptPort {
+  readonly node: Node;
+  readonly state: StateManager;
+  readonly valueBytesMax: number;
+  progressed(attempt: Attempt, value: unknown): void;
+}
+
+export class Attempt implements Surroundings {
+  readonly assignment: Assignment;
+  /** Of its run, when it began. */
+  readonly summary: RunSummary;
+  readonly writes: UserWrite[] = [];
+  /** It has ended, or was aborted. */
+  isOver = false;
+  /** Settles when its task or child workflow is there, or will not be: a recall must come after that. */
+  creation: Promise<unknown> | null = null;
+  readonly #port: AttemptPort;
+  /** Most executors never ask for it, and it costs as much as all the rest. */
+  #abort: AbortController | null = null;
+
+  constructor(port: AttemptPort, run: Run, step: Step) {
+    this.#port = port;
+    this.assignment = assignmentOf(run, step);
+    this.summary = run.summary;
+  }
+
+  get id(): string {
+    return attemptId(this.summary, this.assignment.stepId, this.assignment.token);
+  }
+
+  get valueBytesMax(): number {
+    return this.#port.valueBytesMax;
+  }
+
+  get handoff(): HandoffMessage {
+    return toHandoff(this.assignment, this.summary, this.#port.node.path);
+  }
+
+  get signal(): AbortSignal {
+    return (this.#abort ??= new AbortController()).signal;
+  }
+
+  progress(value: unknown): void {
+    if (!this.isOver) this.#port.progressed(this, value);
+  }
+
+  write(write: UserWrite): void {
+    this.#port.state.checkWrite(write);
+    if (this.isOver)
+      throw new WrongStateError(`this attempt at step ${this.assignment.stepId} is over: it writes nothing more`);
+    this.writes.push(write);
+  }
+
+  abort(why: string): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    (this.#abort ??= new AbortController()).abort(
+      new WrongStateError(`this attempt at step ${this.assignment.stepId} is over: ${why}`),
+    );
+  }
+}

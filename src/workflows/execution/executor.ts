@@ -1,0 +1,172 @@
+/** Users' code for a step, wherever it runs: what it is given, and what its end means. */
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import type { StepDefinition } from "../../../machines/workflows/definition.js";
+import type { Values } from "../../../machines/workflows/records.js";
+import type { StepError } from "../../../machines/workflows/retry.js";
+import { codeOf, propertyOf, textOf } from "../../mishaps.js";
+import { DURATION_MAX_MS } from "../definition/fields.js";
+import { boundedJson, copyJson, shortText } from "../definition/json.js";
+import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
+import type { UserWrite } from "../state/state-manager.js";
+
+/** What is known of an attempt when it begins. */
+export interface Assignment<Input = unknown> {
+  readonly runId: string;
+  /** `id[name]` for an element of a mapped step. */
+  readonly stepId: string;
+  /** Its definition; without `map` and `input` where it arrives as a handoff. */
+  readonly step: StepDefinition;
+  readonly input: Input;
+  /** Of its dependencies, in their order; not of the step over which it is mapped. */
+  readonly previousResults: readonly PreviousResult[];
+  readonly variables: Values;
+  /** The `context` with which the run was created. */
+  readonly workflowContext: Values;
+  /** 1 for the first; attempts that ended with their process are not counted. */
+  readonly attempt: number;
+  /** Grows with each start of this step: a fencing token. */
+  readonly token: number;
+  /** The same in all attempts, another after a re-run or a rollback: for services that do one thing once. */
+  readonly idempotencyKey: string;
+}
+
+/** What an executor gets. All of it may be taken out of the context. */
+export interface StepContext<Input = unknown> extends Assignment<Input> {
+  /** The same as a message, as which it has arrived at a node or a worker. */
+  readonly handoff: HandoffMessage;
+  /** Aborts when its result would not count any more: at a timeout, a cancellation, a takeover, the end of the node. */
+  readonly signal: AbortSignal;
+  /** Says how far it is, as JSON. Of many in a short time the latest is kept. @throws UnsupportedPayloadError, InvalidOptionError */
+  readonly progress: (value: unknown) => void;
+  /**
+   * Adds a write to the transaction that completes the step: it happens exactly once, and if it fails, the attempt does.
+   *
+   * @throws InvalidOptionError; WrongStateError at a node or a worker, which have no such transaction
+   */
+  readonly write: (write: UserWrite) => void;
+  /** Ends the step as skipped, by throwing. */
+  readonly skip: (reason?: string) => never;
+}
+
+/**
+ * Runs one attempt: what it returns, JSON, is the result; what it throws fails the attempt. An error may say `isFinal: true` or
+ * `retryAfterMs`.
+ */
+export type Executor = { run(context: StepContext): unknown }["run"];
+
+/** What differs with the place at which an executor runs. */
+export interface Surroundings extends Pick<StepContext, "handoff" | "signal"> {
+  readonly valueBytesMax: number;
+  progress(value: unknown): void;
+  write(write: UserWrite): void;
+}
+
+export async function execute(
+  executor: Executor,
+  assignment: Assignment,
+  surroundings: Surroundings,
+): Promise<AttemptOutcome> {
+  try {
+    return completed(
+      assignment.stepId,
+      await executor(new Context(assignment, surroundings)),
+      surroundings.valueBytesMax,
+    );
+  } catch (thrown) {
+    if (codeOf(thrown) === SKIPPED) return { status: "skipped", reason: shortText(textOf(thrown)) };
+    return { status: "failed", error: toStepError(thrown) };
+  }
+}
+
+/** A result that cannot be kept is not asked for again. */
+export function completed(stepId: string, result: unknown, bytesMax: number): AttemptOutcome {
+  try {
+    return { status: "completed", result: boundedJson("result", result, bytesMax) };
+  } catch (error) {
+    return failedForGood(
+      codeOf(error) === "INVALID_OPTION" ? "RESULT_TOO_LARGE" : "INVALID_RESULT",
+      `step ${stepId}: ${textOf(error)}`,
+    );
+  }
+}
+
+export function failedForGood(code: string, message: string): AttemptOutcome {
+  return { status: "failed", error: { name: "ExecutionError", code, message: shortText(message), isFinal: true } };
+}
+
+export function toStepError(thrown: unknown): StepError {
+  const [name, code, retryAfterMs] = [propertyOf(thrown, "name"), codeOf(thrown), propertyOf(thrown, "retryAfterMs")];
+  return {
+    name: typeof name === "string" ? shortText(name) : "Error",
+    message: shortText(textOf(thrown)),
+    ...(code !== "" && { code: shortText(code) }),
+    ...(propertyOf(thrown, "isFinal") === true && { isFinal: true }),
+    ...(typeof retryAfterMs === "number" && retryAfterMs >= 0 && retryAfterMs <= DURATION_MAX_MS && { retryAfterMs }),
+  };
+}
+
+const SKIPPED = "ft.STEP_SKIPPED";
+
+function skip(reason = "its executor says so"): never {
+  throw Object.assign(new Error(reason), { code: SKIPPED });
+}
+
+type Copied = "step" | "previousResults" | "variables" | "workflowContext";
+
+/** Values are copies, so that an executor cannot change what others get; large ones are made when they are asked for. */
+class Context implements StepContext {
+  readonly runId: string;
+  readonly stepId: string;
+  readonly input: unknown;
+  readonly attempt: number;
+  readonly token: number;
+  readonly idempotencyKey: string;
+  readonly skip = skip;
+  readonly #assignment: Assignment;
+  readonly #surroundings: Surroundings;
+  readonly #copies: { [Field in Copied]?: Assignment[Field] } = {};
+
+  constructor(assignment: Assignment, surroundings: Surroundings) {
+    this.runId = assignment.runId;
+    this.stepId = assignment.stepId;
+    this.input = copyJson("input", assignment.input);
+    this.attempt = assignment.attempt;
+    this.token = assignment.token;
+    this.idempotencyKey = assignment.idempotencyKey;
+    this.#assignment = assignment;
+    this.#surroundings = surroundings;
+  }
+
+  readonly progress = (value: unknown): void =>
+    this.#surroundings.progress(boundedJson("progress", value, this.#surroundings.valueBytesMax));
+
+  readonly write = (write: UserWrite): void => this.#surroundings.write(write);
+
+  get step(): StepDefinition {
+    return this.#copy("step");
+  }
+
+  get previousResults(): readonly PreviousResult[] {
+    return this.#copy("previousResults");
+  }
+
+  get variables(): Values {
+    return this.#copy("variables");
+  }
+
+  get workflowContext(): Values {
+    return this.#copy("workflowContext");
+  }
+
+  get handoff(): HandoffMessage {
+    return this.#surroundings.handoff;
+  }
+
+  get signal(): AbortSignal {
+    return this.#surroundings.signal;
+  }
+
+  #copy<Field extends Copied>(field: Field): Assignment[Field] {
+    return (this.#copies[field] ??= copyJson(field, this.#assignment[field]));
+  }
+}

@@ -1,0 +1,151 @@
+/** Attempts that run elsewhere: at a node, at a worker, as a child workflow. Whatever goes wrong becomes an outcome. */
+import { isSameData } from "../../../machines/plain-data.js";
+import { stepError } from "../../../machines/workflows/advance.js";
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import type { WorkflowState } from "../../../machines/workflows/views.js";
+import { CommandError, ExecutionError, TaskFailedError } from "../../errors.js";
+import { codeOf, propertyOf, textOf } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { tasks } from "../../services/tasks/tasks.js";
+import { shortText } from "../definition/json.js";
+import { stepsContract, taskTypeOf } from "./agents.js";
+import type { Attempt } from "./attempt.js";
+import { completed, failedForGood, toStepError } from "./executor.js";
+import { pauseAfterMs, sleep } from "./waiting.js";
+
+/** A call has a deadline; the step's own timeouts end it by its signal. */
+const CALL_MS = 2_000_000_000;
+/** How often the board is asked how far a task is. */
+const PROGRESS_MS = 1_000;
+/** Nobody is there to take it, so far. */
+const ABSENT: ReadonlySet<string> = new Set([
+  "UNKNOWN_COMMAND",
+  "UNKNOWN_CHILD",
+  "UNAVAILABLE",
+  "NOT_READY",
+  "DRAINING",
+  "OVERLOADED",
+  "CONTRACT_MISMATCH",
+  "NOT_HOSTED",
+  "WRONG_STATE",
+  "NODE_ENDED",
+]);
+
+export async function runAtNode(node: Node, attempt: Attempt): Promise<AttemptOutcome> {
+  const onProgress = (value: unknown): void => report(attempt, value);
+  const options = { timeoutMs: CALL_MS, signal: attempt.signal, onOverload: "wait", onProgress } as const;
+  try {
+    return readAnswer(
+      attempt,
+      await node.call(attempt.assignment.step.node ?? "", stepsContract.run, attempt.handoff, options),
+    );
+  } catch (error) {
+    const isLost = error instanceof CommandError && error.status !== "notStarted" && error.status !== "failed";
+    return isLost ? { status: "lost", reason: error.message } : notDelivered(attempt, error);
+  }
+}
+
+export async function runAsTask(node: Node, attempt: Attempt): Promise<AttemptOutcome> {
+  const {
+    id,
+    assignment: { step },
+  } = attempt;
+  const priority = Math.min(9, Math.max(0, Math.round(step.priority ?? 0)));
+  const watching = new AbortController();
+  try {
+    const wish = {
+      id,
+      type: taskTypeOf(step.type ?? step.id),
+      input: attempt.handoff,
+      needs: step.needs ?? [],
+      priority,
+      attempts: 1,
+    };
+    const { obstacle, result } = await (attempt.creation = tasks(node).create(wish));
+    if (obstacle !== null)
+      await tasks(node)
+        .cancel(id, `${NO_WORKER}${obstacle}`)
+        .catch(() => {});
+    void followProgress(node, attempt, watching.signal);
+    return readAnswer(attempt, await result);
+  } catch (error) {
+    return error instanceof TaskFailedError ? taskFailed(error) : notDelivered(attempt, error);
+  } finally {
+    watching.abort();
+  }
+}
+
+/** In the reason of a cancellation, where the next orchestrator finds it, too. */
+const NO_WORKER = "its step is unrunnable: ";
+
+function taskFailed(error: TaskFailedError): AttemptOutcome {
+  const reason = error.state === "cancelled" ? error.message.split(NO_WORKER)[1] : undefined;
+  return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
+}
+
+async function followProgress(node: Node, attempt: Attempt, signal: AbortSignal): Promise<void> {
+  for (let last: unknown; ;) {
+    await sleep(node.clock, PROGRESS_MS, signal);
+    if (signal.aborted || attempt.isOver) return;
+    const task = await tasks(node)
+      .explain(attempt.id)
+      .catch(() => null);
+    if (task !== null && !isSameData(last, task.progress)) report(attempt, (last = task.progress));
+  }
+}
+
+export interface Children {
+  /** Does nothing if it is there. */
+  startChild(attempt: Attempt): Promise<unknown>;
+  ended(id: string, options: { readonly signal: AbortSignal }): Promise<WorkflowState>;
+}
+
+export async function runAsChild(node: Node, attempt: Attempt, children: Children): Promise<AttemptOutcome> {
+  const { id, signal } = attempt;
+  for (let failures = 1; ; failures += 1) {
+    try {
+      signal.throwIfAborted();
+      await (attempt.creation = children.startChild(attempt));
+      const state = await children.ended(id, { signal });
+      if (state.status === "completed")
+        return completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax);
+      const message = shortText(new ExecutionError(state).message);
+      return state.status === "cancelled"
+        ? failedForGood("CHILD_CANCELLED", message)
+        : { status: "failed", error: stepError("CHILD_FAILED", message) };
+    } catch (error) {
+      // The child may be there: only this attempt leads to it.
+      if (signal.aborted || !PASSING.has(codeOf(error))) return notDelivered(attempt, error);
+      await sleep(node.clock, pauseAfterMs(failures), signal);
+    }
+  }
+}
+
+const PASSING: ReadonlySet<string> = new Set(["STATE_UNAVAILABLE", "LEASE_LOST", "NODE_ENDED", "WRONG_STATE"]);
+
+function notDelivered({ assignment }: Attempt, error: unknown): AttemptOutcome {
+  const [code, reason] = [codeOf(error), shortText(textOf(error))];
+  if (propertyOf(error, "reason") === "UNKNOWN_TASK" || code === "LEASE_LOST") return { status: "lost", reason };
+  const isAbsent = ABSENT.has(code) || propertyOf(error, "reason") === "TOO_MANY_TASKS";
+  const isNotBegun = code === "EXECUTOR_LOST" || code === "CANCELLED";
+  if (isAbsent || isNotBegun) return { status: "unrunnable", reason };
+  return failedForGood(code || "NOT_DELIVERED", `step ${assignment.stepId}: ${reason}`);
+}
+
+/** Whoever answers need not be of this package. */
+function readAnswer({ assignment: { stepId }, valueBytesMax }: Attempt, answer: unknown): AttemptOutcome {
+  const status = propertyOf(answer, "status");
+  if (status === "completed") return completed(stepId, propertyOf(answer, "result"), valueBytesMax);
+  if (status === "failed") return { status, error: toStepError(propertyOf(answer, "error")) };
+  if (status === "skipped" || status === "unrunnable" || status === "lost")
+    return { status, reason: shortText(textOf(propertyOf(answer, "reason"))) };
+  return failedForGood(
+    "INVALID_RESULT",
+    `step ${stepId}: the answer must be an outcome such as { status: "completed", result }`,
+  );
+}
+
+function report(attempt: Attempt, value: unknown): void {
+  const checked = completed("", value, attempt.valueBytesMax);
+  if (checked.status === "completed") attempt.progress(checked.result);
+}

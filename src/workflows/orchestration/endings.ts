@@ -1,0 +1,54 @@
+/** Who waits for the end of a run. One that ends in this process tells at once; for others the state is asked. */
+import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import { Run } from "../../../machines/workflows/run.js";
+import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
+import type { StateManager } from "../state/state-manager.js";
+import { runNotFound } from "./run-writer.js";
+
+export interface Waiter {
+  resolve(state: WorkflowState): void;
+  reject(error: unknown): void;
+}
+
+export class Endings {
+  readonly #state: StateManager;
+  readonly #waiters = new Map<string, Set<Waiter>>();
+
+  constructor(state: StateManager) {
+    this.#state = state;
+  }
+
+  get ids(): readonly string[] {
+    return [...this.#waiters.keys()];
+  }
+
+  /** Until the returned function is called. */
+  add(id: string, waiter: Waiter): () => void {
+    const waiters = this.#waiters.get(id) ?? new Set();
+    this.#waiters.set(id, waiters.add(waiter));
+    return () => {
+      if (waiters.delete(waiter) && waiters.size === 0) this.#waiters.delete(id);
+    };
+  }
+
+  tell(run: Run, waiters: Iterable<Waiter> = this.#waiters.get(run.summary.id) ?? []): void {
+    for (const waiter of waiters) waiter.resolve(stateOf(run));
+  }
+
+  /** Only those are told who waited before it asked: later ones may wait for the end of a re-run. */
+  async look(ids: readonly string[]): Promise<void> {
+    if (ids.length === 0) return;
+    const waiting = new Map(ids.map((id) => [id, [...(this.#waiters.get(id) ?? [])]]));
+    for (const summary of await this.#state.list({ ids, limit: ids.length }))
+      if (!hasEnded(summary)) waiting.delete(summary.id);
+    for (const [id, waiters] of waiting) {
+      const stored = await this.#state.load(id);
+      if (stored === null) for (const waiter of waiters) waiter.reject(runNotFound(id));
+      else if (hasEnded(stored.summary)) this.tell(new Run(stored.summary, stored), waiters);
+    }
+  }
+
+  reject(error: unknown): void {
+    for (const waiters of this.#waiters.values()) for (const waiter of waiters) waiter.reject(error);
+  }
+}

@@ -1,0 +1,102 @@
+/** What users say of an orchestrator and of a run. */
+import type { Values } from "../../../machines/workflows/records.js";
+import { InvalidOptionError } from "../../errors.js";
+import { surface } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../option-checks.js";
+import type { Random } from "../../time/clock.js";
+import { anything, count, duration, fields } from "../definition/fields.js";
+import type { Executors } from "../execution/agents.js";
+import type { Retention, StateManager, UserWrite } from "../state/state-manager.js";
+import { storeState } from "../state/store-state.js";
+
+export interface WorkflowsOptions {
+  /** Where runs are kept: `postgresState(…)`. @default the store of the tree, whose root needs `hosting` */
+  readonly state?: StateManager;
+  /** As by `register`. @default none */
+  readonly executors?: Executors;
+  /** Steps of one run that run at a time, unless its definition says otherwise. @default 10 */
+  readonly maxParallel?: number;
+  /** With so many runs at work it leaves further ones to others, or for later. 0 for a process that only starts, steers and reads runs. @default 1_000 */
+  readonly runsMax?: number;
+  /** How often it looks for what other processes have done, milliseconds; at most a third of the state's `leaseMs`. @default 250 */
+  readonly pollMs?: number;
+  /** How long attempts may go on when it closes, milliseconds; then they are aborted and left to others. @default 1_000 */
+  readonly drainMs?: number;
+  /** How often a step may lose its process before it fails. @default 20 */
+  readonly interruptionsMax?: number;
+  /** Of a result, a signal's value, or a run's variables, as JSON. @default 1_048_576 */
+  readonly valueBytesMax?: number;
+  /** When runs that have ended are deleted; `{}` for never. @default never on PostgreSQL, { endedMax: 1_000 } in the store */
+  readonly retention?: Retention;
+  /** For the jitter of retries. @default Math.random */
+  readonly random?: Random;
+  /** Hears what goes wrong where nobody waits, such as an outage of the state, at most every 30 s. @default a warning of the process */
+  readonly onError?: (error: unknown) => void;
+}
+
+export interface RunOptions {
+  /** If there is a run with this id, that one is meant, and nothing is created. @default a new one */
+  readonly id?: string;
+  /** JSON, for `variable()` and for executors. @default {} */
+  readonly variables?: Values;
+  /** JSON that every step gets, also those of child workflows: a tenant, a traceparent. @default {} */
+  readonly context?: Values;
+  /** To find it by: 32 at most. @default [] */
+  readonly tags?: readonly string[];
+  /** @default the definition's */
+  readonly maxParallel?: number;
+  /** Your own, in the transaction that creates the run: both happen, or neither. @default [] */
+  readonly writes?: readonly UserWrite[];
+}
+
+export type ResolvedOptions = Required<WorkflowsOptions>;
+
+export const checkRetention = fields({ endedMs: duration, endedMax: count });
+
+const check = fields({
+  state: (option, state: object) => withMethods(option, state, ["commit", "load", "survey"]),
+  executors: anything,
+  maxParallel: positiveInteger,
+  runsMax: count,
+  pollMs: delay,
+  drainMs: delayOrNone,
+  interruptionsMax: count,
+  valueBytesMax: positiveInteger,
+  retention: checkRetention,
+  random: callable,
+  onError: callable,
+});
+
+/** @throws InvalidOptionError */
+export function resolveOptions(node: Node, options: WorkflowsOptions): ResolvedOptions {
+  check("options", options);
+  const { state = storeState(node), retention = state.retention, executors = {}, random = Math.random } = options;
+  const {
+    maxParallel = 10,
+    runsMax = 1_000,
+    drainMs = 1_000,
+    interruptionsMax = 20,
+    valueBytesMax = 1_048_576,
+  } = options;
+  const pollMaxMs = (state.leaseMs ?? Infinity) / 3;
+  const {
+    pollMs = Math.min(250, pollMaxMs),
+    onError = (error) => surface(error, `the workflows of ${node.path} are held up`),
+  } = options;
+  if (pollMs > pollMaxMs)
+    throw new InvalidOptionError("pollMs", pollMs, `at most a third of the state's leaseMs (${state.leaseMs})`);
+  return {
+    state,
+    executors,
+    maxParallel,
+    runsMax,
+    pollMs,
+    drainMs,
+    interruptionsMax,
+    valueBytesMax,
+    retention,
+    random,
+    onError,
+  };
+}

@@ -1,0 +1,277 @@
+/**
+ * The one way in which a process changes a run, be it the owner or not: it decides on its copy, and commits with a version check.
+ *
+ * WK1. Nothing is answered, and nothing begins, before its change is written.
+ * WK2. After a conflict the run is loaded anew, and the same operations are decided again. The writer reserves the run for that, or a busy
+ *      owner would always be first.
+ * WK3. A commit whose answer was lost is repeated, and the history tells whether it was this one that counts.
+ * WK4. An operation is refused only by a copy that was loaded after it came.
+ */
+import { advance } from "../../../machines/workflows/advance.js";
+import type { RunChange } from "../../../machines/workflows/records.js";
+import { Run } from "../../../machines/workflows/run.js";
+import { OrchestrationError, StateManagerError } from "../../errors.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import type { Clock } from "../../time/clock.js";
+import { pauseAfterMs, sleep, wallMs } from "../execution/waiting.js";
+import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
+
+export interface Operation {
+  /** Decides, perhaps several times. False if it has nothing to do; an error refuses it, and has changed nothing. */
+  apply(run: Run): boolean | Error;
+  /** The run, if there is none. */
+  readonly create?: () => Run;
+  /** Written with it, if it has done something. */
+  readonly writes?: readonly UserWrite[];
+  /** Takes its place if its writes fail. @default its caller gets their error */
+  readonly instead?: (error: unknown) => Operation;
+  /** Whoever waits for it. One without a caller is tried until it is written. */
+  readonly caller?: { resolve(): void; reject(error: unknown): void };
+}
+
+export interface WriterPort {
+  /** Of this process. */
+  readonly id: string;
+  readonly clock: Clock;
+  readonly state: StateManager;
+  /** Aborts when nothing more is to be written. */
+  readonly signal: AbortSignal;
+  complain(error: unknown): void;
+}
+
+export interface WriterListener {
+  /** Decides what follows from the operations. */
+  decide(run: Run): void;
+  /** This is written; null if the run is not there. `change` is null if it was loaded, so that anything may differ. */
+  written(run: Run | null, change: Pick<RunChange, "steps"> | null): void;
+  rested(): void;
+}
+
+/** Callers wait so long for a state that fails, and writers for another one's reservation, milliseconds. */
+const OUTAGE_MS = 5_000;
+const RESERVATION_MS = 2_000;
+
+export function runNotFound(id: string): OrchestrationError {
+  return new OrchestrationError("WORKFLOW_NOT_FOUND", `there is no run ${id}: it was never created, or is deleted`);
+}
+
+export class RunWriter {
+  readonly #id: string;
+  readonly #port: WriterPort;
+  readonly #listener: WriterListener;
+  /** Each stays until it is written or refused. */
+  readonly #operations = new Set<Operation>();
+  #run: Run | null = null;
+  #cursor: unknown = null;
+  /** The state has at least this version. */
+  #wanted = 0;
+  #isBusy = false;
+  #isWoken = false;
+  #isContended = false;
+  #isReserved = false;
+  /** So many of the next operations with writes go alone: those of one of them have failed. */
+  #suspects = 0;
+  #failures = 0;
+  #failingSinceMs = 0;
+
+  constructor(id: string, port: WriterPort, listener: WriterListener) {
+    this.#id = id;
+    this.#port = port;
+    this.#listener = listener;
+  }
+
+  submit(operation: Operation): void {
+    this.#operations.add(operation);
+    this.wake();
+  }
+
+  /** Has the listener decide, on at least this version. What comes within one turn of the event loop is one commit. */
+  wake(version = 0): void {
+    this.#wanted = Math.max(this.#wanted, version);
+    this.#isWoken = true;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#port.clock.defer(() => void this.#work());
+  }
+
+  /** Callers wait no more. */
+  reject(error: unknown): void {
+    for (const operation of this.#operations) if (operation.caller !== undefined) this.#drop(operation, error);
+  }
+
+  async #work(): Promise<void> {
+    if (this.#port.signal.aborted) return this.reject(this.#port.signal.reason);
+    this.#isWoken = false;
+    try {
+      await this.#round();
+      this.#failures = 0;
+    } catch (error) {
+      this.#forget();
+      await this.#failed(error, "it was not done");
+    }
+    this.#isBusy = false;
+    if (this.#isWoken || this.#operations.size > 0) this.wake();
+    else this.#listener.rested();
+  }
+
+  async #round(): Promise<void> {
+    const batch = this.#nextBatch();
+    const isKnown = this.#run !== null && this.#run.summary.version >= this.#wanted;
+    const isNew = this.#run === null && !this.#isContended && batch[0]?.create !== undefined;
+    if (!isKnown && !isNew) await this.#load();
+    const run = (this.#run ??= this.#create(batch));
+    if (run === null) return this.#missing(batch);
+    const results = this.#apply(run, batch);
+    if (isKnown && results.some((result, place) => result !== true && batch[place]?.caller !== undefined))
+      return this.#forget(); // WK4
+    this.#listener.decide(run);
+    const change = run.takeChange(this.#port.id);
+    const writing = batch.filter((operation, place) => results[place] === true && hasWrites(operation));
+    if (change === null) await this.#unreserve();
+    else if (!(await this.#commit(run, change, writing))) return this.#forget();
+    this.#isContended = false;
+    for (const [place, operation] of batch.entries()) this.#answer(operation, results[place]); // WK1
+    this.#listener.written(run, isKnown || isNew ? (change ?? { steps: [] }) : null);
+  }
+
+  #nextBatch(): readonly Operation[] {
+    const all = [...this.#operations];
+    const suspect = this.#suspects > 0 ? all.findIndex(hasWrites) : -1;
+    if (suspect < 0) return all;
+    this.#suspects -= 1;
+    return all.slice(0, suspect + 1);
+  }
+
+  #create(batch: readonly Operation[]): Run | null {
+    this.#cursor = null;
+    return batch[0]?.create?.() ?? null;
+  }
+
+  #apply(run: Run, batch: readonly Operation[]): readonly (boolean | Error)[] {
+    run.nowMs = wallMs(this.#port.clock);
+    advance(run);
+    return batch.map((operation) => {
+      const result = operation.apply(run);
+      advance(run);
+      return result;
+    });
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isContended) await this.#reserve(); // WK2
+    this.#wanted = 0;
+    const stored = await this.#port.state.load(this.#id);
+    this.#run = stored && new Run(stored.summary, stored);
+    this.#cursor = stored?.cursor ?? null;
+  }
+
+  /** Whoever holds it for too long may be dead. To take it from him is safe: the version decides. */
+  async #reserve(): Promise<void> {
+    const { state, clock, id, signal } = this.#port;
+    let seen = { holder: null as string | null, sinceMs: clock.now() };
+    for (;;) {
+      signal.throwIfAborted();
+      const waitedMs = clock.now() - seen.sinceMs;
+      const holder = await state.reserve(this.#id, { from: waitedMs < RESERVATION_MS ? null : seen.holder, to: id });
+      if (holder === id) break;
+      if (holder !== seen.holder) seen = { holder, sinceMs: clock.now() };
+      await sleep(clock, 2 + waitedMs / 4, signal);
+    }
+    this.#isReserved = true;
+  }
+
+  async #unreserve(): Promise<void> {
+    if (this.#isReserved) await this.#port.state.reserve(this.#id, { from: this.#port.id, to: null });
+    this.#isReserved = false;
+  }
+
+  async #commit({ summary }: Run, change: RunChange, writing: readonly Operation[]): Promise<boolean> {
+    const writes = writing.flatMap((operation) => operation.writes ?? []);
+    const outcome = await this.#untilCertain({
+      summary,
+      change,
+      writes,
+      cursor: this.#cursor,
+      isReserved: this.#isReserved,
+    });
+    if (outcome.type === "refused") await this.#refused(outcome.error, writing);
+    else this.#isReserved = false;
+    if (outcome.type === "conflict") this.#isContended = true;
+    if (outcome.type === "committed") this.#cursor = outcome.cursor;
+    return outcome.type === "committed";
+  }
+
+  async #untilCertain(commit: Commit): Promise<CommitOutcome> {
+    const { state, signal } = this.#port;
+    const { version, writer, atMs } = commit.change;
+    for (let isFirst = true; ; isFirst = false) {
+      signal.throwIfAborted();
+      try {
+        const outcome = await state.commit(commit);
+        if (outcome.type === "committed" || (isFirst && outcome.type === "conflict")) return outcome;
+        const [found] = await state.changes(this.#id, { from: version, to: version }); // WK3
+        if (found === undefined) return outcome;
+        // A user's write may have failed of what the winner wrote.
+        if (found.writer !== writer || found.atMs !== atMs) return { type: "conflict" };
+        this.#wanted = Infinity; // for its cursor
+        return { type: "committed", cursor: null };
+      } catch (error) {
+        await this.#failed(error, "it may still be done: look before you repeat it");
+      }
+    }
+  }
+
+  async #refused(error: unknown, writing: readonly Operation[]): Promise<void> {
+    const [culprit] = writing;
+    if (culprit === undefined) {
+      const refusal = new StateManagerError(
+        `run ${this.#id} cannot be written: ${textOf(error)}`,
+        "runs that have begun go on when that is mended",
+        error,
+      );
+      this.reject(refusal);
+      await this.#unreserve();
+      throw refusal;
+    }
+    if (writing.length > 1) this.#suspects = writing.length;
+    else this.#drop(culprit, error);
+    if (writing.length === 1 && culprit.instead !== undefined) this.submit(culprit.instead(error));
+  }
+
+  async #missing(batch: readonly Operation[]): Promise<void> {
+    await this.#unreserve();
+    for (const operation of batch) if (operation.create === undefined) this.#drop(operation, runNotFound(this.#id));
+    this.#listener.written(null, null);
+  }
+
+  async #failed(error: unknown, known: string): Promise<void> {
+    const { clock, signal } = this.#port;
+    if (this.#failures++ === 0) this.#failingSinceMs = clock.now();
+    if (clock.now() - this.#failingSinceMs >= OUTAGE_MS) {
+      this.reject(new StateManagerError(`run ${this.#id}: ${textOf(error)}`, known, error));
+      if (codeOf(error) !== "NODE_ENDED") this.#port.complain(error);
+    }
+    await sleep(clock, pauseAfterMs(this.#failures), signal);
+  }
+
+  /** The copy has what is not written. */
+  #forget(): void {
+    this.#run = null;
+    this.#isWoken = true;
+  }
+
+  #answer(operation: Operation, result: boolean | Error | undefined): void {
+    if (result instanceof Error) return this.#drop(operation, result);
+    this.#operations.delete(operation);
+    operation.caller?.resolve();
+  }
+
+  #drop(operation: Operation, error: unknown): void {
+    this.#operations.delete(operation);
+    operation.caller?.reject(error);
+  }
+}
+
+function hasWrites({ writes }: Operation): boolean {
+  return writes !== undefined && writes.length > 0;
+}

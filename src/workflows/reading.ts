@@ -1,0 +1,54 @@
+/** Runs as they are written, for whoever looks. */
+import { type RunChange, snapshotOf } from "../../machines/workflows/records.js";
+import { Run } from "../../machines/workflows/run.js";
+import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
+import { InvalidOptionError } from "../errors.js";
+import type { Node } from "../node/node.js";
+import { tasks } from "../services/tasks/tasks.js";
+import { checkName } from "./definition/json.js";
+import { attemptId } from "./execution/assignment.js";
+import { wallMs } from "./execution/waiting.js";
+import { runNotFound } from "./orchestration/run-writer.js";
+import type { StateManager } from "./state/state-manager.js";
+
+export async function loadRun(state: StateManager, id: string): Promise<Run> {
+  const stored = await state.load(checkName("id", id));
+  if (stored === null) throw runNotFound(id);
+  return new Run(stored.summary, stored);
+}
+
+export async function loadVersion(state: StateManager, id: string, version: number): Promise<Run> {
+  const [summary] = await state.list({ ids: [checkName("id", id)] });
+  const changes = await state.changes(id, { from: 1, to: version });
+  if (summary === undefined || changes.length === 0) throw runNotFound(id);
+  if (changes.length < version)
+    throw new InvalidOptionError("version", version, `one of run ${id}: 1 to ${changes.length}`);
+  const { status, atMs } = changes.at(-1) as RunChange;
+  const run = new Run({ ...summary, status, owner: null, updatedMs: atMs, endedMs: null }, snapshotOf(changes));
+  run.summary = run.summarize(version);
+  return run;
+}
+
+export async function explainRun(node: Node, state: StateManager, id: string): Promise<RunExplanation> {
+  const run = await loadRun(state, id);
+  run.nowMs = wallMs(node.clock);
+  const explained = explain(
+    run,
+    (await state.peers()).map((peer) => peer.id),
+  );
+  return { ...explained, steps: await Promise.all(explained.steps.map((step) => withPlace(node, run, step))) };
+}
+
+/** Says where an attempt is, and what the board knows of its task. */
+async function withPlace(node: Node, run: Run, told: StepExplanation): Promise<StepExplanation> {
+  const step = run.steps.byId.get(told.id);
+  if (step?.isAtWork !== true) return told;
+  const at = (place: string): StepExplanation => ({ ...told, explanation: `${told.explanation} ${place}` });
+  if (!step.isDetached) return at(`at ${step.definition.node ?? run.owner}`);
+  const id = attemptId(run.summary, step.id, step.record.token ?? 0);
+  if (step.vertex.kind === "workflow") return at(`as the run ${id}`);
+  const task = await tasks(node)
+    .explain(id)
+    .catch(() => null);
+  return at(`as the task ${id}${task === null ? "" : `: ${task.explanation}`}`);
+}

@@ -1,0 +1,54 @@
+/** Commits of different runs that come together share one transaction. Nobody waits for others to come. */
+import type { CommitOutcome } from "./state-manager.js";
+
+export interface GroupCommitOptions<Item> {
+  /** Transactions under way at a time. */
+  readonly lanes: number;
+  /** The part of a transaction that it takes; from 1 on it goes alone. */
+  readonly shareOf: (item: Item) => number;
+  /** One outcome for each. */
+  readonly write: (items: readonly Item[]) => Promise<readonly CommitOutcome[]>;
+}
+
+interface Waiting<Item> {
+  readonly item: Item;
+  readonly resolve: (outcome: CommitOutcome) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class GroupCommit<Item> {
+  readonly #options: GroupCommitOptions<Item>;
+  readonly #waiting: Waiting<Item>[] = [];
+  #busy = 0;
+
+  constructor(options: GroupCommitOptions<Item>) {
+    this.#options = options;
+  }
+
+  add(item: Item): Promise<CommitOutcome> {
+    return new Promise((resolve, reject) => {
+      if (this.#waiting.push({ item, resolve, reject }) === 1) queueMicrotask(() => this.#flush());
+    });
+  }
+
+  #flush(): void {
+    const { lanes, shareOf } = this.#options;
+    while (this.#busy < lanes && this.#waiting.length > 0) {
+      let share = 0;
+      const beyond = this.#waiting.findIndex(({ item }, place) => (share += shareOf(item)) > 1 && place > 0);
+      void this.#write(this.#waiting.splice(0, beyond < 0 ? Infinity : beyond));
+    }
+  }
+
+  async #write(group: readonly Waiting<Item>[]): Promise<void> {
+    this.#busy += 1;
+    try {
+      const outcomes = await this.#options.write(group.map(({ item }) => item));
+      for (const [place, outcome] of outcomes.entries()) group[place]?.resolve(outcome);
+    } catch (error) {
+      for (const { reject } of group) reject(error);
+    }
+    this.#busy -= 1;
+    this.#flush();
+  }
+}

@@ -1,0 +1,59 @@
+/** The statements whose texts or values depend on what is asked. `s` is the schema, quoted. */
+import type { Commit, RunQuery } from "./state-manager.js";
+
+type Statement = [text: string, values: unknown[]];
+
+/** Lists travel as lines, which neither JSON nor an id breaks: to quote them as arrays costs more than to write them. */
+export function commitStatement(s: string, commits: readonly Commit[]): Statement {
+  const [changes, places, ids, statuses, states]: [string[], number[], string[], string[], string[]] = [
+    [],
+    [],
+    [],
+    [],
+    [],
+  ];
+  for (const [place, { change }] of commits.entries()) {
+    const first = states.length;
+    for (const step of change.steps) {
+      places.push(place + 1);
+      ids.push(step.id);
+      statuses.push(step.status);
+      states.push(JSON.stringify(step));
+    }
+    const rest = JSON.stringify({ ...change, steps: undefined, plan: undefined });
+    changes.push(`{"steps":[${states.slice(first).join()}],${rest.slice(1)}`);
+  }
+  const summaries = commits.map(({ summary }) => JSON.stringify(summary));
+  const writers = commits.map(({ change }) => change.writer);
+  const plans = commits.map(({ change }) => JSON.stringify(change.plan ?? null));
+  const lists = [summaries, writers, changes, plans, places, ids, statuses, states];
+  return [`select ${s}.workflow_commit(${ARGUMENTS}) as won`, lists.map((list) => list.join("\n"))];
+}
+
+const ARGUMENTS = ["jsonb", "text", "text", "text", "integer", "text", "text", "text"]
+  .map((type, place) => `string_to_array($${place + 1}, E'\\n')::${type}[]`)
+  .join();
+
+export function listStatement(s: string, query: RunQuery): Statement {
+  const { status, parent, step, limit = 100, offset = 0 } = query;
+  const values: unknown[] = [limit, offset];
+  const and = (condition: string, value: unknown): string =>
+    value === undefined ? "" : ` and ${condition.replace("$", () => `$${values.push(value)}`)}`;
+  const conditions = [
+    and("workflow_id = any($)", query.ids),
+    and("status = any($)", typeof status === "string" ? [status] : status),
+    and("name = $", query.name),
+    and("tags <> '[]' and tags ? $", query.tag),
+    and("waits_for <> '[]' and waits_for ? $", query.waitsFor),
+    parent === null ? " and parent_id is null" : and("parent_id = $", parent),
+    and("created_ms >= $", query.createdSinceMs),
+    and("created_ms < $", query.createdBeforeMs),
+    and("ended_ms < $", query.endedBeforeMs),
+  ];
+  if (step !== undefined) {
+    const wanted = `t.status <> 'pending'${and("task_id = $", step.id)}${and("t.status = $", step.status)}`;
+    conditions.push(` and exists (select from ${s}.task_states t where t.workflow_id = w.workflow_id and ${wanted})`);
+  }
+  const order = "order by created_ms desc, workflow_id desc limit $1 offset $2";
+  return [`select summary from ${s}.workflow_states w where true${conditions.join("")} ${order}`, values];
+}

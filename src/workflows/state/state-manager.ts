@@ -1,0 +1,130 @@
+/**
+ * Where runs are kept. It decides nothing: it compares a version and writes.
+ *
+ * WM1. Of the commits that name one version of a run at most one is written: whole, and with the user's writes.
+ */
+import type { WorkflowDefinition } from "../../../machines/workflows/definition.js";
+import type { RunStatus, StepStatus } from "../../../machines/workflows/lifecycles.js";
+import type { RunChange, RunSummary, Snapshot } from "../../../machines/workflows/records.js";
+import type { StoreOperation } from "../../../machines/store/requests.js";
+
+/** A client of `pg`, or whatever has the same `query`. */
+export interface SqlSession {
+  query(text: string, values?: unknown[]): Promise<{ readonly rows: readonly unknown[] }>;
+}
+
+/**
+ * A write of your own in a run's transaction. On PostgreSQL a statement, or a function that makes some: it is called again if the
+ * transaction is repeated, and must neither commit nor roll back. On the store a `put` or a `delete`.
+ */
+export type UserWrite =
+  | { readonly text: string; readonly values?: readonly unknown[] }
+  | ((transaction: SqlSession) => Promise<unknown>)
+  | Exclude<StoreOperation, { readonly type: "get" }>;
+
+export interface StoredRun extends Snapshot {
+  readonly summary: RunSummary;
+  /** What the state needs to know of this version to write the next one. */
+  readonly cursor: unknown;
+}
+
+export interface Commit {
+  readonly summary: RunSummary;
+  readonly change: RunChange;
+  readonly writes: readonly UserWrite[];
+  /** Of the version before; null for the first. */
+  readonly cursor: unknown;
+  /** The writer has reserved the run; this ends that. */
+  readonly isReserved: boolean;
+}
+
+export type CommitOutcome =
+  | { readonly type: "committed"; readonly cursor: unknown }
+  /** The run is not at the version before, or another writer has reserved it. */
+  | { readonly type: "conflict" }
+  /** Certainly not written: a user's write failed, or there is no room. */
+  | { readonly type: "refused"; readonly error: unknown };
+
+/** All that is given must hold. */
+export interface RunQuery {
+  readonly ids?: readonly string[];
+  readonly status?: RunStatus | readonly RunStatus[];
+  readonly name?: string;
+  readonly tag?: string;
+  /** Child workflows of this run; null for runs that are no children. */
+  readonly parent?: string | null;
+  /** One of a summary's `waitsFor`, such as `signal:approval`. */
+  readonly waitsFor?: string;
+  /** Has a step that is not pending, with this id, this status, or both. */
+  readonly step?: { readonly id?: string; readonly status?: Exclude<StepStatus, "pending"> };
+  /** Milliseconds since 1970: from this time on, and before these. */
+  readonly createdSinceMs?: number;
+  readonly createdBeforeMs?: number;
+  readonly endedBeforeMs?: number;
+  /** @default 100 */
+  readonly limit?: number;
+  /** @default 0 */
+  readonly offset?: number;
+}
+
+/** An orchestrator as the others see it. */
+export interface Peer {
+  readonly id: string;
+  /** Of its executors. */
+  readonly types: readonly string[];
+  readonly hasRoom: boolean;
+}
+
+export interface Survey {
+  /** Those that are alive. */
+  readonly peers: readonly Peer[];
+  /** The runs of whoever asks, each with at least the last version that somebody else wrote. */
+  readonly owned: readonly { readonly id: string; readonly version: number }[];
+  /** Runs that are due and have no owner, or whose owner is gone: `FREE_MAX` of them or more. */
+  readonly free: readonly { readonly id: string; readonly owner: string | null }[];
+}
+
+export const FREE_MAX = 500;
+
+/** Runs that have ended are deleted, with their children, when either limit is passed. */
+export interface Retention {
+  /** How long after their end, milliseconds. @default without limit */
+  readonly endedMs?: number;
+  /** How many are kept: those that were created last. @default without limit */
+  readonly endedMax?: number;
+}
+
+export type DefinedWorkflow = WorkflowDefinition & { readonly name: string; readonly version: number };
+
+/** What `workflows` needs of a database. After a rejection nobody knows whether something was written. */
+export interface StateManager {
+  /** Unless the user says otherwise. */
+  readonly retention: Retention;
+  /** After so long without `survey` an orchestrator is gone, milliseconds; missing if the state knows that by itself. */
+  readonly leaseMs?: number;
+  /** @throws InvalidOptionError if it is not of the kind that this state takes */
+  checkWrite(write: UserWrite): void;
+  commit(commit: Commit): Promise<CommitOutcome>;
+  load(id: string): Promise<StoredRun | null>;
+  /** Of the versions `from` to `to`, both included. */
+  changes(id: string, range: { readonly from: number; readonly to: number }): Promise<readonly RunChange[]>;
+  /** Who alone may write the next version: becomes `to` if it is `from` or nobody. Returns who it is then. */
+  reserve(id: string, change: { readonly from: string | null; readonly to: string | null }): Promise<string | null>;
+  /** The latest first. */
+  list(query: RunQuery): Promise<readonly RunSummary[]>;
+  /** With its history; false unless it is at this version. */
+  delete(id: string, version: number): Promise<boolean>;
+  /** False if there is one with this name and version. */
+  define(definition: DefinedWorkflow): Promise<boolean>;
+  /** The highest version first. */
+  definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]>;
+  /** Says that an orchestrator is alive, and tells it what there is to do. */
+  survey(peer: Peer, nowMs: number): Promise<Survey>;
+  peers(): Promise<readonly Peer[]>;
+  leave(peer: string): Promise<void>;
+}
+
+/** How the ids of a run's children begin: a state without indexes finds them by it. */
+export function childPrefix(parent: string): string {
+  return `${parent}/`.slice(0, 100);
+}

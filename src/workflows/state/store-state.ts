@@ -1,0 +1,271 @@
+/** Runs in the store of the tree: nothing to install, and as durable as the root's log. */
+import { isSameData } from "../../../machines/plain-data.js";
+import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
+import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
+import { InvalidOptionError, StateManagerError } from "../../errors.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { storeOperation } from "../../services/client/request-checks.js";
+import { type Store, stores } from "../../services/store/store.js";
+import { GroupCommit } from "./group-commit.js";
+import {
+  childPrefix,
+  type Commit,
+  type CommitOutcome,
+  type DefinedWorkflow,
+  FREE_MAX,
+  type Peer,
+  type RunQuery,
+  type StateManager,
+  type StoredRun,
+  type Survey,
+  type UserWrite,
+} from "./state-manager.js";
+import {
+  compress,
+  expand,
+  type Head,
+  indexKey,
+  padded,
+  pagesPrefix,
+  planCommit,
+  type Planned,
+  PREFIX,
+  readChanges,
+  readHead,
+  runKey,
+  turnKey,
+} from "./store-layout.js";
+
+/** Of one transaction: well within what a store takes by default. */
+const OPERATIONS_MAX = 100;
+const BYTES_MAX = 200_000;
+
+/** Errors after which certainly nothing was written. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  "REQUEST_REFUSED",
+  "UNSUPPORTED_PAYLOAD",
+  "PAYLOAD_TOO_LARGE",
+  "INVALID_OPTION",
+  "NOT_HOSTED",
+  "HANDLER_FAILED",
+  "TOO_LARGE_FOR_HOP",
+]);
+
+const states = new WeakMap<Node, StoreState>();
+
+/** The state that `workflows(node)` has by default: keys below `ft/workflows/` in the store that the root hosts. */
+export function storeState(node: Node): StateManager {
+  let state = states.get(node);
+  if (state === undefined) states.set(node, (state = new StoreState(node)));
+  return state;
+}
+
+type Indexed = Pick<RunSummary, "id" | "owner" | "version"> & { readonly dueMs: number };
+
+class StoreState implements StateManager {
+  readonly retention = { endedMax: 1_000 };
+  readonly #store: Store;
+  readonly #unique: () => string;
+  readonly #group = new GroupCommit<Planned>({
+    lanes: 16,
+    shareOf: ({ operations, bytes }) => Math.max(operations.length / OPERATIONS_MAX, bytes / BYTES_MAX),
+    write: (all) => this.#write(all),
+  });
+
+  constructor(node: Node) {
+    let count = 0;
+    this.#store = stores(node);
+    this.#unique = () => `${node.boot}.${++count}`;
+  }
+
+  checkWrite(write: UserWrite): void {
+    const [type, key] = [propertyOf(write, "type"), String(propertyOf(write, "key"))];
+    if (type !== "put" && type !== "delete")
+      throw new InvalidOptionError("write", write, "a put or a delete: the state is in the tree's store");
+    if (key.startsWith(PREFIX)) throw new InvalidOptionError("write.key", key, `outside of ${PREFIX}`);
+    storeOperation("write", write as StoreOperation);
+  }
+
+  commit(commit: Commit): Promise<CommitOutcome> {
+    const planned = planCommit(commit, this.#unique);
+    return planned.parts.length === 0 ? this.#group.add(planned) : this.#commitLarge(planned);
+  }
+
+  async load(id: string): Promise<StoredRun | null> {
+    const read = await this.#read(id);
+    return read && { ...snapshotOf(read.changes), summary: read.head.summary, cursor: read.head };
+  }
+
+  async changes(id: string, { from, to }: { from: number; to: number }): Promise<readonly RunChange[]> {
+    return (await this.#read(id))?.changes.slice(from - 1, to) ?? [];
+  }
+
+  async reserve(id: string, { from, to }: { from: string | null; to: string | null }): Promise<string | null> {
+    const key = turnKey(id);
+    for (;;) {
+      const present = await this.#store.get(key);
+      if (present !== null && present.value !== from) return present.value as string;
+      const operation: StoreOperation = to === null ? { type: "delete", key } : { type: "put", key, value: to };
+      const compare = [{ key, revision: present?.revision ?? 0 }];
+      if ((await this.#store.transaction({ compare, success: [operation] })).succeeded) return to;
+    }
+  }
+
+  async list(query: RunQuery): Promise<readonly RunSummary[]> {
+    const { offset = 0, limit = 100, step } = query;
+    const all = (await this.#heads(query))
+      .map((entry) => readHead(entry).summary)
+      .filter((each) => matches(each, query));
+    const found: RunSummary[] = [];
+    for (const summary of all.toSorted(
+      (one, other) => other.createdMs - one.createdMs || (one.id < other.id ? 1 : -1),
+    )) {
+      if (found.length === offset + limit) break;
+      if (step === undefined || hasStep(await this.load(summary.id), step)) found.push(summary);
+    }
+    return found.slice(offset);
+  }
+
+  async delete(id: string, version: number): Promise<boolean> {
+    const head = await this.#head(id);
+    if (head?.summary.version !== version) return false;
+    const { entries } = await this.#store.list(pagesPrefix(id));
+    const keys = [runKey(id), turnKey(id), indexKey(head.summary) ?? [], entries.map(({ key }) => key)].flat();
+    const compare = [{ key: runKey(id), revision: head.revision }];
+    const { succeeded } = await this.#store.transaction({
+      compare,
+      success: keys.splice(0, OPERATIONS_MAX).map(toDelete),
+    });
+    if (succeeded) await this.#deleteKeys(keys);
+    return succeeded;
+  }
+
+  async define(definition: DefinedWorkflow): Promise<boolean> {
+    const key = `${PREFIX}definition/${definition.name}\n${padded(definition.version)}`;
+    const success = [{ type: "put", key, value: compress(JSON.stringify(definition)) } as const];
+    return (await this.#store.transaction({ compare: [{ key, exists: false }], success })).succeeded;
+  }
+
+  async definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
+    const values = await this.#values(`definition/${name}\n${typeof which === "number" ? padded(which) : ""}`);
+    return values
+      .slice(which === "latest" ? -1 : 0)
+      .map((value) => JSON.parse(expand(value)) as DefinedWorkflow)
+      .toReversed();
+  }
+
+  async survey(peer: Peer, nowMs: number): Promise<Survey> {
+    const [owned, due] = await Promise.all([this.#values<Indexed>("owned/"), this.#values<Indexed>("due/", FREE_MAX)]);
+    // After the runs: whoever owns one of them has said before that he is alive.
+    const listed = await this.peers();
+    if (!listed.some((each) => isSameData(each, peer)))
+      await this.#store.put(`${PREFIX}peer/${peer.id}`, peer, { isLeased: true });
+    const peers = [peer, ...listed.filter(({ id }) => id !== peer.id)];
+    const orphans = owned.filter(({ owner }) => !peers.some(({ id }) => id === owner));
+    return {
+      peers,
+      owned: owned.filter(({ owner }) => owner === peer.id),
+      free: [...orphans, ...due.filter(({ dueMs }) => dueMs <= nowMs)],
+    };
+  }
+
+  peers(): Promise<readonly Peer[]> {
+    return this.#values<Peer>("peer/");
+  }
+
+  async leave(peer: string): Promise<void> {
+    await this.#store.delete(`${PREFIX}peer/${peer}`);
+  }
+
+  /** All or none: if it is none, each is tried alone. */
+  async #write(all: readonly Planned[]): Promise<readonly CommitOutcome[]> {
+    let outcome: CommitOutcome = { type: "conflict" };
+    try {
+      const transaction = {
+        compare: all.flatMap(({ compare }) => compare),
+        success: all.flatMap(({ operations }) => operations),
+      };
+      const { succeeded, revision } = await this.#store.transaction(transaction);
+      if (succeeded)
+        return all.map(({ head: { summary, page, tail } }) => ({
+          type: "committed",
+          cursor: { summary, page, tail, revision },
+        }));
+    } catch (error) {
+      outcome = toRefusal(error);
+    }
+    return all.length === 1 ? [outcome] : (await Promise.all(all.map((each) => this.#write([each])))).flat();
+  }
+
+  async #commitLarge(planned: Planned): Promise<CommitOutcome> {
+    const write = async (): Promise<CommitOutcome> => {
+      for (const part of planned.parts) await this.#store.transaction({ success: [part] });
+      return this.#group.add(planned);
+    };
+    const outcome = await write().catch(toRefusal);
+    if (outcome.type !== "committed") await this.#deleteKeys(planned.parts.map(({ key }) => key));
+    return outcome;
+  }
+
+  async #deleteKeys(keys: string[]): Promise<void> {
+    while (keys.length > 0) await this.#store.transaction({ success: keys.splice(0, OPERATIONS_MAX).map(toDelete) });
+  }
+
+  async #head(id: string): Promise<Head | null> {
+    const entry = await this.#store.get(runKey(id));
+    return entry && readHead(entry);
+  }
+
+  async #heads({ ids, parent }: RunQuery): Promise<readonly StoreVersion[]> {
+    if (ids === undefined)
+      return (await this.#store.list(runKey(typeof parent === "string" ? childPrefix(parent) : ""))).entries;
+    const entries = await Promise.all([...new Set(ids)].map((id) => this.#store.get(runKey(id))));
+    return entries.filter((entry) => entry !== null);
+  }
+
+  async #read(id: string): Promise<{ readonly head: Head; readonly changes: readonly RunChange[] } | null> {
+    const head = await this.#head(id);
+    if (head === null) return null;
+    const changes = readChanges(head, head.page === "" ? [] : (await this.#store.list(pagesPrefix(id))).entries);
+    if (changes !== null) return { head, changes };
+    if ((await this.#head(id))?.revision !== head.revision) return this.#read(id);
+    throw new StateManagerError(
+      `a page of run ${id} is missing in the store`,
+      `leave the keys below ${PREFIX} alone, and restore them`,
+    );
+  }
+
+  async #values<Value>(prefix: string, limit = Number.MAX_SAFE_INTEGER): Promise<readonly Value[]> {
+    return (await this.#store.list(`${PREFIX}${prefix}`, { limit })).entries.map(({ value }) => value as Value);
+  }
+}
+
+function toDelete(key: string): StoreOperation {
+  return { type: "delete", key };
+}
+
+function toRefusal(error: unknown): CommitOutcome {
+  if (!REFUSALS.has(codeOf(error))) throw error;
+  return { type: "refused", error };
+}
+
+function matches(run: RunSummary, query: RunQuery): boolean {
+  const { status = run.status, name = run.name, parent = run.parent, tag, waitsFor, endedBeforeMs } = query;
+  return (
+    [status].flat().includes(run.status) &&
+    name === run.name &&
+    parent === run.parent &&
+    (tag === undefined || run.tags.includes(tag)) &&
+    (waitsFor === undefined || run.waitsFor.includes(waitsFor)) &&
+    run.createdMs >= (query.createdSinceMs ?? 0) &&
+    run.createdMs < (query.createdBeforeMs ?? Infinity) &&
+    (endedBeforeMs === undefined || (run.endedMs ?? Infinity) < endedBeforeMs)
+  );
+}
+
+function hasStep(run: StoredRun | null, wanted: NonNullable<RunQuery["step"]>): boolean {
+  return (run?.steps ?? []).some(
+    ({ id, status }) => status !== "pending" && id === (wanted.id ?? id) && status === (wanted.status ?? status),
+  );
+}

@@ -1,0 +1,281 @@
+/** The workflows of a node: checks what users ask, and hands it to the orchestrator or the state. */
+import {
+  cancel,
+  type CancelOptions,
+  type PauseOptions,
+  setPaused,
+  signal,
+  type SignalOptions,
+  type StepUpdate,
+  updateStep,
+} from "../../machines/workflows/control.js";
+import type { Workflow, WorkflowDefinition } from "../../machines/workflows/definition.js";
+import { hasEnded } from "../../machines/workflows/lifecycles.js";
+import { type RerunDifference, rollBack } from "../../machines/workflows/rewind.js";
+import type { Run } from "../../machines/workflows/run.js";
+import { stateOf, type WorkflowState } from "../../machines/workflows/views.js";
+import {
+  ExecutionError,
+  FractalTreeError,
+  InvalidOptionError,
+  OrchestrationError,
+  WrongStateError,
+} from "../errors.js";
+import type { Node } from "../node/node.js";
+import type { WaitOptions } from "../node/wait.js";
+import { callable, positiveInteger, withMethods } from "../option-checks.js";
+import type { ChangeOptions, RerunOptions, Workflows } from "./api.js";
+import { CHECKS, checkStepId } from "./argument-checks.js";
+import { define } from "./definition/catalog.js";
+import { checkWorkflow } from "./definition/definition-checks.js";
+import { boundedJson, checkName } from "./definition/json.js";
+import type { Executor } from "./execution/executor.js";
+import { wallMs } from "./execution/waiting.js";
+import { begin, creation } from "./orchestration/creation.js";
+import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
+import { Orchestrator } from "./orchestration/orchestrator.js";
+import { deleteRun, prune } from "./orchestration/retention.js";
+import { runNotFound } from "./orchestration/run-writer.js";
+import { explainRun, loadRun, loadVersion } from "./reading.js";
+import { replan } from "./replanning.js";
+import type { Retention, RunQuery, StateManager } from "./state/state-manager.js";
+
+const services = new WeakMap<Node, WorkflowsOfNode>();
+
+/**
+ * Makes the node an orchestrator of workflows: it runs those that it starts, and those that others have left. Later calls without options return
+ * the same one.
+ *
+ * @throws InvalidOptionError; WrongStateError for options if the node has one that is not closed
+ * @example
+ * ```ts
+ * const flows = workflows(node, { executors: { greet: ({ input }) => `hello ${String(input)}` } });
+ * const { output } = await flows.run([{ id: "greet", input: variable("name") }], { variables: { name: "Ada" } });
+ * ```
+ */
+export function workflows(node: Node, options?: WorkflowsOptions): Workflows {
+  const present = services.get(withMethods("node", node, ["onStop", "call"]));
+  if (present !== undefined && options === undefined) return present;
+  if (present?.isOpen === true)
+    throw new WrongStateError(`${node.path} has its workflows already: give the options at the first call`);
+  const service = new WorkflowsOfNode(node, options ?? {}, (present?.number ?? 0) + 1);
+  services.set(node, service);
+  return service;
+}
+
+/** Why it is refused, or null. */
+type Decide<Options> = (run: Run, options: Options) => string | null;
+
+class WorkflowsOfNode implements Workflows {
+  /** Among those that its node has had. */
+  readonly number: number;
+  readonly #node: Node;
+  readonly #orchestrator: Orchestrator;
+  readonly #state: StateManager;
+  #created = 0;
+
+  constructor(node: Node, options: WorkflowsOptions, number: number) {
+    this.number = number;
+    this.#node = node;
+    this.#orchestrator = new Orchestrator(`${node.path}@${node.boot}${number}`, node, resolveOptions(node, options));
+    this.#state = this.#orchestrator.state;
+  }
+
+  get isOpen(): boolean {
+    return !this.#orchestrator.signal.aborted;
+  }
+
+  register(type: string, executor: Executor): void {
+    this.#orchestrator.register(checkName("type", type), callable("executor", executor));
+  }
+
+  define(definition: WorkflowDefinition) {
+    return define(this.#state, definition);
+  }
+
+  async create(workflow: Workflow, options: RunOptions = {}): Promise<string> {
+    CHECKS.create("options", options);
+    return this.#create(workflow, { ...options, isStarted: false });
+  }
+
+  async start(workflow: Workflow, options: RunOptions = {}): Promise<string> {
+    CHECKS.create("options", options);
+    return this.#create(workflow, { ...options, isStarted: true });
+  }
+
+  async run(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<WorkflowState> {
+    CHECKS.run("options", options);
+    options.signal?.throwIfAborted();
+    return this.#result(await this.#create(workflow, { ...options, isStarted: true }), options);
+  }
+
+  async execute(id: string, options: WaitOptions = {}): Promise<WorkflowState> {
+    CHECKS.wait("options", options);
+    options.signal?.throwIfAborted();
+    await this.#orchestrator.write(checkName("id", id), { apply: (run) => begin(run, this.#node.path) });
+    return this.#result(id, options);
+  }
+
+  async result(id: string, options: WaitOptions = {}): Promise<WorkflowState> {
+    CHECKS.wait("options", options);
+    return this.#result(checkName("id", id), options);
+  }
+
+  async get(id: string, options: { readonly version?: number } = {}): Promise<WorkflowState> {
+    CHECKS.get("options", options);
+    const { version } = options;
+    return stateOf(await (version === undefined ? loadRun(this.#state, id) : loadVersion(this.#state, id, version)));
+  }
+
+  explain(id: string) {
+    return explainRun(this.#node, this.#state, id);
+  }
+
+  async history(id: string, options: { readonly from?: number; readonly limit?: number } = {}) {
+    CHECKS.history("options", options);
+    const { from = 1, limit = 1_000 } = options;
+    const changes = await this.#state.changes(checkName("id", id), { from, to: from + limit - 1 });
+    if (changes.length === 0 && (await this.#state.list({ ids: [id] })).length === 0) throw runNotFound(id);
+    return changes;
+  }
+
+  async list(query: RunQuery = {}) {
+    CHECKS.list("query", query);
+    return this.#state.list(query);
+  }
+
+  async pause(id: string, options: PauseOptions & ChangeOptions = {}): Promise<void> {
+    await this.#change("pause", id, checkPause(options), (run, signed) => setPaused(run, "paused", signed));
+  }
+
+  async resume(id: string, options: PauseOptions & ChangeOptions = {}): Promise<void> {
+    await this.#change("resume", id, checkPause(options), (run, signed) => setPaused(run, "resumed", signed));
+  }
+
+  async cancel(id: string, options: CancelOptions & ChangeOptions = {}): Promise<void> {
+    CHECKS.cancel("options", options);
+    await this.#change("cancel", id, options, cancel);
+  }
+
+  async signal(
+    id: string,
+    name: string,
+    value: unknown = null,
+    options: SignalOptions & ChangeOptions = {},
+  ): Promise<void> {
+    CHECKS.signal("options", options);
+    checkName("name", name);
+    const copied = boundedJson("value", value, this.#orchestrator.valueBytesMax);
+    await this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
+  }
+
+  async updateStep(id: string, stepId: string, update: StepUpdate & ChangeOptions): Promise<void> {
+    CHECKS.update("update", update);
+    checkStepId("stepId", stepId as never);
+    const result = boundedJson(`the result of step ${stepId}`, update.result, this.#orchestrator.valueBytesMax);
+    await this.#change("update", id, { ...update, result }, (run, signed) => updateStep(run, stepId, signed));
+  }
+
+  async rerun(id: string, options: RerunOptions = {}): Promise<RerunDifference> {
+    CHECKS.rerun("options", options);
+    const decide = await replan(this.#orchestrator.options, options);
+    let difference: RerunDifference | string = "";
+    if (options.dryRun === true) difference = decide(await loadRun(this.#state, id));
+    else {
+      await this.#change("re-run", id, options, (run, { by, reason }) => {
+        difference = decide(run);
+        if (typeof difference === "string") return difference;
+        run.note({ type: "run.rerun", by, reason });
+        return null;
+      });
+    }
+    if (typeof difference === "string") throw refused("re-run", id, difference);
+    return difference;
+  }
+
+  async rollback(id: string, version: number, options: ChangeOptions = {}): Promise<void> {
+    CHECKS.rollback("options", options);
+    const earlier = await loadVersion(this.#state, id, positiveInteger("version", version));
+    await this.#change("roll back", id, options, (run, signed) => rollBack(run, earlier, signed));
+  }
+
+  async delete(id: string): Promise<boolean> {
+    const [run] = await this.#state.list({ ids: [checkName("id", id)] });
+    if (run === undefined) return false;
+    const [parent] = run.parent === null ? [] : await this.#state.list({ ids: [run.parent] });
+    if (parent !== undefined && !hasEnded(parent))
+      throw refused("delete", id, `its parent ${parent.id} may still need it`);
+    if (await deleteRun(this.#state, run)) return true;
+    if ((await this.#state.list({ ids: [id] })).length === 0) return false;
+    throw refused(
+      "delete",
+      id,
+      hasEnded(run)
+        ? "its tasks or children have not all ended yet; try again"
+        : `it is ${run.status}; cancel it first`,
+    );
+  }
+
+  async prune(retention: Retention = this.#orchestrator.options.retention): Promise<number> {
+    checkRetention("retention", retention);
+    return prune(this.#state, retention, {
+      nowMs: wallMs(this.#node.clock),
+      graceMs: 0,
+      signal: this.#orchestrator.signal,
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#orchestrator.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #create(workflow: Workflow, options: RunOptions & { readonly isStarted: boolean }): Promise<string> {
+    const { id = `${this.#node.boot}${this.number}-${++this.#created}` } = options;
+    const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
+    await this.#orchestrator.write(id, await creation(this.#orchestrator, wish));
+    return id;
+  }
+
+  async #result(id: string, options: WaitOptions): Promise<WorkflowState> {
+    const state = await this.#orchestrator.ended(id, options);
+    if (state.status !== "completed") throw new ExecutionError(state);
+    return state;
+  }
+
+  #change<Options extends ChangeOptions>(
+    verb: string,
+    id: string,
+    options: Options,
+    decide: Decide<Options>,
+  ): Promise<void> {
+    const { expectedVersion, writes = [], by = this.#node.path } = options;
+    for (const write of writes) this.#state.checkWrite(write);
+    const signed = { ...options, by };
+    const apply = (run: Run): true | Error => {
+      try {
+        const isExpected = run.version === (expectedVersion ?? run.version);
+        const why = isExpected ? decide(run, signed) : `it is at version ${run.version}, not ${expectedVersion}`;
+        return why === null || refused(verb, id, why);
+      } catch (error) {
+        if (error instanceof FractalTreeError) return error;
+        throw error;
+      }
+    };
+    return this.#orchestrator.write(checkName("id", id), { apply, writes });
+  }
+}
+
+function checkPause<Options extends PauseOptions>(options: Options): Options {
+  CHECKS.pause("options", options);
+  if (options.step !== undefined && options.branch !== undefined)
+    throw new InvalidOptionError("branch", options.branch, "left out beside step");
+  return options;
+}
+
+function refused(verb: string, id: string, why: string): OrchestrationError {
+  return new OrchestrationError("WORKFLOW_REFUSED", `cannot ${verb} run ${id}: ${why}`);
+}

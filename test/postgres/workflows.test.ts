@@ -1,0 +1,178 @@
+/** Workflows on a real PostgreSQL: the conformance suite, migrations, outages, and `kill -9` at every statement. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { Pool } from "pg";
+import { beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
+import { createNode, memoryTransport } from "../../src/index.js";
+import {
+  diamond,
+  type Executors,
+  parallel,
+  postgresState,
+  type PostgresStateOptions,
+  workflows,
+  type WorkflowsOptions,
+} from "../../src/workflows.js";
+import { runCli } from "../cli/run-cli.js";
+import { forever } from "../node/kit.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { testPort } from "../workflows/conformance/port.js";
+import { testRuns } from "../workflows/conformance/runs.js";
+import type { OpenBackend } from "../workflows/conformance/stage.js";
+import { work } from "../workflows/kit.js";
+import { runGuides } from "./guides.js";
+
+let connectionString: string;
+let pool: Pool;
+let schemas = 0;
+
+beforeAll(async () => {
+  const postgres = await startPostgres(await findPostgres());
+  ({ connectionString } = postgres);
+  pool = new Pool({ connectionString }).on("error", () => {});
+  await pool.query("create table effects (schema text, name text)");
+  return async () => {
+    await pool.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+const effectIn = (schema: string, name: string) => ({
+  text: "insert into effects values ($1, $2)",
+  values: [schema, name],
+});
+
+async function effectsIn(schema: string): Promise<string[]> {
+  const { rows } = await pool.query<{ name: string }>("select name from effects where schema = $1", [schema]);
+  return rows.map(({ name }) => name).toSorted();
+}
+
+const open: OpenBackend = async () => {
+  const schema = `s${++schemas}`;
+  return {
+    stateOf: () => postgresState({ pool, schema }),
+    effect: (name) => effectIn(schema, name),
+    failingWrite: { text: "select 1 / 0" },
+    effects: () => effectsIn(schema),
+  };
+};
+
+/** In a tree of its own, which hosts nothing. */
+function orchestrator(given: PostgresStateOptions, options: WorkflowsOptions = {}) {
+  const state = postgresState(given);
+  const flows = workflows(createNode({ path: "alone", transport: memoryTransport() }), {
+    state,
+    pollMs: 20,
+    drainMs: 0,
+    onError: () => {},
+    ...options,
+  });
+  onTestFinished(() => flows.close().then(() => state.close()));
+  return { flows, state };
+}
+
+describe("the port", () => {
+  testPort(open);
+});
+describe("runs", () => {
+  testRuns(open);
+});
+
+it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {
+  const state = (autoMigrate = true) => postgresState({ pool, schema: "ledger", autoMigrate });
+  await expect(state(false).initialize()).rejects.toThrow("1 migrations behind; call migrate()");
+  await Promise.all([state(false).migrate(), state().initialize(), state().initialize()]);
+  const { flows } = orchestrator({ pool, schema: "ledger", autoMigrate: false }, { executors: { a: () => 1 } });
+  await flows.run(parallel("a"));
+  await pool.query(
+    "alter table ledger.workflow_states add later text; insert into ledger.workflow_migrations values (2, 'adds', 1)",
+  );
+  await flows.run(parallel("a"));
+  await state().migrate();
+  await pool.query("insert into ledger.workflow_migrations values (3, 'breaks', 2)");
+  await expect(state().initialize()).rejects.toThrow("update fractal-tree");
+});
+
+it("says what to do about a database that cannot be reached", async () => {
+  const start = (address: string) => orchestrator({ connectionString: address }).flows.start(parallel("a"));
+  await expect(start("postgresql://127.0.0.1:1/x")).rejects.toMatchObject({
+    name: "StateManagerError",
+    message: expect.stringContaining("check that the server runs"),
+  });
+  await expect(start(connectionString.replace("/postgres?", "/nothing?"))).rejects.toThrow("create the database");
+});
+
+it("repeats a transaction whose connection is cut, and not the step", async () => {
+  const { flows } = orchestrator({ connectionString, schema: "cut" });
+  let [calls, transactions] = [0, 0];
+  flows.register("a", ({ write }) => {
+    write(effectIn("cut", `call ${++calls}`));
+    write(async (sql) => ++transactions < 3 && sql.query("select pg_terminate_backend(pg_backend_pid())"));
+  });
+  await flows.run(parallel("a"));
+  expect([await effectsIn("cut"), transactions]).toEqual([["call 1"], 3]);
+});
+
+it("does not take a transaction for written in which a user's function has swallowed an error", async () => {
+  const { flows } = orchestrator({ pool, schema: "swallowed" });
+  flows.register("a", ({ write }) => write((sql) => sql.query("select 1 / 0").catch(() => {})));
+  await expect(flows.run(parallel("a"))).rejects.toThrow("transaction is aborted");
+});
+
+it("takes over from an orchestrator whose lease has run out", async () => {
+  const first = orchestrator({ pool, schema: "lease", leaseMs: 200 }, { executors: { a: forever } });
+  const id = await first.flows.start(parallel("a"));
+  first.state.survey = () => Promise.reject(new Error("cut off"));
+  const { flows } = orchestrator({ pool, schema: "lease" }, { executors: { a: ({ attempt }) => attempt } });
+  expect((await flows.result(id)).steps["a"]).toMatchObject({ result: 1, interruptions: 1 });
+});
+
+it(
+  "has each step's effect once, at whichever statement the orchestrator is killed",
+  { timeout: 10 * PATIENCE_MS },
+  async () => {
+    const steps = diamond(work("a"), [work("b"), work("c")], work("d"));
+    const program = join(inject("programs"), "test/postgres/doomed-orchestrator.js");
+    let fatal = 0;
+    for (let isKilled = true; isKilled;) {
+      const schema = `killed${++fatal}`;
+      const child = spawn(process.execPath, [program, JSON.stringify({ connectionString, schema, fatal, steps })], {
+        stdio: ["ignore", "pipe", "inherit"],
+      });
+      const [said, [code, signal]] = await Promise.all([text(child.stdout), once(child, "exit")]);
+      isKilled = signal === "SIGKILL";
+      expect(isKilled || code === 0).toBe(true);
+      const executors: Executors = { work: ({ write, stepId }) => write(effectIn(schema, stepId)) };
+      const { flows, state } = orchestrator({ pool, schema }, { executors });
+      await state.initialize();
+      await pool.query(`update ${schema}.workflow_orchestrators set alive_until = now() where id like 'doomed%'`); // instead of waiting for it
+      await (said === "acknowledged" ? flows.result("r") : flows.run(steps, { id: "r" }));
+      expect(await effectsIn(schema), `statement ${fatal}`).toEqual(["a", "b", "c", "d"]);
+      await flows.close();
+    }
+    expect(fatal).toBeGreaterThan(20);
+  },
+);
+
+it("the guides print what they say", async () => {
+  const { printed, promised } = await runGuides(["workflows.md", "handoff.md"], { DATABASE_URL: connectionString });
+  expect(printed).toEqual({ stdout: promised, stderr: "" });
+  expect((await pool.query("select cents from charges")).rows).toEqual([{ cents: 500 }]);
+});
+
+it("the example's order outlives its process", async () => {
+  const program = join(inject("programs"), "examples/workflow-approval.js");
+  const run = () => text(spawn(process.execPath, [program], { env: { DATABASE_URL: connectionString } }).stdout);
+  expect(await run()).toContain("waits for the signal approval");
+  expect(await run()).toBe("ada has approved; paid: 4200\n");
+});
+
+it("the demo runs on it, and leaves no schema", async () => {
+  expect((await runCli(["workflow", "--postgres", connectionString, "--dir", import.meta.dirname])).stdout).toMatch(
+    /result +ok/,
+  );
+  expect((await pool.query("select from pg_namespace where nspname like 'demo%'")).rows).toEqual([]);
+});

@@ -1,0 +1,21 @@
+/** Random DAGs under faults. `npm run simulate -- --workflows` runs more, `--workflows --seed N` tells what happened. */
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { WORKFLOW_MUTATIONS } from "./mutations.js";
+import { WorkflowsRun } from "./workflows-run.js";
+
+it.each([1, 2, 3, 4])("keeps every promise with seed %i", async (seed) => {
+  expect((await new WorkflowsRun(seed).run()).broken).toBeNull();
+});
+
+it("says the same of a seed each time", async () => {
+  expect(await new WorkflowsRun(7).run()).toEqual(await new WorkflowsRun(7).run());
+});
+
+it("has mutations that fit the sources", () => {
+  for (const edit of WORKFLOW_MUTATIONS.flatMap(({ edits }) => edits)) {
+    const text = readFileSync(new URL(`../../../${edit.file}`, import.meta.url), "utf8");
+    expect(applyEdit(text, edit)).not.toBe(text);
+  }
+});

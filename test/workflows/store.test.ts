@@ -1,0 +1,33 @@
+/** The conformance suite on the tree's store, and what is the store's own. */
+import { describe, expect, it } from "vitest";
+import { stores } from "../../src/services.js";
+import { storeState } from "../../src/workflows.js";
+import { testPort } from "./conformance/port.js";
+import { testRuns } from "./conformance/runs.js";
+import { type OpenBackend, openStage } from "./conformance/stage.js";
+
+const open: OpenBackend = async (root) => ({
+  stateOf: storeState,
+  effect: (name) => ({ type: "put", key: `effect/${name}`, value: name }),
+  failingWrite: { type: "put", key: "", value: 1 },
+  effects: async () =>
+    (await stores(root).list("effect/")).entries.flatMap(({ value, version }) =>
+      Array<string>(version).fill(value as string),
+    ),
+});
+
+describe("the port", () => {
+  testPort(open);
+});
+describe("runs", () => {
+  testRuns(open);
+});
+
+it("leaves no key of a deleted run, or of an orchestrator that has closed", async () => {
+  const { flows, root } = await openStage(open, { executors: { a: () => "x".repeat(7_000) }, maxParallel: 1 });
+  const { id } = await flows.run([{ id: "a", map: { over: Array(120).fill(0) } }]);
+  expect((await stores(root).health()).keys).toBeGreaterThan(120);
+  await flows.delete(id);
+  await flows.close();
+  expect((await stores(root).list()).entries).toEqual([]);
+});
