@@ -11,6 +11,7 @@ import { coordinationMachine } from "../machines/coordination.js";
 import { linkMachine } from "../machines/link.js";
 import { candidacyMachine } from "../machines/log/candidacy.js";
 import { lockMachine } from "../machines/locks/lock.js";
+import { raftRoleMachine } from "../machines/raft/roles.js";
 import { supervisedChildMachine } from "../machines/supervised-child.js";
 import { taskMachine } from "../machines/tasks/task.js";
 import { runMachine, stepMachine } from "../machines/workflows/lifecycles.js";
@@ -23,6 +24,7 @@ const MACHINES: readonly (readonly [file: string, machine: AnyStateMachine])[] =
   ["machines/command.ts", commandMachine],
   ["machines/supervised-child.ts", supervisedChildMachine],
   ["machines/log/candidacy.ts", candidacyMachine],
+  ["machines/raft/roles.ts", raftRoleMachine],
   ["machines/locks/lock.ts", lockMachine],
   ["machines/barriers/barrier.ts", barrierMachine],
   ["machines/tasks/task.ts", taskMachine],

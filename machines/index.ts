@@ -10,6 +10,7 @@ export { forgivenStallMs } from "./failure-detector.js";
 export { lifecycleTable } from "./lifecycle.js";
 export { linkMachine, linkTable } from "./link.js";
 export { candidacyMachine, candidacyTable } from "./log/candidacy.js";
+export { raftRoleMachine, raftRoleTable } from "./raft/roles.js";
 export { LogTables } from "./log/log-tables.js";
 export { lockMachine, lockTable } from "./locks/lock.js";
 export { createLocks } from "./locks/locks.js";

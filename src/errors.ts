@@ -35,6 +35,7 @@ export type ErrorCode =
   | "LOG_UNAVAILABLE"
   | "LOG_TOO_NEW"
   | "LOG_DAMAGED"
+  | "RAFT_MEMBER_ENDED"
   | "LEASE_LOST"
   | "NOT_HOSTED"
   | "DEADLOCK"
@@ -393,6 +394,30 @@ export class LogTooNewError extends FractalTreeError {
     this.log = log;
     this.what = what;
     this.version = version;
+  }
+}
+
+/** A member of Raft cannot start, or has ended: the message says what to do. Others go on while they are a majority. */
+export class RaftMemberError extends FractalTreeError {
+  override readonly name = "RaftMemberError";
+  readonly member: string;
+  readonly reason:
+    | "closed"
+    | "removed"
+    | "folderInUse"
+    | "wrongFolder"
+    | "wrongMembers"
+    | "diskLost"
+    | "diskFull"
+    | "diskFailed"
+    | "damaged"
+    | "tooNew"
+    | "bug";
+
+  constructor(member: string, reason: RaftMemberError["reason"], why: string, cause?: unknown) {
+    super("RAFT_MEMBER_ENDED", `Raft member ${member} has ended: ${why}`, { cause });
+    this.member = member;
+    this.reason = reason;
   }
 }
 

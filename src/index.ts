@@ -23,6 +23,7 @@ export {
   NotHostedError,
   PayloadTooLargeError,
   PermissionDeniedError,
+  RaftMemberError,
   RequestRefusedError,
   StaleTokenError,
   TaskFailedError,

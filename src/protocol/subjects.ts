@@ -50,6 +50,21 @@ export function streamOfLog(names: Names, log: string): string {
   return `${names.namespace}-${names.tree}-log-${log.replaceAll(".", "=")}`;
 }
 
+/** What one member of Raft tells another. */
+export function raftSubject(names: Names, { to, from }: { readonly to: string; readonly from: string }): string {
+  return `${names.namespace}.${names.tree}.raft.${to}.${from}`;
+}
+
+/** An operator's question of this id to the members of Raft. */
+export function raftOrderSubject(names: Names, id: string): string {
+  return `${names.namespace}.${names.tree}.raft-order.${id}`;
+}
+
+/** Their answers to it. */
+export function raftAnswerSubject(names: Names, id: string): string {
+  return `${names.namespace}.${names.tree}.raft-answer.${id}`;
+}
+
 /** The child that published on a subject matched by `childrenSubject`. */
 export function senderId(subject: string): string {
   return lastToken(subject);

@@ -3,13 +3,17 @@
  * else. docs/security.md says what that prevents and what it does not.
  */
 import { InvalidOptionError } from "../errors.js";
-import { assertPath, parentPath } from "../protocol/path.js";
+import { flag, record } from "../option-checks.js";
+import { assertPath, assertToken, parentPath } from "../protocol/path.js";
 import {
   broadcastSubject,
   childrenSubject,
   downSubject,
   endSubject,
   logSubject,
+  raftAnswerSubject,
+  raftOrderSubject,
+  raftSubject,
   rootSubject,
   streamOfLog,
   upSubject,
@@ -32,6 +36,8 @@ export interface NatsPermissionsOptions {
    * @default none
    */
   readonly logs?: readonly string[];
+  /** The process is also this member of Raft: `member` of its `raftLog`. @default none */
+  readonly raftMember?: string;
   /** Where JetStream answers, as for `connectNats`: with one of its own, a user cannot read what others are answered. @default "_INBOX" */
   readonly inboxPrefix?: string;
 }
@@ -58,11 +64,13 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   for (const watched of watchSubtrees) assertPath("watchSubtrees", watched);
   for (const log of logs) assertPath("logs", log);
   assertPath("inboxPrefix", inboxPrefix);
+  const raft = options.raftMember === undefined ? null : raftPermissions({ ...names, member: options.raftMember });
   return {
     publish: {
       allow: [
         ...(subtree ? publishedBySubtree(names, path) : publishedByNode(names, path)),
         ...logs.flatMap((log) => publishedForLog(names, log)),
+        ...(raft?.publish.allow ?? []),
       ],
     },
     subscribe: {
@@ -73,8 +81,36 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
         ...watch.flatMap((watched) => signsOfLife(names, watched)),
         ...(logs.length === 0 ? [] : [`${inboxPrefix}.>`]),
         ...watchSubtrees.flatMap((top) => [...signsOfLife(names, top), ...signsOfLife(names, `${top}.>`)]),
+        ...(raft?.subscribe.allow ?? []),
       ],
     },
+  };
+}
+
+export interface RaftPermissionsOptions extends Pick<NatsPermissionsOptions, "tree" | "namespace"> {
+  /** `member` of the process's `raftLog`. */
+  readonly member?: string;
+  /** Instead of `member`: it may look at the members and change them, by `raftOperator` or `fractal-tree raft`. @default false */
+  readonly operator?: boolean;
+}
+
+/**
+ * The subjects of a member of Raft that holds no node, or of an operator. No member can speak as another one.
+ *
+ * @throws InvalidOptionError, InvalidPathError
+ */
+export function raftPermissions(options: RaftPermissionsOptions): NatsPermissions {
+  const names = resolveNatsSettings(record("options", options));
+  const { member, operator = false } = options;
+  const [orders, answers] = [raftOrderSubject(names, "*"), raftAnswerSubject(names, "*")];
+  if (flag("operator", operator)) {
+    if (member !== undefined) throw new InvalidOptionError("member", member, "left out for an operator");
+    return { publish: { allow: [orders] }, subscribe: { allow: [answers] } };
+  }
+  assertToken("member", member);
+  return {
+    publish: { allow: [raftSubject(names, { to: "*", from: member }), answers] },
+    subscribe: { allow: [raftSubject(names, { to: member, from: "*" }), orders] },
   };
 }
 

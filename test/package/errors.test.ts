@@ -50,6 +50,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   LogBusyError: () => new errors.LogBusyError("billing", 65_536),
   LogUnavailableError: () => new errors.LogUnavailableError("billing", "no answer", "start nats-server with -js"),
   LogTooNewError: () => new errors.LogTooNewError("billing", "locks", 2),
+  RaftMemberError: () => new errors.RaftMemberError("a", "diskFull", "the disk is full; make room"),
   LogDamagedError: () => new errors.LogDamagedError("billing"),
   LeaseLostError: () => new errors.LeaseLostError("shop.orders", "its host has not answered"),
   NotHostedError: () => new errors.NotHostedError("shop"),

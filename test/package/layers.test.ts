@@ -16,7 +16,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
-  entries: ["observe", "workflows", "testing"],
+  entries: ["raft", "observe", "workflows", "testing"],
   testing: ["testing/simulation"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
@@ -43,6 +43,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "services/tasks": ["services/client"],
   "services/client": ["services/host"],
   "services/host": ["log", "node"],
+  raft: ["log"],
   log: ["transport"],
   node: ["node/ending", "node/heartbeat", "node/caller", "watch"],
   "node/ending": ["node/owned-children", "node/parent"],

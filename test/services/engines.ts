@@ -1,9 +1,11 @@
 /** The engines that every service is tested on: one more is one more row. */
 import { onTestFinished } from "vitest";
-import { memoryLog } from "../../src/index.js";
+import { memoryLog, memoryTransport } from "../../src/index.js";
 import type { Log } from "../../src/log/log.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import type { World } from "../node/kit.js";
+import { simulatedMember } from "../raft/simulation/cluster.js";
+import { SimulatedDisk } from "../raft/simulation/simulated-disk.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { TimelessLog } from "./timeless-log.js";
 
@@ -15,7 +17,23 @@ export interface Engine {
 
 export const inMemory: Engine = { name: "memory", open: async ({ clock }) => memoryLog({ clock }) };
 
-export const ENGINES: readonly Engine[] = [inMemory, { name: "JetStream", open: onJetStream }];
+export const ENGINES: readonly Engine[] = [
+  inMemory,
+  { name: "JetStream", open: onJetStream },
+  { name: "Raft", open: onRaft },
+];
+
+/** Three members with simulated disks. Their hearts beat slowly, since tests let minutes pass. */
+async function onRaft(world: World): Promise<Log> {
+  const { clock, random } = world;
+  const times = { heartbeatMs: 2_000, electionMinMs: 4_000, electionMaxMs: 6_000, silenceMs: 8_000 };
+  const options = { members: ["a", "b", "c"], transport: memoryTransport({ clock }), clock, random, ...times };
+  const logs = options.members.map(
+    (member) => simulatedMember({ member, dir: member, ...options }, new SimulatedDisk(random, 0)).log,
+  );
+  await world.settle(Promise.all(logs.map((log) => log.ready())));
+  return logs[0] as Log;
+}
 
 /** A real server keeps the log; the tree lives in virtual time. */
 async function onJetStream({ clock }: World): Promise<Log> {

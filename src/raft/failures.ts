@@ -1,0 +1,57 @@
+/** Why a member ends, each with what to do about it. */
+import { RaftMemberError } from "../errors.js";
+import { codeOf, textOf } from "../mishaps.js";
+
+export interface Whose {
+  readonly member: string;
+  readonly dir: string;
+}
+
+const replace = (member: string): string =>
+  `start a member with a new name and an empty folder, then run "fractal-tree raft replace ${member} NEW"`;
+
+export const failures = {
+  closed: ({ member }: Whose) => new RaftMemberError(member, "closed", "it was closed; make a new one with raftLog()"),
+  cutOff: ({ member }: Whose) =>
+    new RaftMemberError(member, "closed", "its transport was closed; close the log before its transport"),
+  inUse: ({ member, dir }: Whose) =>
+    new RaftMemberError(
+      member,
+      "folderInUse",
+      `${dir} is in use; end the other member first, or give each its own folder`,
+    ),
+  otherMember: ({ member, dir }: Whose, owner: string) =>
+    new RaftMemberError(member, "wrongFolder", `${dir} is that of member ${owner}; give each member its own folder`),
+  otherFounders: ({ member }: Whose, who: string, founders: readonly string[]) =>
+    new RaftMemberError(
+      member,
+      "wrongMembers",
+      `${who} began with members ${JSON.stringify(founders)}; give just these as "members", also to a new member (with an empty folder), and change who belongs by add() and remove()`,
+    ),
+  notAlone: ({ member }: Whose, others: readonly string[]) =>
+    new RaftMemberError(member, "wrongMembers", `${others.join(", ")} are members, too; give it a transport`),
+  lostDisk: ({ member, dir }: Whose) =>
+    new RaftMemberError(
+      member,
+      "diskLost",
+      `${dir} lacks what this member has promised others (emptied, restored from a backup, or the name is used twice); ${replace(member)}`,
+    ),
+  damaged: ({ member, dir }: Whose, offset: number) =>
+    new RaftMemberError(
+      member,
+      "damaged",
+      `the write-ahead log in ${dir} is damaged at byte ${offset}, and not by a crash; ${replace(member)}, or restore a backup if it is the only member`,
+    ),
+  tooNew: ({ member, dir }: Whose, format: number) =>
+    new RaftMemberError(member, "tooNew", `${dir} has format ${format}, of a newer fractal-tree; update this one`),
+  removed: ({ member, dir }: Whose) =>
+    new RaftMemberError(member, "removed", `it was removed; delete ${dir}, and use a new name to join again`),
+  bug: ({ member }: Whose, cause: unknown) =>
+    new RaftMemberError(member, "bug", `${textOf(cause)}; start it again, and report this`, cause),
+  disk: ({ member, dir }: Whose, cause: unknown) => {
+    if (cause instanceof RaftMemberError) return cause;
+    return ["ENOSPC", "EDQUOT", "EFBIG"].includes(codeOf(cause))
+      ? new RaftMemberError(member, "diskFull", `the disk of ${dir} is full; make room and start it again`, cause)
+      : new RaftMemberError(member, "diskFailed", `${dir}: ${textOf(cause)}; mend that and start it again`, cause);
+  },
+} as const;

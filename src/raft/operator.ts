@@ -1,0 +1,160 @@
+/** Operators' way to the members over their transport: questions and answers in JSON, both sides. */
+import { union } from "../../machines/raft/configuration.js";
+import type { Refusal } from "../../machines/log-machine.js";
+import { RequestRefusedError, WaitTimeoutError } from "../errors.js";
+import { codeOf, propertyOf, textOf } from "../mishaps.js";
+import { abortSignal, delay } from "../option-checks.js";
+import { lastToken } from "../protocol/path.js";
+import { raftAnswerSubject, raftOrderSubject } from "../protocol/subjects.js";
+import { onAbort } from "../shared-listeners.js";
+import { randomId } from "../time/clock.js";
+import { realClock } from "../time/real-clock.js";
+import { assertTransport, type Subscription, type Transport } from "../transport/transport.js";
+import { fromJson, toJson } from "./codec.js";
+import { ERRAND_MS, type RaftWaitOptions } from "./errand.js";
+import { checked, operationsBy, type Order, type RaftOperations } from "./operations.js";
+import type { RaftStatus } from "./status.js";
+
+export interface RaftOperator extends RaftOperations {
+  /**
+   * The view of each member that answers, by name, with as many of its logs as fit into a message.
+   *
+   * @throws WaitTimeoutError if none does within `timeoutMs`, 2 s by default
+   */
+  status(options?: RaftWaitOptions): Promise<readonly RaftStatus[]>;
+}
+
+type Question = { readonly type: "status" } | { readonly type: "order"; readonly to: string; readonly order: Order };
+
+interface Answer {
+  readonly status?: RaftStatus;
+  readonly refusal?: Refusal;
+}
+
+/** For a question and its answer, milliseconds. */
+const ROUND_TRIP_MS = 2_000;
+
+/**
+ * Looks at the members of a tree's Raft, and changes them, from a process that is none; `fractal-tree raft` is this. Whatever goes
+ * wrong at the member is a `RequestRefusedError` here, with the error's code as its `reason`.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * const transport = await connectNats({ servers: "nats://127.0.0.1:4222", tree: "shop" });
+ * await raftOperator(transport).replace("c", { by: "d" });
+ * ```
+ */
+export function raftOperator(transport: Transport): RaftOperator {
+  assertTransport(transport);
+  return {
+    ...operationsBy((order) => sendOrder(transport, order)),
+    status: (options = {}) => gather(transport, { timeoutMs: ROUND_TRIP_MS, ...options }, areAll),
+  };
+}
+
+function areAll(views: readonly RaftStatus[]): boolean {
+  const members = union(...views.flatMap(({ voters, learners }) => [voters, learners]));
+  return members.every((each) => views.some(({ member }) => member === each));
+}
+
+async function sendOrder(transport: Transport, order: Order): Promise<void> {
+  const { signal, timeoutMs = ERRAND_MS, ...options } = order.options;
+  const wait = { timeoutMs: delay("timeoutMs", timeoutMs), ...(signal && { signal }) };
+  const isFit = ({ member, leader }: RaftStatus): boolean => leader !== null && member !== order.member;
+  const views = await gather(transport, { ...wait, timeoutMs: Math.min(timeoutMs, ROUND_TRIP_MS) }, (some) =>
+    some.some(isFit),
+  );
+  const to = (views.find(isFit) ?? views.find(({ leader }) => leader !== null) ?? views[0])?.member ?? "";
+  const question = { type: "order", to, order: { ...order, options: { ...options, timeoutMs } } } as const;
+  const [answer] = await ask(transport, question, {
+    ...wait,
+    timeoutMs: timeoutMs + ROUND_TRIP_MS,
+    isEnough: () => true,
+  });
+  if (answer === undefined)
+    throw new WaitTimeoutError(`an answer of ${to}`, timeoutMs, "look at the status, or ask again");
+  if (answer.refusal !== undefined) throw new RequestRefusedError(answer.refusal);
+}
+
+type Wait = RaftWaitOptions & { readonly timeoutMs: number };
+
+const viewsIn = (answers: readonly Answer[]): readonly RaftStatus[] => answers.flatMap(({ status }) => status ?? []);
+
+async function gather(
+  transport: Transport,
+  wait: Wait,
+  isEnough: (views: readonly RaftStatus[]) => boolean,
+): Promise<readonly RaftStatus[]> {
+  delay("timeoutMs", wait.timeoutMs);
+  const views = viewsIn(
+    await ask(transport, { type: "status" }, { ...wait, isEnough: (some) => isEnough(viewsIn(some)) }),
+  );
+  if (views.length > 0) return views.toSorted((a, b) => (a.member < b.member ? -1 : 1));
+  throw new WaitTimeoutError(
+    "an answer of a Raft member",
+    wait.timeoutMs,
+    `does one run in the tree ${transport.tree}?`,
+  );
+}
+
+/** The answers that have come when they are enough, or the time is over. */
+async function ask(
+  transport: Transport,
+  question: Question,
+  { signal, timeoutMs, isEnough }: Wait & { readonly isEnough: (answers: readonly Answer[]) => boolean },
+): Promise<readonly Answer[]> {
+  if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
+  const id = randomId(Math.random, 12);
+  const answers: Answer[] = [];
+  const undos: (() => void)[] = [];
+  await new Promise<void>((resolve) => {
+    const subscription = transport.subscribe(raftAnswerSubject(transport, id), (bytes) => {
+      answers.push(fromJson(bytes) as Answer);
+      if (isEnough(answers)) resolve();
+    });
+    const timer = realClock.setTimeout(resolve, timeoutMs);
+    undos.push(
+      () => subscription.unsubscribe(),
+      () => realClock.clearTimeout(timer),
+    );
+    if (signal !== undefined) undos.push(onAbort(signal, () => resolve()));
+    transport.publish(raftOrderSubject(transport, id), toJson(question));
+  }).finally(() => undos.forEach((undo) => undo()));
+  signal?.throwIfAborted();
+  return answers;
+}
+
+export interface Operated {
+  readonly member: string;
+  status(): Promise<RaftStatus>;
+  carryOut(order: Order): Promise<void>;
+}
+
+/** A member's side. What is no question, or cannot be answered any more, gets no answer. */
+export function answerOperators(transport: Transport, operated: Operated): Subscription {
+  const answer = async (bytes: Uint8Array, id: string): Promise<void> => {
+    const question = fromJson(bytes) as Question;
+    const send = (reply: Uint8Array): void => transport.publish(raftAnswerSubject(transport, id), reply);
+    if (question.type === "status") send(fitted(await operated.status(), transport.maxPayloadBytes));
+    else if (question.to === operated.member) send(toJson(await outcomeOf(operated, question.order)));
+  };
+  const subject = raftOrderSubject(transport, "*");
+  return transport.subscribe(subject, (bytes, asked) => void answer(bytes, lastToken(asked)).catch(() => {}));
+}
+
+async function outcomeOf(operated: Operated, order: Order): Promise<Answer> {
+  try {
+    await operated.carryOut(checked(order));
+    return {};
+  } catch (error) {
+    const code = codeOf(error) === "REQUEST_REFUSED" ? String(propertyOf(error, "reason")) : codeOf(error);
+    return { refusal: { code, message: textOf(error).replace(` (${code})`, "") } };
+  }
+}
+
+function fitted(status: RaftStatus, bytesMax: number): Uint8Array {
+  const [bytes, logs] = [toJson({ status }), Object.entries(status.logs)];
+  if (bytes.length <= bytesMax || logs.length === 0) return bytes;
+  return fitted({ ...status, logs: Object.fromEntries(logs.slice(0, logs.length >> 1)) }, bytesMax);
+}

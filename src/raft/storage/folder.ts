@@ -1,0 +1,99 @@
+/** A member's folder: the file `wal`, and a lock. */
+import { constants } from "node:fs";
+import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { codeOf } from "../../mishaps.js";
+import { failures, type Whose } from "../failures.js";
+import type { Disk } from "./disk.js";
+import { lockFolder, type Unlock } from "./folder-lock.js";
+
+/** The file grows by so many zeros at a time: a write that changes its size has to wait for the file system's journal, too. */
+const GROWTH_BYTES = 262_144;
+
+/** One trip to the thread pool instead of two. Elsewhere the flag does not empty the drive's cache. */
+const SYNC_FLAG = process.platform === "linux" ? constants.O_DSYNC : 0;
+
+export class Folder implements Disk {
+  readonly #whose: Whose;
+  readonly #path: string;
+  readonly #draft: string;
+  #unlock: Unlock | null = null;
+  #file: FileHandle | null = null;
+  #end = 0;
+  #size = 0;
+
+  constructor(whose: Whose) {
+    this.#whose = whose;
+    this.#path = join(whose.dir, "wal");
+    this.#draft = join(whose.dir, "wal.new");
+  }
+
+  async open(): Promise<Uint8Array | null> {
+    const { dir } = this.#whose;
+    await makeFolder(dir);
+    this.#unlock = await lockFolder(dir);
+    if (this.#unlock === null) throw failures.inUse(this.#whose);
+    await rm(this.#draft, { force: true });
+    return readFile(this.#path).catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
+  }
+
+  async keep(length: number): Promise<void> {
+    await this.#file?.close();
+    this.#file = await open(this.#path, constants.O_WRONLY | SYNC_FLAG);
+    await this.#file.truncate(length);
+    await Promise.all([this.#file.sync(), syncFolder(this.#whose.dir)]);
+    this.#end = this.#size = length;
+  }
+
+  async append(bytes: Uint8Array): Promise<void> {
+    const file = this.#file as FileHandle;
+    const isGrowing = this.#end + bytes.length > this.#size && bytes.length < GROWTH_BYTES / 4;
+    const end = await writeAt(file, isGrowing ? Buffer.concat([bytes], GROWTH_BYTES) : bytes, this.#end);
+    if (SYNC_FLAG === 0) await file.datasync();
+    this.#size = Math.max(this.#size, end);
+    this.#end += bytes.length;
+  }
+
+  async replace(parts: Iterable<Uint8Array>): Promise<void> {
+    const draft = await open(this.#draft, "w", 0o600);
+    let length = 0;
+    try {
+      for (const part of parts) length = await writeAt(draft, part, length);
+      await draft.sync();
+    } finally {
+      await draft.close();
+    }
+    await this.#file?.close();
+    await rename(this.#draft, this.#path);
+    await this.keep(length);
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#file?.close();
+    } finally {
+      await this.#unlock?.();
+    }
+  }
+}
+
+/** Returns where it ends. A disk that fills up takes a part before it fails. */
+async function writeAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<number> {
+  let done = 0;
+  while (done < bytes.length)
+    done += (await file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
+  return position + done;
+}
+
+async function makeFolder(dir: string): Promise<void> {
+  const first = await mkdir(dir, { recursive: true });
+  if (first === undefined) return;
+  for (let made = dir; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made));
+}
+
+/** A name is durable when its folder is. */
+async function syncFolder(dir: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const folder = await open(dir, "r");
+  await folder.sync().finally(() => folder.close());
+}
