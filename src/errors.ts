@@ -521,13 +521,16 @@ export class TaskRevokedError extends FractalTreeError {
 export class BarrierBrokenError extends FractalTreeError {
   override readonly name = "BarrierBrokenError";
   readonly barrier: string;
+  /** The one that broke. */
+  readonly generation: number;
   readonly reason: BreakReason;
   readonly arrived: number;
   readonly expected: number;
 
-  constructor({ name, reason, message, arrived, expected }: BarrierBroken) {
+  constructor({ name, generation, reason, message, arrived, expected }: BarrierBroken) {
     super("BARRIER_BROKEN", `barrier ${name} broke: ${message}; arrive again when all are there`);
     this.barrier = name;
+    this.generation = generation;
     this.reason = reason;
     this.arrived = arrived;
     this.expected = expected;

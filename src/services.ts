@@ -19,6 +19,7 @@ export type { Hosting } from "./services/host/hosting.js";
 export type { HostingOptions } from "./services/host/hosting-options.js";
 export type { HeldLock } from "./services/locks/held-lock.js";
 export type { AcquireOptions, Lockable, Locks } from "./services/locks/locks.js";
+export type { ServiceOptions } from "./services/client/per-host.js";
 export type { MachineService } from "./services/client/machine-service.js";
 export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas/replicas.js";
 export type { Singleton, SingletonOptions } from "./services/elections/singleton.js";

@@ -2,12 +2,14 @@
  * What a host keeps of the processes that use its services, in tables of which each change is small:
  *
  * `$leases` has each lease, `$boots` the lease of each boot id, `$known <lease>` the outcomes that its client may ask for again,
- * `$told <lease>` what it was told and has not confirmed, `$below` the number below which it knows all outcomes.
+ * `$told <lease>` what it was told and has not confirmed, `$below` the number below which it knows all outcomes; `$kept` and
+ * `$heard` count its outcomes and its confirmed notices.
  *
  * LE1. A lease is named by its opening: no other ever has its name, on whichever host. Of one process only the latest counts.
  * LE2. What a client proposes is numbered and applied once. Its outcome is kept until the client says that it knows it.
  * LE3. What a client is told is numbered, grows, and is kept until the client has confirmed it.
  * LE4. When a lease has ended, nothing of it is left: whoever names it again hears that it is gone.
+ * LE5. A client that has seen more outcomes or notices than the log knows of proves that the log has lost something.
  */
 import type { Change, Facts, Tables } from "../log-machine.js";
 
@@ -38,6 +40,11 @@ export interface Told {
   readonly content: unknown;
 }
 
+/** How many kept outcomes and how many notices a client has got under its lease. */
+export type Seen = readonly [outcomes: number, notices: number];
+
+const KEPT = "$kept";
+const HEARD = "$heard";
 const LEASES = "$leases";
 const BOOTS = "$boots";
 const BELOW = "$below";
@@ -85,7 +92,8 @@ export function endLease(tables: Tables, lease: string): readonly Change[] {
   // The boot id may have a new one already.
   const isLatest = leaseOfBoot(tables, boot) === lease;
   const changes = [{ table: LEASES, key: lease }, ...(isLatest ? [{ table: BOOTS, key: boot }] : []), ...rows];
-  return tables.get(BELOW, lease) === undefined ? changes : [...changes, { table: BELOW, key: lease }];
+  const counted = [BELOW, KEPT, HEARD].filter((table) => tables.get(table, lease) !== undefined);
+  return [...changes, ...counted.map((table) => ({ table, key: lease }))];
 }
 
 /** `known` the outcome of an earlier sending; `old` if the client has had it. */
@@ -95,14 +103,17 @@ export type Repetition = { readonly type: "known"; readonly outcome: unknown } |
 export function repetitionOf(tables: Tables, lease: string, number: number): Repetition | null {
   const outcome = tables.get(knownTable(lease), String(number));
   if (outcome !== undefined) return { type: "known", outcome };
-  return number < Number(tables.get(BELOW, lease) ?? 0) ? { type: "old" } : null;
+  return number < numberIn(tables, BELOW, lease) ? { type: "old" } : null;
 }
 
 /** Keeps an outcome, and forgets those of which the client says that it knows them: all below a number (LE2). */
 export function keepOutcome(tables: Tables, { lease, number, knownBelow, outcome }: OutcomeToKeep): readonly Change[] {
   const table = knownTable(lease);
-  const changes: Change[] = [{ table, key: String(number), value: outcome }];
-  const below = Number(tables.get(BELOW, lease) ?? 0);
+  const changes: Change[] = [
+    { table, key: String(number), value: outcome },
+    { table: KEPT, key: lease, value: numberIn(tables, KEPT, lease) + 1 },
+  ];
+  const below = numberIn(tables, BELOW, lease);
   if (knownBelow <= below) return changes;
   changes.push({ table: BELOW, key: lease, value: knownBelow });
   for (const [key] of tables.entries(table)) if (Number(key) < knownBelow) changes.push({ table, key });
@@ -133,6 +144,23 @@ export function untold(tables: Tables, lease: string, after: number): readonly T
 
 /** The client has all up to this number (LE3). */
 export function confirmTold(tables: Tables, lease: string, upTo: number): readonly Change[] {
+  const changes = forgetTold(tables, lease, upTo);
+  if (changes.length === 0) return changes;
+  return [...changes, { table: HEARD, key: lease, value: numberIn(tables, HEARD, lease) + changes.length }];
+}
+
+/** Whether a client, whose latest notice has the number `told`, knows what the log does not (LE5). */
+export function isAhead(tables: Tables, lease: string, told: number, [outcomes, notices]: Seen): boolean {
+  if (outcomes > numberIn(tables, KEPT, lease)) return true;
+  const unconfirmed = notices - numberIn(tables, HEARD, lease);
+  return unconfirmed > 0 && unconfirmed > forgetTold(tables, lease, told).length;
+}
+
+function numberIn(tables: Tables, table: string, lease: string): number {
+  return Number(tables.get(table, lease) ?? 0);
+}
+
+function forgetTold(tables: Tables, lease: string, upTo: number): readonly Change[] {
   const table = toldTable(lease);
   const changes: Change[] = [];
   for (const [key] of tables.entries(table)) {

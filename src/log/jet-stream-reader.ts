@@ -31,6 +31,8 @@ export type Found =
   | "known"
   /** Records are missing. */
   | "gap"
+  /** Another record is where the last one was. */
+  | "replaced"
   /** What was read is not in this stream. */
   | "strange";
 
@@ -78,6 +80,7 @@ export class JetStreamReader {
 
   #check(sequence: number, time: string): Found {
     this.#isChecked = true;
-    return sequence === this.#last?.sequence && time === this.#last.time ? "known" : "strange"; // JS1
+    if (sequence !== this.#last?.sequence) return "strange";
+    return time === this.#last.time ? "known" : "replaced"; // JS1
   }
 }

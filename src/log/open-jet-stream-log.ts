@@ -6,7 +6,7 @@
  * JS3. What is written while there is no connection is dropped: the client would send it late.
  */
 import { LogUnavailableError, TransportClosedError } from "../errors.js";
-import { propertyOf, textOf, toError } from "../mishaps.js";
+import { propertyOf, surface, textOf, toError } from "../mishaps.js";
 import { logSubject, streamOfLog } from "../protocol/subjects.js";
 import { type Clock, type Random, randomId, type Timer } from "../time/clock.js";
 import type { Subscription, Transport } from "../transport/transport.js";
@@ -195,6 +195,7 @@ export class OpenJetStreamLog implements OpenLog {
     if (subject === this.#subject && read !== null && last < read.sequence) this.#waitForRest();
     const isSame = subject === this.#subject || this.#subject === "";
     const hasIt = read === null || (first <= read.sequence && read.sequence <= last);
+    if (read !== null && (!isSame || last < read.sequence)) this.#tellLoss();
     if (!isSame || !hasIt) this.#findStrange();
     this.#subject = subject;
     this.#writtenAfter = null;
@@ -207,6 +208,12 @@ export class OpenJetStreamLog implements OpenLog {
     if (++this.#shortened > SHORTENED_BORNE) return;
     this.#consumer?.unsubscribe();
     throw new PassingFailure("the stream is shorter than what was read of it");
+  }
+
+  #tellLoss(): void {
+    const what = `its stream ${this.#stream} was made anew, restored from a backup, or not on disk when power failed`;
+    const lost = new Error(`${what}; it goes on from what is left, so check what was decided last`);
+    surface(lost, `the log ${this.#options.name} has lost records`);
   }
 
   #findStrange(): void {
@@ -235,15 +242,16 @@ export class OpenJetStreamLog implements OpenLog {
   #take(message: ConsumerMessage): void {
     this.#heardMs = this.#options.clock.now();
     const found = this.#reading.take(message);
-    if (found === "gap" || found === "strange") return this.#misses(found);
+    if (found === "gap" || found === "strange" || found === "replaced") return this.#misses(found);
     if (found === "known") return this.#lookForEnd();
     if ("answerTo" in found) return this.#answer(found.answerTo);
     this.#options.reader.record(found.bytes, found.sequence);
     this.#lookForEnd();
   }
 
-  #misses(found: "gap" | "strange"): void {
-    if (found === "strange") this.#findStrange();
+  #misses(found: "gap" | "strange" | "replaced"): void {
+    if (found === "replaced") this.#tellLoss();
+    if (found !== "gap") this.#findStrange();
     this.#consumer?.unsubscribe();
     this.#follow();
   }

@@ -3,7 +3,7 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { elect, type Election, type Term, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
@@ -87,6 +87,7 @@ describe("a server that restarts", () => {
   });
 
   it("has the log led again after its stream was deleted, with higher terms and tokens", async () => {
+    using warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     await using a = await stand(server, "deleted", "a");
     await using b = await stand(server, "deleted", "b");
     const term = await leads(a);
@@ -99,9 +100,11 @@ describe("a server that restarts", () => {
     expect(later.number).toBeGreaterThan(term.number);
     expect(later.token).toBeGreaterThan(term.token);
     expect(await entries(later)).toEqual({});
+    expect(warned.mock.calls.map(([warning]) => String(warning)).join()).toContain("the log deleted has lost records");
   });
 
   it("is noticed to have been given a backup, also when it has as many records again", async () => {
+    using warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     await using a = await stand(server, "restored", "a");
     const term = await leads(a);
     await set(term, "old", 1);
@@ -120,6 +123,7 @@ describe("a server that restarts", () => {
     const later = (await Promise.race([next, a.next()])).value as Term;
     expect(later.token).toBeGreaterThan(term.token);
     expect(await entries(later)).toEqual({ old: 1 });
+    expect(warned.mock.calls.map(([warning]) => String(warning)).join()).toContain("the log restored has lost records");
   });
 });
 

@@ -45,6 +45,7 @@ test.for(ENGINES)(
     expect(await world.failure(timed?.arrive() ?? Promise.resolve())).toMatchObject({
       code: "BARRIER_BROKEN",
       reason: "timeout",
+      generation: expect.any(Number),
       message: expect.stringContaining("1 of 3 arrived within 2000 ms"),
     });
 
@@ -87,3 +88,40 @@ test.for(ENGINES)(
     await world.end(shop);
   },
 );
+
+test.for(ENGINES)("$name: a share is enough, or whoever is there in time; who is late knows it", async (engine) => {
+  const { world, a } = await hostedTree({ engine });
+  const share = await world.settle(barriers(a).open("share", { participants: 4, threshold: { fraction: 0.75 } }));
+  await world.settle(Promise.all(["p", "q", "r"].map((participant) => share.arrive({ participant }))));
+  expect(await world.settle(share.arrive({ participant: "s" }))).toMatchObject({ late: true });
+  const timed = await world.settle(barriers(a).open("timed", { participants: 2, onTimeout: "release" }));
+  const sinceMs = world.nowMs;
+  expect(await world.settle(timed.arrive())).toMatchObject({ arrived: 1, expected: 2 });
+  expect(world.nowMs - sinceMs).toBeCloseTo(30_000, -3);
+});
+
+test.for(ENGINES)("$name: participants come and go, and one that has died is not waited for", async (engine) => {
+  const { world, a, b } = await hostedTree({ engine });
+  const options = { participants: ["shop.a"], onCrash: "shrink", timeoutMs: null } as const;
+  const first = await world.settle(barriers(a).open("team", options));
+  const second = await world.settle(barriers(b).open("team", options));
+  await world.settle(Promise.all([second.add("shop.b"), first.add("guest")]));
+  const both = Promise.all([first.arrive(), second.arrive()]);
+  await world.run(1_000);
+  expect(await world.settle(first.describe())).toMatchObject({ missing: ["guest"] });
+  await world.settle(first.drop("guest"));
+  expect(await world.settle(both)).toMatchObject([{ expected: 2 }, { expected: 2 }]);
+  world.kill(b);
+  expect(await world.settle(first.arrive())).toMatchObject({ arrived: 1, expected: 1 });
+});
+
+// Nobody told it of the release any more: it waited until its lease was lost, or for ever.
+test("who waits at a barrier that is closed, or arrives there, is told so", async () => {
+  const { world, a } = await hostedTree();
+  const barrier = await world.settle(barriers(a).open("x", { participants: 2 }));
+  const waiting = barrier.arrive();
+  await world.run(100);
+  barrier.close();
+  expect(await world.failure(waiting)).toMatchObject({ code: "WRONG_STATE" });
+  expect(await world.failure(barrier.arrive())).toMatchObject({ code: "WRONG_STATE" });
+});

@@ -1,5 +1,6 @@
 /** What becomes of locks when processes end, stand still or cannot be reached, in virtual time. */
 import { expect, test } from "vitest";
+import { memoryLog } from "../../src/index.js";
 import { hosting, locks } from "../../src/services.js";
 import { World } from "../node/kit.js";
 import { hosting as ownProcess } from "../supervision/hosting.js";
@@ -218,3 +219,30 @@ test("a lease grows with the time that answers take, bears what would have ended
   await world.end(b);
   await world.end(shop);
 });
+
+// Its lease was in the backup and was renewed for ever, while the log gave its lock to others.
+test.for(["an answer", "a notice"])(
+  "who has a lock by %s that a restored log lacks loses it, and hears why",
+  async (by) => {
+    const { world, log, shop, a, b } = await hostedTree();
+    await world.settle(locks(a).acquire("keeps the lease"));
+    const first = await world.settle(locks(b).acquire(NAME));
+    const queued = by === "a notice" ? locks(a).acquire(NAME) : null;
+    await world.run(100);
+    const backup = memoryLog({ clock: world.clock });
+    const deaf = { record: () => {}, caughtUp: () => {}, reset: () => {}, failed: () => {} };
+    const copy = backup.open("shop", deaf);
+    const copying = log.open("shop", { ...deaf, record: (bytes) => copy.append(bytes) });
+    await world.run(1);
+    await copying.close();
+    await world.settle(first.release());
+    const held = await world.settle(queued ?? locks(a).acquire(NAME));
+    await world.end(shop);
+    await world.settle(world.node({ path: "shop", ...hosting({ ...backup, silenceMs: 300 }) }).start());
+    await world.until(() => !held.isHeld);
+    expect(held.signal.reason).toMatchObject({
+      code: "LEASE_LOST",
+      message: expect.stringContaining("has lost decisions"),
+    });
+  },
+);

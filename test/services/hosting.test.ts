@@ -69,10 +69,27 @@ test("a root that is outranked by one whom no log has elected ends, and the next
   await world.end(leaf);
 });
 
-test("only a root hosts, and each machine once", () => {
-  const world = new World();
-  expect(() => world.node({ path: "shop.a", ...hosting(memoryLog()) })).toThrowError(
-    expect.objectContaining({ code: "INVALID_PATH" }),
-  );
+test.for(ENGINES)("$name: a node below the root hosts for those who name it, and for nobody else", async (engine) => {
+  const { world, shop, a } = await hostedTree();
+  const orders = world.node({ path: "shop.orders", ...hosting(await engine.open(world)) });
+  const eu = world.node({ path: "shop.orders.eu" });
+  await world.settle(orders.start());
+  await world.up(orders, eu);
+  const there = { at: "shop.orders" };
+  await world.settle(locks(eu).acquire(["x", "y"]));
+  const held = await world.settle(locks(eu, there).acquire("x"));
+  const next = locks(a, there).acquire("x");
+  await world.run(15_000);
+  expect(await world.settle(locks(orders).list())).toEqual(["x", "y"]);
+  expect(await world.settle(locks(shop, there).list())).toEqual(["x"]);
+  await world.settle(held.release());
+  expect((await world.settle(next, 500)).token).toBeGreaterThan(held.token);
+  expect(await world.failure(locks(eu, { at: "shop.a" }).list())).toMatchObject({ code: "NOT_HOSTED" });
+  expect(await world.failure(locks(eu, { at: "other" }).list())).toMatchObject({ code: "OUTSIDE_TREE" });
+  const nowhere = locks(eu, { at: "shop.nobody" }).acquire("x", { timeoutMs: 1_000 });
+  expect(await world.failure(nowhere)).toMatchObject({ code: "WAIT_TIMED_OUT" });
+});
+
+test("a host has each machine once", () => {
   expect(() => hosting(memoryLog(), { machines: [{ ...counter, name: "locks" }] })).toThrowError(/unlike all others/);
 });

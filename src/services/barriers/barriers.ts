@@ -7,12 +7,13 @@ import type {
   BarrierRequest,
   Gate,
 } from "../../../machines/barriers/requests.js";
-import { BarrierBrokenError } from "../../errors.js";
+import { BarrierBrokenError, WrongStateError } from "../../errors.js";
 import { known } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import type { ServiceClient } from "../client/client.js";
+import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { Patience } from "../client/patience.js";
 import { barrierOptions, text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -56,7 +57,7 @@ export interface Barrier extends Disposable {
   describe(): Promise<BarrierDescription>;
   /** Whoever waits is told that it broke. */
   remove(): Promise<void>;
-  /** The places of this node's participants are not kept any more. The barrier stays. */
+  /** The places of this node's participants are not kept any more. The barrier stays; who still waits here gets a WrongStateError. */
   close(): void;
 }
 
@@ -71,7 +72,7 @@ export interface Barriers {
 
 const BARRIERS = "barriers";
 
-const services = new WeakMap<ServiceClient, BarriersOfNode>();
+const serviceOf = perHost((client) => new BarriersOfNode(client));
 
 /**
  * The barriers of the tree that a node is in; its root hosts them, see `hosting`.
@@ -82,11 +83,8 @@ const services = new WeakMap<ServiceClient, BarriersOfNode>();
  * await loaded.arrive();
  * ```
  */
-export function barriers(node: Node): Barriers {
-  const client = clientOf(node);
-  let service = services.get(client);
-  if (service === undefined) services.set(client, (service = new BarriersOfNode(client)));
-  return service;
+export function barriers(node: Node, options?: ServiceOptions): Barriers {
+  return serviceOf(node, options);
 }
 
 class BarriersOfNode implements Barriers {
@@ -120,6 +118,9 @@ class OpenBarrier implements Barrier {
   readonly #waiting = new Map<number, Set<Settle>>();
   /** Ends of generations that came while an arrival was not answered yet: it may have been in one of them. */
   readonly #early = new Map<number, BarrierNotice>();
+  /** Ends the waits when it is closed. */
+  readonly #arrivals = new Set<Patience>();
+  #isClosed = false;
   #unanswered = 0;
   #lease: UsedLease;
   #unuse: () => void;
@@ -145,11 +146,11 @@ class OpenBarrier implements Barrier {
   }
 
   async add(participant: string): Promise<void> {
-    await this.#propose({ type: "barrier.join", name: this.name, participant });
+    await this.#propose({ type: "barrier.join", name: this.name, participant: text("participant", participant) });
   }
 
   async drop(participant: string): Promise<void> {
-    await this.#propose({ type: "barrier.leave", name: this.name, participant });
+    await this.#propose({ type: "barrier.leave", name: this.name, participant: text("participant", participant) });
   }
 
   async describe(): Promise<BarrierDescription> {
@@ -163,6 +164,8 @@ class OpenBarrier implements Barrier {
   }
 
   close(): void {
+    this.#isClosed = true;
+    for (const patience of this.#arrivals) patience.end(this.#closedError());
     this.#closed();
     this.#unuse();
     this.#unuse = () => {};
@@ -185,8 +188,10 @@ class OpenBarrier implements Barrier {
     known("options", options, ["participant", "signal"]);
     const { participant = this.#client.node.path, signal } = options;
     text("participant", participant);
+    if (this.#isClosed) throw this.#closedError();
     const { clock } = this.#client.node;
     const patience = new Patience({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    this.#arrivals.add(patience);
     try {
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
       const notice = await patience.for(this.#released(request));
@@ -194,8 +199,13 @@ class OpenBarrier implements Barrier {
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };
     } finally {
+      this.#arrivals.delete(patience);
       patience.close();
     }
+  }
+
+  #closedError(): WrongStateError {
+    return new WrongStateError(`the barrier ${this.name} was closed here; open it again`);
   }
 
   async #released(request: BarrierRequest): Promise<BarrierNotice> {
@@ -214,6 +224,7 @@ class OpenBarrier implements Barrier {
   #endOf(generation: number): Promise<BarrierNotice> {
     const { signal } = this.#lease;
     return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
       const forget = onAbort(signal, () => reject(signal.reason as Error));
       const waiting = this.#waiting.get(generation) ?? new Set();
       this.#waiting.set(generation, waiting);
@@ -234,8 +245,8 @@ class OpenBarrier implements Barrier {
 
   /** Who lost its places takes others, if there are any. */
   async #renew(): Promise<void> {
-    this.#unuse();
     this.#lease = await this.#client.lease();
-    this.#unuse = this.#lease.keep();
+    this.#unuse();
+    if (!this.#isClosed) this.#unuse = this.#lease.keep();
   }
 }

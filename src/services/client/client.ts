@@ -2,16 +2,38 @@
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError } from "../../errors.js";
 import type { Node } from "../../node/node.js";
-import { clientContract, hostContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
+import { clientContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
 import { HostCalls } from "./host-calls.js";
 import { UsedLease } from "./used-lease.js";
 
-const clients = new WeakMap<Node, ServiceClient>();
+/** The clients of one node, by the paths of their hosts. */
+class Clients {
+  readonly #node: Node;
+  readonly #root: string;
+  readonly #byHost = new Map<string, ServiceClient>();
 
-export function clientOf(node: Node): ServiceClient {
-  let client = clients.get(node);
-  if (client === undefined) clients.set(node, (client = new ServiceClient(node)));
-  return client;
+  constructor(node: Node) {
+    this.#node = node;
+    this.#root = node.path.split(".", 1).join();
+    node.serve(clientContract, {
+      tell: (telling, { caller }) => this.#byHost.get(caller ?? this.#root)?.told(telling) ?? false,
+    });
+  }
+
+  of(host = this.#root): ServiceClient {
+    let client = this.#byHost.get(host);
+    if (client === undefined) this.#byHost.set(host, (client = new ServiceClient(this.#node, host)));
+    return client;
+  }
+}
+
+const byNode = new WeakMap<Node, Clients>();
+
+/** `host` is a path; without one it is the root. */
+export function clientOf(node: Node, host?: string): ServiceClient {
+  let clients = byNode.get(node);
+  if (clients === undefined) byNode.set(node, (clients = new Clients(node)));
+  return clients.of(host);
 }
 
 export class ServiceClient {
@@ -25,11 +47,10 @@ export class ServiceClient {
   #lease: UsedLease | null = null;
   #opening: Promise<UsedLease> | null = null;
 
-  constructor(node: Node) {
+  constructor(node: Node, host: string) {
     this.node = node;
-    this.#calls = new HostCalls(node);
-    node.serve(clientContract, { tell: (telling) => this.#told(telling) });
-    node.onStop("services", ({ signal }) => this.#leave(signal));
+    this.#calls = new HostCalls(node, host);
+    node.onStop(host.includes(".") ? `services at ${host}` : "services", ({ signal }) => this.#leave(signal));
   }
 
   /** Notices for a service of this name go there. */
@@ -46,14 +67,14 @@ export class ServiceClient {
 
   /** Asks what changes nothing. */
   async ask(asked: Asked, signal: AbortSignal = this.#over.signal): Promise<Outcome> {
-    return (await this.#calls.untilAnswered(hostContract.ask, () => asked, { signal })).answer;
+    return (await this.#calls.untilAnswered(this.#calls.contract.ask, () => asked, { signal })).answer;
   }
 
   async #open(): Promise<UsedLease> {
     for (;;) {
       const opening = { boot: this.node.boot, attempt: ++this.#attempt, wantedMs: this.#calls.leaseMs };
       const { signal } = this.#over;
-      const { answer, sentMs } = await this.#calls.untilAnswered(hostContract.open, () => opening, { signal });
+      const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, notified };
@@ -61,7 +82,8 @@ export class ServiceClient {
     }
   }
 
-  #told({ lease, notices, pushes }: Telling): boolean {
+  /** Returns whether it is for the present lease. */
+  told({ lease, notices, pushes }: Telling): boolean {
     if (this.#lease?.name !== lease) return false;
     this.#lease.tell(notices);
     for (const { service, content } of pushes) this.#listeners.get(service)?.(content);
@@ -77,7 +99,7 @@ export class ServiceClient {
       const leaving = { lease: lease.name };
       const options = { signal: this.#over.signal, urgent: true, isLast: true };
       // Without a host that hears it the lease ends by itself.
-      await this.#calls.untilAnswered(hostContract.leave, () => leaving, options).catch(() => {});
+      await this.#calls.untilAnswered(this.#calls.contract.leave, () => leaving, options).catch(() => {});
     }
     this.#over.abort(this.#ended());
   }

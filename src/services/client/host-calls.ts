@@ -2,6 +2,7 @@
  * Questions of a process to its host: repeated until the host answers, whatever becomes of it meanwhile.
  *
  * They go up as requests, which a root that ends answers to the last: whoever ends below it gives back what he holds.
+ * Any other host is called by its path.
  */
 import { NotHostedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
@@ -9,8 +10,8 @@ import type { Node } from "../../node/node.js";
 import type { RequestOptions } from "../../node/options/calls.js";
 import type { Callable, Given } from "../../node/options/operation.js";
 import { onAbort } from "../../shared-listeners.js";
-import type { Unsure } from "../host/host-contract.js";
 import { askOwnHost } from "../host/own-host.js";
+import { hostContractAt, type Unsure } from "../host/host-contract.js";
 
 export interface Answered<Answer> {
   readonly answer: Answer;
@@ -51,14 +52,16 @@ const HOPELESS: ReadonlySet<string> = new Set([
 ]);
 
 export class HostCalls {
+  readonly contract: ReturnType<typeof hostContractAt>;
   readonly #node: Node;
   readonly #host: string;
   /** How long the slowest attempt took lately, answered or not, milliseconds. */
   #slowestMs = 0;
 
-  constructor(node: Node) {
+  constructor(node: Node, host: string) {
+    this.contract = hostContractAt(host);
     this.#node = node;
-    this.#host = node.path.split(".", 1).join();
+    this.#host = host;
   }
 
   /** How long a lease has to be by what was observed, milliseconds. */
@@ -102,6 +105,8 @@ export class HostCalls {
     options: RequestOptions,
   ): Promise<Output> {
     if (this.#node.path === this.#host) return this.#askItself(operation, input, options);
+    const isByPath = this.#host.includes(".") || !this.#node.path.startsWith(`${this.#host}.`);
+    if (isByPath) return this.#node.call(this.#host, operation, input, options);
     return this.#node.request(operation, input, options);
   }
 

@@ -22,11 +22,11 @@ export class Patience {
   constructor({ clock, timeoutMs, signal, timedOut }: PatienceOptions) {
     if (signal !== undefined) abortSignal("signal", signal);
     if (timeoutMs !== null) {
-      const timer = clock.setTimeout(() => this.#end(timedOut()), timeoutMs);
+      const timer = clock.setTimeout(() => this.end(timedOut()), timeoutMs);
       this.#forget.push(() => clock.clearTimeout(timer));
     }
-    if (signal?.aborted === true) this.#end(signal.reason);
-    else if (signal !== undefined) this.#forget.push(onAbort(signal, () => this.#end(signal.reason)));
+    if (signal?.aborted === true) this.end(signal.reason);
+    else if (signal !== undefined) this.#forget.push(onAbort(signal, () => this.end(signal.reason)));
   }
 
   /** Settles as the promise does, or rejects when patience is over; one at a time. */
@@ -44,7 +44,8 @@ export class Patience {
     for (const forget of this.#forget) forget();
   }
 
-  #end(reason: unknown): void {
+  /** The wait rejects with this. */
+  end(reason: unknown): void {
     this.#isOver = true;
     this.#reason = reason;
     this.close();

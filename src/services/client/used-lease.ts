@@ -5,13 +5,13 @@
  * UL2. Proposals are numbered, and repeated under the same number until they are answered. None outlives the lease.
  */
 import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
-import type { Told } from "../../../machines/leases/lease-tables.js";
+import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { LeaseLostError } from "../../errors.js";
 import { callUser, surface } from "../../mishaps.js";
 import type { Node } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
-import { hostContract, type Asked, type Outcome, type Outcomes, type Proposal } from "../host/host-contract.js";
+import type { Asked, Gone, Outcome, Outcomes, Proposal } from "../host/host-contract.js";
 import type { HostCalls } from "./host-calls.js";
 import { Proposals } from "./proposals.js";
 
@@ -41,6 +41,8 @@ export class UsedLease {
   readonly #proposals = new Proposals((proposals, knownBelow) => this.#send(proposals, knownBelow));
   /** The number of the latest notice. */
   #told = 0;
+  #outcomes = 0;
+  #notices = 0;
   #uses = 0;
   /** Called when nothing depends on it any more. */
   #unused = (): void => {};
@@ -114,6 +116,7 @@ export class UsedLease {
     for (const notice of notices) {
       if (notice.number <= this.#told || this.state === "lost") continue;
       this.#told = notice.number;
+      this.#notices++;
       this.#port.notified(notice);
     }
   }
@@ -135,16 +138,26 @@ export class UsedLease {
   }
 
   async #send(proposals: readonly Proposal[], knownBelow: number): Promise<readonly Outcome[]> {
-    const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told });
-    const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.propose, proposed, this.#over);
-    this.#answered(answer.status === "gone", sentMs);
+    const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen });
+    const { answer, sentMs } = await this.#port.calls.untilAnswered(
+      this.#port.calls.contract.propose,
+      proposed,
+      this.#over,
+    );
+    this.#answered(answer, sentMs);
     this.#over.signal.throwIfAborted();
-    return (answer as Outcomes).outcomes;
+    const { outcomes } = answer as Outcomes;
+    for (const outcome of outcomes) if ("isKept" in outcome) this.#outcomes++;
+    return outcomes;
   }
 
-  #answered(isGone: boolean, sentMs: number): void {
+  get #seen(): Seen {
+    return [this.#outcomes, this.#notices];
+  }
+
+  #answered(answer: Gone | { readonly status: "decided" | "renewed" }, sentMs: number): void {
     const nowMs = this.#port.node.clock.now();
-    if (isGone) return this.end("its host has ended its lease");
+    if (answer.status === "gone") return this.end(answer.why ?? "its host has ended its lease");
     this.#held.answered(sentMs, nowMs);
     this.#look(nowMs);
   }
@@ -167,10 +180,19 @@ export class UsedLease {
   async #renew(): Promise<void> {
     this.#isRenewing = true;
     try {
-      const renewal = () => ({ lease: this.name, told: this.#told, wantedMs: this.#port.calls.leaseMs });
+      const renewal = () => ({
+        lease: this.name,
+        told: this.#told,
+        seen: this.#seen,
+        wantedMs: this.#port.calls.leaseMs,
+      });
       const options = { signal: this.#over.signal, urgent: true };
-      const { answer, sentMs } = await this.#port.calls.untilAnswered(hostContract.renew, renewal, options);
-      this.#answered(answer.status === "gone", sentMs);
+      const { answer, sentMs } = await this.#port.calls.untilAnswered(
+        this.#port.calls.contract.renew,
+        renewal,
+        options,
+      );
+      this.#answered(answer, sentMs);
       if (answer.status === "renewed") {
         this.#held.lengthened(answer.leaseMs);
         this.tell(answer.notices);

@@ -11,7 +11,8 @@ import { abortSignal, known } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import type { ServiceClient } from "../client/client.js";
+import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { Candidacy, ELECTIONS, proposeElection } from "./candidacy.js";
 import { text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -51,7 +52,7 @@ export interface Elections {
   }>;
 }
 
-const services = new WeakMap<ServiceClient, ElectionsOfNode>();
+const serviceOf = perHost((client) => new ElectionsOfNode(client));
 
 /**
  * The elections of the tree that a node is in; its root hosts them, see `hosting`.
@@ -63,11 +64,8 @@ const services = new WeakMap<ServiceClient, ElectionsOfNode>();
  * }
  * ```
  */
-export function elections(node: Node): Elections {
-  const client = clientOf(node);
-  let service = services.get(client);
-  if (service === undefined) services.set(client, (service = new ElectionsOfNode(client)));
-  return service;
+export function elections(node: Node, options?: ServiceOptions): Elections {
+  return serviceOf(node, options);
 }
 
 const NEVER = new AbortController().signal;

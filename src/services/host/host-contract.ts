@@ -1,5 +1,5 @@
 /** What a host and its clients say to each other: calls of the tree like any other. */
-import type { Told } from "../../../machines/leases/lease-tables.js";
+import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import type { Refusal } from "../../../machines/log-machine.js";
 import { contract, operation } from "../../node/options/contract.js";
 
@@ -11,6 +11,8 @@ export interface Unsure {
 /** There is no such lease any more, and never will be. */
 export interface Gone {
   readonly status: "gone";
+  /** For people, where it is not the usual end. */
+  readonly why?: string;
 }
 
 export interface Asked {
@@ -29,18 +31,21 @@ export interface Proposed {
   readonly knownBelow: number;
   /** The number of the latest notice that it has got. */
   readonly told: number;
+  readonly seen: Seen;
 }
 
 export interface Renewal {
   readonly lease: string;
   /** The number of the latest notice that the client has got. */
   readonly told: number;
+  readonly seen: Seen;
   /** How long the lease is to be from now on, by what the client has observed, milliseconds. */
   readonly wantedMs: number;
 }
 
 export type Outcome =
-  | { readonly status: "answered"; readonly answer: unknown }
+  /** `isKept`: it has changed something, and is in the log. */
+  | { readonly status: "answered"; readonly answer: unknown; readonly isKept?: true }
   | { readonly status: "refused"; readonly refusal: Refusal };
 
 /** One for each proposal. */
@@ -58,7 +63,7 @@ export interface Opening {
 export type Opened = { readonly status: "opened"; readonly lease: string; readonly leaseMs: number };
 type Renewed = { readonly status: "renewed"; readonly leaseMs: number; readonly notices: readonly Told[] };
 
-export const hostContract = contract("ft-host", 1, {
+const OPERATIONS = {
   /** Has the host keep a lease for the node that calls. */
   open: operation<Opening, Opened | Gone | Unsure>(),
   /** Proves that the client lives. */
@@ -68,7 +73,15 @@ export const hostContract = contract("ft-host", 1, {
   ask: operation<Asked, Outcome | Unsure>(),
   /** Gives the lease back with all that is held by it. */
   leave: operation<{ readonly lease: string }, Gone | Unsure>(),
-});
+};
+
+export const hostContract = contract("ft-host", 1, OPERATIONS);
+const namedHostContract = contract("ft-named-host", 1, OPERATIONS);
+
+/** A host below the root serves under another name: it must not answer the requests that pass it on their way to the root. */
+export function hostContractAt(path: string): typeof hostContract {
+  return path.includes(".") ? namedHostContract : hostContract;
+}
 
 /** A notice that may get lost, or come twice. */
 export type Push = Omit<Told, "number">;

@@ -5,6 +5,7 @@ import {
   allLeases,
   confirmTold,
   endLease,
+  isAhead,
   keepOutcome,
   type Lease,
   leaseOf,
@@ -21,7 +22,7 @@ import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines
 import type { Decide, Decided } from "../../log/decisions.js";
 import { MachineSteps, type Step } from "../../log/machine-steps.js";
 import { decodePayload } from "../../protocol/payload.js";
-import type { Asked, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
+import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
 
 export type Machine = LogMachine<unknown, unknown, unknown>;
@@ -49,6 +50,7 @@ export interface Estate {
 }
 
 interface Renewed {
+  readonly status: "renewed";
   readonly notices: readonly Told[];
   readonly leaseMs: number;
 }
@@ -57,6 +59,14 @@ export type With<Result> = { readonly consequences: Consequences; readonly resul
 type Steps = MachineSteps<unknown, unknown, unknown>;
 
 const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
+
+export const GONE: Gone = Object.freeze({ status: "gone" });
+
+/** Its client gives the lease up, which then runs out: until then, what the log still knows of it stays held. */
+const FORGOTTEN: Gone = Object.freeze({
+  status: "gone",
+  why: "the log has lost decisions that it was told of, as after a restore from a backup or a loss of power",
+});
 
 export class HostDecisions {
   readonly #services: ReadonlyMap<string, Steps>;
@@ -98,33 +108,38 @@ export class HostDecisions {
     };
   }
 
-  /** What the client has not heard, and how long its lease is; null if there is no such lease of this node. */
-  renew({ lease, told, wantedMs }: Renewal, caller: string | null): Decide<Renewed | null> {
+  /** What the client has not heard, and how long its lease is. */
+  renew({ lease, told, seen, wantedMs }: Renewal, caller: string | null): Decide<Renewed | Gone> {
     return (tables) => {
       const present = leaseOf(tables, lease);
-      if (present?.path !== caller) return { result: null };
+      if (present?.path !== caller) return { result: GONE };
+      if (isAhead(tables, lease, told, seen)) return { result: FORGOTTEN };
       const changes = [...confirmTold(tables, lease, told), ...lengthenLease(tables, lease, wantedMs)];
       return {
         changes,
-        result: { notices: firstNotices(untold(tables, lease, told)), leaseMs: Math.max(present.leaseMs, wantedMs) },
+        result: {
+          status: "renewed",
+          notices: firstNotices(untold(tables, lease, told)),
+          leaseMs: Math.max(present.leaseMs, wantedMs),
+        },
       };
     };
   }
 
-  /** Null if there is no such lease of this node. */
-  propose(proposed: Proposed, proposal: Proposal, caller: string | null): Decide<With<Outcome | null>> {
+  propose(proposed: Proposed, proposal: Proposal, caller: string | null): Decide<With<Outcome | Gone>> {
     return (tables, facts) => {
-      const { lease, knownBelow, told } = proposed;
+      const { lease, knownBelow, told, seen } = proposed;
       const [number, service, bytes] = proposal;
-      if (leaseOf(tables, lease)?.path !== caller) return only(null);
+      if (leaseOf(tables, lease)?.path !== caller) return only(GONE);
+      if (isAhead(tables, lease, told, seen)) return only(FORGOTTEN);
       const repetition = repetitionOf(tables, lease, number);
       // Nobody waits for the answer to an old one.
-      if (repetition !== null) return only(repetition.type === "old" ? null : (repetition.outcome as Outcome));
+      if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
       const request = decodePayload(bytes, "request");
       const { changes = [], result: step } = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
-      const outcome = outcomeOf(step);
       // What has changed nothing may be decided anew.
-      if (changes.length + step.notices.length === 0) return only(outcome);
+      if (changes.length + step.notices.length === 0) return only(outcomeOf(step));
+      const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: tells, consequences } = follow(tables, service, step, facts);
       const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];

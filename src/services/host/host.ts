@@ -16,8 +16,15 @@ import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
 import type { Timer } from "../../time/clock.js";
-import type { Gone, hostContract, Opened, Opening, Renewal, Unsure } from "./host-contract.js";
-import { type Consequences, HostDecisions, type Machine, type ServiceAlarm, type With } from "./host-decisions.js";
+import type { Gone, hostContract, Opened, Opening, Outcome, Renewal, Unsure } from "./host-contract.js";
+import {
+  type Consequences,
+  GONE,
+  HostDecisions,
+  type Machine,
+  type ServiceAlarm,
+  type With,
+} from "./host-decisions.js";
 import { Messenger } from "./messenger.js";
 import { StorePushes } from "./store-pushes.js";
 
@@ -36,7 +43,6 @@ const LENGTHENING_MAX = 4;
 const BUSY_MS = 1_000;
 
 const UNSURE: Unsure = Object.freeze({ status: "unsure" });
-const GONE: Gone = Object.freeze({ status: "gone" });
 
 export class Host {
   readonly #port: HostPort;
@@ -100,16 +106,16 @@ export class Host {
         this.#heard(renewal);
         const wantedMs = this.#lengthFor(renewal.wantedMs);
         const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));
-        if (renewed === null) return GONE;
-        this.#leases.lengthen(renewal.lease, renewed.leaseMs);
-        return { status: "renewed", ...renewed };
+        if (renewed.status === "renewed") this.#leases.lengthen(renewal.lease, renewed.leaseMs);
+        return renewed;
       }),
     propose: (proposed, { caller }) =>
       this.#ifSure(async () => {
         this.#heard(proposed);
         const decided = proposed.proposals.map((each) => this.#decide(this.#decisions.propose(proposed, each, caller)));
         const outcomes = await Promise.all(decided);
-        return outcomes.every((outcome) => outcome !== null) ? { status: "decided", outcomes } : GONE;
+        const gone = outcomes.find((each) => each.status === "gone");
+        return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
       }),
     ask: (asked, { caller }) => this.#ifSure(() => this.#port.term.decide(this.#decisions.ask(asked, caller))),
     leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),

@@ -4,7 +4,7 @@ import { createElections } from "../../../machines/elections/elections.js";
 import { createLocks } from "../../../machines/locks/locks.js";
 import { createStore } from "../../../machines/store/store.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
-import { InvalidOptionError, InvalidPathError, WrongStateError } from "../../errors.js";
+import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
 import type { Term } from "../../log/term.js";
@@ -15,7 +15,7 @@ import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Host } from "./host.js";
-import { hostContract } from "./host-contract.js";
+import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { setOwnHost } from "./own-host.js";
@@ -27,6 +27,7 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
  * Has a root host the services of its tree: locks, barriers, elections, a store and tasks. The state is in the log.
  *
  * With a log the node first waits until it leads, as `elect` does; with a term it ends as soon as another process may lead.
+ * A node below the root hosts only for those who name it: `locks(node, { at: "shop.orders" })`.
  *
  * @throws InvalidOptionError
  * @example
@@ -52,8 +53,9 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
       host.close();
       await election?.close();
     });
-    node.serve(hostContract, host.handlers);
-    node.serve(exits, host.exits);
+    node.serve(hostContractAt(node.path), host.handlers);
+    // Supervisors tell the nearest that serves it, and the root must hear them.
+    if (!node.path.includes(".")) node.serve(exits, host.exits);
     void term.ended.then(() => node.stop({ reason: "another process may hold the log" }));
     // A node whose term ends while it starts ends as any other: its start does not fail.
     await host.begin().catch((error: unknown) => unlessOver(error));
@@ -61,8 +63,6 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
   return {
     epochStore: { next: (path, atLeast) => epochOf(term, path, atLeast) },
     extend: (node) => {
-      const { path } = node;
-      if (path.includes(".")) throw new InvalidPathError("path", path, "that of a root: services are hosted there");
       node.onStart("host", ({ signal }) => begin(node, signal));
     },
   };

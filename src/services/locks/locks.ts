@@ -11,7 +11,8 @@ import { WaitTimeoutError } from "../../errors.js";
 import { delay, known, positiveInteger } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import type { ServiceClient } from "../client/client.js";
+import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { GrantedLock, type HeldLock } from "./held-lock.js";
 import { LOCKS, LockWait } from "./lock-wait.js";
 import { Patience } from "../client/patience.js";
@@ -55,7 +56,7 @@ export interface Locks {
   list(options?: { readonly prefix?: string; readonly limit?: number }): Promise<readonly string[]>;
 }
 
-const services = new WeakMap<ServiceClient, LocksOfNode>();
+const serviceOf = perHost((client) => new LocksOfNode(client));
 
 /**
  * The locks of the tree that a node is in; its root hosts them, see `hosting`.
@@ -65,11 +66,8 @@ const services = new WeakMap<ServiceClient, LocksOfNode>();
  * await using held = await locks(node).acquire("stock/A1", { timeoutMs: 2_000 });
  * ```
  */
-export function locks(node: Node): Locks {
-  const client = clientOf(node);
-  let service = services.get(client);
-  if (service === undefined) services.set(client, (service = new LocksOfNode(client)));
-  return service;
+export function locks(node: Node, options?: ServiceOptions): Locks {
+  return serviceOf(node, options);
 }
 
 class LocksOfNode implements Locks {

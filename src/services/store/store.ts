@@ -12,7 +12,8 @@ import type {
 import { callable, known, list, positiveInteger } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import type { ServiceClient } from "../client/client.js";
+import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { LeasedKeys } from "./leased-keys.js";
 import { storeCompare, storeOperation } from "../client/request-checks.js";
 import { STORE } from "../host/store-pushes.js";
@@ -130,7 +131,7 @@ export interface Store {
   watch(prefix: string, options?: StoreWatchOptions): AsyncIterableIterator<StoreVersion>;
 }
 
-const services = new WeakMap<ServiceClient, StoreOfNode>();
+const serviceOf = perHost((client) => new StoreOfNode(client));
 
 /**
  * The store of the tree that a node is in; its root hosts it, see `hosting`.
@@ -141,11 +142,8 @@ const services = new WeakMap<ServiceClient, StoreOfNode>();
  * console.log((await stores(node).get("shop/open"))?.value);
  * ```
  */
-export function stores(node: Node): Store {
-  const client = clientOf(node);
-  let service = services.get(client);
-  if (service === undefined) services.set(client, (service = new StoreOfNode(client)));
-  return service;
+export function stores(node: Node, options?: ServiceOptions): Store {
+  return serviceOf(node, options);
 }
 
 type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;

@@ -76,10 +76,10 @@ export class LogRun {
     this.#broken ??= `${Math.round(this.#clock.now())} ms: ${what}`;
   }
 
-  async run(): Promise<LogRunResult> {
+  async run(faultsMs = FAULTS_MS): Promise<LogRunResult> {
     for (let i = 0; i < CANDIDATES; i++) this.#start(i);
     const canLose = this.#random() < 0.4;
-    while (this.#clock.now() < FAULTS_MS && this.#broken === null) {
+    while (this.#clock.now() < faultsMs && this.#broken === null) {
       this.#harm(canLose);
       await this.#watch(this.#random() * 8_000);
     }

@@ -99,9 +99,10 @@ const NOTHING: Content = { decisions: [], snapshot: null };
 
 /** All values in their order, which decisions may depend on. */
 function textOf(tables: LogTables): string {
-  const byTable = new Map<string, string[]>();
+  const byTable = new Map<string, unknown[]>();
   for (const { table, key, value } of tables.before(Infinity)) {
-    byTable.set(table, [...(byTable.get(table) ?? []), `${key} ${JSON.stringify(value)}`]);
+    if (!byTable.has(table)) byTable.set(table, []);
+    byTable.get(table)?.push(key, value);
   }
   return JSON.stringify([...byTable].toSorted(([one], [other]) => (one < other ? -1 : 1)));
 }

@@ -39,7 +39,13 @@ export class CounterUsers implements Users {
     this.#stage = stage;
   }
 
+  /** Several at once travel in one call. */
   async use(leaf: Leaf): Promise<void> {
+    const length = 1 + Math.floor(this.#stage.random() ** 3 * 4);
+    await Promise.all(Array.from({ length }, () => this.#count(leaf)));
+  }
+
+  async #count(leaf: Leaf): Promise<void> {
     using counting = useMachine(leaf.node, countingMachine);
     const id = `${leaf.name}:${++this.#ids}`;
     const { count, isAgain } = await counting.propose({ id, type: "count" });

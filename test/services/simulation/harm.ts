@@ -77,8 +77,6 @@ export class Harm {
       host.resume();
       host.reconnect();
       connection.cutUntilMs = 0;
-      // Whoever knows more than a restored log does not agree with it for as long as he lives.
-      if (this.hasLost) host.kill();
       if (!host.isAlive) this.#restart(index);
     }
   }

@@ -1,6 +1,7 @@
 /** Runs the seeds that it is sent, one at a time: a log by itself, and the services on one. */
 import { LogRun } from "../../log/simulation/log-run.js";
 import type { SeedOrder, SeedReport } from "../../simulation/seed-worker.js";
+import { extentOf } from "./extent.js";
 import { ServicesRun } from "./services-run.js";
 
 /** What nobody caught, and the runtime tells as a warning. */
@@ -11,7 +12,7 @@ const NOT_RUN = { broken: null, steps: 0, operations: 0, terms: 0, recoveryMs: 0
 
 async function run({ seed }: SeedOrder): Promise<SeedReport> {
   complaint = null;
-  const log = await new LogRun(seed).run();
+  const log = await new LogRun(seed).run(extentOf(seed).logFaultsMs);
   const services = log.broken === null ? await new ServicesRun(seed).run() : NOT_RUN;
   const broken = [log.broken, services.broken, complaint].flatMap((what) =>
     what === null ? [] : [{ invariant: "agreement", what, atMs: 0 }],

@@ -1,5 +1,5 @@
 /**
- * One seed: three candidates for a root, nodes below it whose users lock, meet, lead, write and watch, and all that can happen to their
+ * One seed: candidates for a root, nodes below it whose users lock, meet, lead, write and watch, and all that can happen to their
  * processes, their network and their log. What must always hold is checked after every step.
  */
 import { createNode, type Random } from "../../../src/index.js";
@@ -12,6 +12,7 @@ import { BarrierUsers } from "./barrier-users.js";
 import { Candidates } from "./candidates.js";
 import { CounterUsers } from "./counter-users.js";
 import { ElectionUsers } from "./election-users.js";
+import { extentOf } from "./extent.js";
 import { Harm, type Place } from "./harm.js";
 import { LockUsers } from "./lock-users.js";
 import type { Leaf, Stage, Users } from "./stage.js";
@@ -30,9 +31,6 @@ export interface ServicesRunResult {
   readonly recoveryMs: number;
 }
 
-const CANDIDATES = 3;
-const LEAVES = 4;
-const FAULTS_MS = 60_000;
 /** A dead process's lease, a barrier's patience, and a new root before that. */
 const RECOVERY_MS = 60_000;
 const DRIFT = 0.02;
@@ -53,28 +51,31 @@ export class ServicesRun implements Stage {
   readonly #users: readonly Users[];
   readonly #served = new Map<Users, number>();
   readonly #leaves = new Map<string, Leaf>();
+  readonly #faultsMs: number;
   #broken: string | null = null;
   #names = 0;
   #snapshots = 0;
 
   constructor(seed: number) {
+    const extent = extentOf(seed);
+    this.#faultsMs = extent.faultsMs;
     this.random = seededRandom(seed * 2 + 1);
     this.#network = new SimulatedNetwork({ clock: this.#clock, random: seededRandom(seed * 2) });
     this.#truth = new Truth(this);
     this.#server = new SimulatedServer(this.#clock, this.random, this.#truth);
     this.#candidates = new Candidates(this, this.#truth);
-    const leaves = Array.from({ length: LEAVES }, (_, place) => `shop.l${place}`);
-    const places = [...Array.from({ length: CANDIDATES }, () => "shop"), ...leaves];
+    const leaves = Array.from({ length: extent.leaves }, (_, place) => `shop.l${place}`);
+    const places = [...Array.from({ length: extent.candidates }, () => "shop"), ...leaves];
     const world = { clock: this.#clock, network: this.#network, server: this.#server, truth: this.#truth };
     this.#harm = new Harm({ ...world, stage: this, paths: places, start: (path) => this.#start(path) });
-    this.#users = [
-      new LockUsers(this),
-      new ElectionUsers(this),
-      new BarrierUsers(this, leaves),
-      new StoreUsers(this),
-      new Watchers(this),
-      new CounterUsers(this),
+    const services = [
+      [new LockUsers(this)],
+      [new ElectionUsers(this)],
+      [new BarrierUsers(this, leaves)],
+      [new StoreUsers(this), new Watchers(this)],
+      [new CounterUsers(this)],
     ];
+    this.#users = services.filter((_, place) => extent.hasAllServices || place === seed % services.length).flat();
   }
 
   get nowMs(): number {
@@ -100,7 +101,7 @@ export class ServicesRun implements Stage {
 
   async run(): Promise<ServicesRunResult> {
     this.#harm.begin();
-    while (this.nowMs < FAULTS_MS && this.#broken === null) {
+    while (this.nowMs < this.#faultsMs && this.#broken === null) {
       await this.#watch(200 + this.random() * 3_000);
       this.#harm.do();
     }

@@ -1,11 +1,12 @@
 /** What happened with one seed, for people. */
 import { LogRun } from "../../log/simulation/log-run.js";
+import { extentOf } from "./extent.js";
 import { ServicesRun } from "./services-run.js";
 
 const LINES_MAX = 80;
 
 export async function tellServices(seed: number): Promise<{ readonly text: string; readonly isGood: boolean }> {
-  const log = await new LogRun(seed).run();
+  const log = await new LogRun(seed).run(extentOf(seed).logFaultsMs);
   const run = new ServicesRun(seed);
   const services = await run.run();
   const isGood = log.broken === null && services.broken === null;

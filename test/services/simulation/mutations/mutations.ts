@@ -38,15 +38,9 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
       {
         file: HOST,
         find: "const renewed = await this.#port.term.decide(this.#decisions.renew({ ...renewal, wantedMs }, caller));",
-        replace:
-          "const renewed = { notices: [], leaseMs: wantedMs } as { notices: readonly Told[]; leaseMs: number } | null;\n        await null;",
+        replace: "const renewed = { status: 'renewed', notices: [], leaseMs: wantedMs };\n        await null;",
       },
       { file: HOST, find: "if (!this.#isOpen || !this.#port.term.isSure) return UNSURE;", replace: "" },
-      {
-        file: HOST,
-        find: "import type { StoreOptions }",
-        replace: 'import type { Told } from "../../../machines/leases/lease-tables.js";\nimport type { StoreOptions }',
-      },
     ],
   },
   {
@@ -96,6 +90,12 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
         replace: "if (Number(key) < Infinity * knownBelow) changes.push",
       },
     ],
+  },
+  {
+    name: "loss-unnoticed",
+    bug: "a client goes on under its lease although the log has lost what it was told",
+    withinSeeds: 300,
+    edits: [{ file: "src/services/client/used-lease.ts", find: "[this.#outcomes, this.#notices]", replace: "[0, 0]" }],
   },
   {
     name: "given-up-and-held",
