@@ -1,5 +1,7 @@
 /** `npm run simulate`: see USAGE. */
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { compilePrograms } from "../support/programs.js";
 import { runSeeds, type SeedTotals } from "./run-seeds.js";
 import { type Simulation, SIMULATIONS, TREES } from "./simulations.js";
 
@@ -53,7 +55,8 @@ async function survive({ from, seeds, nodes, jobs, simulation }: Arguments): Pro
       `${totals.seeds} of ${seeds} seeds, ${totals.failed.length} failed${named.length > 0 ? ":" : ""}${named.join("")}`,
     );
   };
-  const { program } = simulation;
+  await using programs = simulation.compiled === undefined ? null : await compilePrograms();
+  const program = programs === null ? simulation.program : pathToFileURL(`${programs.folder}/${simulation.compiled}`);
   const totals = await runSeeds({ from, count: seeds, nodes, tell, program, ...(jobs === null ? {} : { jobs }) });
   // The first failures are enough to begin with.
   for (const { seed, steps, broken } of totals.failed.slice(0, 3)) {

@@ -62,7 +62,8 @@ class Run {
 
   #fork(): ChildProcess {
     const program = this.#options.program ?? new URL("seed-worker.ts", import.meta.url);
-    return fork(program, { execArgv: ["--max-semi-space-size=64", "--import", "tsx"] });
+    const loader = program.pathname.endsWith(".ts") ? ["--import", "tsx"] : [];
+    return fork(program, { execArgv: ["--max-semi-space-size=64", ...loader] });
   }
 
   #take(): number | null {

@@ -13,6 +13,8 @@ export interface Simulation {
   readonly what: string;
   /** Answers each `SeedOrder` with a `SeedReport`. */
   readonly program: URL;
+  /** The same among the programs of test/support/programs.tsconfig.json, which runs many seeds faster. */
+  readonly compiled?: string;
   readonly mutations: readonly Mutation[];
   readonly runMutation: (mutation: Mutation, options: MutationRun) => Promise<MutationResult>;
   /** Replays one seed, and tells people what happened. */
@@ -37,6 +39,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",
     program: new URL("../services/simulation/seed-worker.ts", import.meta.url),
+    compiled: "test/services/simulation/seed-worker.js",
     mutations: AGREEMENT_MUTATIONS,
     runMutation: runAgreementMutation,
     tell: tellServices,
