@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { Node } from "../../src/index.js";
 import { elections } from "../../src/services.js";
+import { World } from "../node/kit.js";
 import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
 
@@ -86,6 +87,21 @@ test.for(ENGINES)("$name: a loop ends with its node, which waits for its body", 
   await world.settle((await world.settle(next)).value?.resign() ?? Promise.resolve());
   await world.end(b);
   await world.end(shop);
+});
+
+// Both ended the watch as if its node had ended.
+test("a watch outlives a lease that is lost while it begins, and throws where there is no host", async () => {
+  const { world, a } = await hostedTree();
+  await world.settle(elections(a).watch("opens the lease").next());
+  world.processOf(a).passes = () => false;
+  const first = elections(a).watch("reports").next();
+  await world.run(12_000);
+  world.processOf(a).passes = () => true;
+  expect(await world.settle(first)).toEqual({ done: false, value: null });
+  const bare = new World();
+  const shop = bare.node({ path: "shop" });
+  await bare.up(shop);
+  expect(await bare.failure(elections(shop).watch("reports").next())).toMatchObject({ code: "NOT_HOSTED" });
 });
 
 async function close(iterator: AsyncIterator<unknown>): Promise<void> {

@@ -1,6 +1,6 @@
 /** One node in one of several processes, in virtual time. */
 import { expect, test, vi } from "vitest";
-import { memoryLog, type Node } from "../../src/index.js";
+import { elect, memoryLog, type Node, type Term } from "../../src/index.js";
 import { singleton } from "../../src/services.js";
 import { World } from "../node/kit.js";
 import { ENGINES } from "./engines.js";
@@ -51,5 +51,25 @@ test("a node that cannot be made is tried again after a pause, and the failure i
     expect.stringContaining("no configuration"),
   ]);
   told.mockRestore();
+  await world.settle(one.stop());
+});
+
+// It had named itself as the runner before its wait, and in its next term took that for the end of the former one.
+test("who loses its term while it waits for the former runner's lease still waits in the next one", async () => {
+  const world = new World();
+  const log = { ...memoryLog({ clock: world.clock }), silenceMs: 600 };
+  const [first, second] = [world.process(), world.process()];
+  const former = (await world.settle(elect("billing", { log, clock: first.clock }).next())).value as Term;
+  await world.settle(
+    former.decide(() => ({ result: null, changes: [{ table: "$singleton", key: "runner", value: "a" }] })),
+  );
+  former.resign();
+  const one = singleton("billing", { log, create: () => world.node({ path: "billing" }), clock: second.clock });
+  await world.run(2_000);
+  second.stop();
+  await world.run(1_000);
+  second.continue();
+  await world.until(() => one.node !== null);
+  expect(world.nowMs).toBeGreaterThan(log.leaseMs);
   await world.settle(one.stop());
 });

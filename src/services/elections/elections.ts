@@ -43,7 +43,7 @@ export interface Elections {
    * @throws RequestRefusedError (`reason`: `ALREADY_STANDING`, `TOO_MANY_CANDIDATES`, …), NotHostedError
    */
   elect(name: string, options?: NodeElectOptions): AsyncIterableIterator<Leadership>;
-  /** Yields who leads: at once, and at each change; null for nobody. */
+  /** Yields who leads: at once, and at each change; null for nobody. The loop throws NotHostedError. */
   watch(name: string, options?: Pick<NodeElectOptions, "signal">): AsyncIterableIterator<ElectionLeader | null>;
   /** Who leads and who stands, since when. */
   describe(name: string): Promise<{
@@ -71,6 +71,22 @@ export function elections(node: Node, options?: ServiceOptions): Elections {
 const NEVER = new AbortController().signal;
 
 type Listener = (notice: ElectionNotice) => void;
+
+/** Ends with its node; any other failure is thrown to its reader. */
+class Leaders extends EventStream<ElectionLeader | null> {
+  #failure: unknown = null;
+
+  fail(error: unknown): void {
+    if (codeOf(error) !== "NODE_ENDED") this.#failure = error;
+    this.end();
+  }
+
+  override async next(): Promise<IteratorResult<ElectionLeader | null, undefined>> {
+    const next = await super.next();
+    if (next.done === true && this.#failure !== null) throw this.#failure;
+    return next;
+  }
+}
 
 class ElectionsOfNode implements Elections {
   readonly #client: ServiceClient;
@@ -106,16 +122,23 @@ class ElectionsOfNode implements Elections {
     }
   }
 
-  watch(name: string, { signal }: Pick<NodeElectOptions, "signal"> = {}): EventStream<ElectionLeader | null> {
+  watch(name: string, { signal }: Pick<NodeElectOptions, "signal"> = {}): Leaders {
+    text("name", name);
+    if (signal !== undefined) abortSignal("signal", signal);
     const ended = new AbortController();
-    const stream = new EventStream<ElectionLeader | null>(() => ended.abort());
+    const stream = new Leaders(() => ended.abort());
     if (signal?.aborted === true) stream.end();
-    else if (signal !== undefined) onAbort(signal, () => stream.end());
-    void this.#watch(name, stream, ended.signal).catch(() => stream.end());
+    else if (signal !== undefined)
+      onAbort(
+        ended.signal,
+        onAbort(signal, () => stream.end()),
+      );
+    void this.#watch(name, stream, ended.signal).catch((error: unknown) => stream.fail(error));
     return stream;
   }
 
   async describe(name: string) {
+    text("name", name);
     const outcome = await this.#client.ask({ service: ELECTIONS, request: { type: "election.describe", name } });
     const { leader, candidates } = answerOf(outcome) as Extract<
       ElectionAnswer,
@@ -124,7 +147,7 @@ class ElectionsOfNode implements Elections {
     return { leader, candidates };
   }
 
-  async #watch(name: string, stream: EventStream<ElectionLeader | null>, signal: AbortSignal): Promise<void> {
+  async #watch(name: string, stream: Leaders, signal: AbortSignal): Promise<void> {
     let latest: ElectionLeader | null | undefined;
     let isTold = false;
     const push = (leader: ElectionLeader | null): void => {
@@ -136,32 +159,54 @@ class ElectionsOfNode implements Elections {
       push(notice.leader);
     });
     this.#watched.set(name, (this.#watched.get(name) ?? 0) + 1);
-    while (!signal.aborted) {
-      isTold = false;
-      const lease = await this.#client.lease();
-      const unuse = lease.keep();
-      const { leader } = await proposeElection<"election.watched">(lease, { type: "election.watch", name });
-      // What was told meanwhile is newer than the answer.
-      if (!isTold) push(leader);
-      await aborted(AbortSignal.any([signal, lease.signal]));
-      if (signal.aborted) await this.#unwatch(lease, name);
-      unuse();
+    let lease: UsedLease | null = null;
+    try {
+      while (!signal.aborted) {
+        isTold = false;
+        lease = await this.#client.lease();
+        // What was told meanwhile is newer than the answer.
+        await watchUnder(lease, name, signal, (leader) => (isTold ? undefined : push(leader)));
+      }
+    } finally {
+      forget();
+      await this.#unwatch(lease, name).catch(unlessLost);
     }
-    forget();
   }
 
-  async #unwatch(lease: UsedLease, name: string): Promise<void> {
+  async #unwatch(lease: UsedLease | null, name: string): Promise<void> {
     const others = (this.#watched.get(name) ?? 1) - 1;
     this.#watched.set(name, others);
     if (others > 0) return;
     this.#watched.delete(name);
-    await proposeElection(lease, { type: "election.unwatch", name });
+    if (lease?.signal.aborted === false) await proposeElection(lease, { type: "election.unwatch", name });
   }
 
   #listen(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
+}
+
+/** Until the signal aborts or the lease ends; `found` gets who leads at the beginning. */
+async function watchUnder(
+  lease: UsedLease,
+  name: string,
+  signal: AbortSignal,
+  found: (leader: ElectionLeader | null) => void,
+): Promise<void> {
+  const unuse = lease.keep();
+  try {
+    found((await proposeElection<"election.watched">(lease, { type: "election.watch", name })).leader);
+    await aborted(AbortSignal.any([signal, lease.signal]));
+  } catch (error) {
+    unlessLost(error);
+  } finally {
+    unuse();
+  }
+}
+
+function unlessLost(error: unknown): void {
+  if (codeOf(error) !== "LEASE_LOST") throw error;
 }
 
 function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader): Leadership {

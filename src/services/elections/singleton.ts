@@ -110,14 +110,13 @@ class RunningSingleton implements Singleton {
   }
 
   async #lead(term: Term, signal: AbortSignal): Promise<void> {
-    const former = await term.decide((tables) => ({
-      result: tables.get(TABLE, "runner"),
-      changes: [{ table: TABLE, key: "runner", value: this.#id }],
-    }));
+    const former = await term.decide((tables) => ({ result: tables.get(TABLE, "runner") }));
     const isFree = former === undefined || former === this.#id;
     if (!isFree) await this.#pause(this.#leaseMs, AbortSignal.any([signal, term.signal])); // SG1
     if (signal.aborted || term.signal.aborted) return;
-    await this.#runNode(this.#create(term), term);
+    // Only now: who is named there need not wait in a later term.
+    await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner", value: this.#id }] }));
+    if (!signal.aborted && term.isSure) await this.#runNode(this.#create(term), term);
     await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner" }] })); // SG1
   }
 
