@@ -12,9 +12,13 @@ const CONTENDED_MS = 800;
 
 export async function locking(setting: Setting): Promise<Run> {
   const nodes = await several(CLIENTS, async (place) => child(`locker${place}`, await connected(setting)));
-  const alone = withOwnName((name) => lock(nodes[0] as Node, name));
+  const alone = loaded(
+    withOwnName((name) => lock(nodes[0] as Node, name)),
+    [128, 1],
+    setting,
+  );
   const contenders = nodes.map((node) => () => lock(node, "contended"));
-  return async () => [...(await loaded(alone, [128, 1], setting)), ...(await contend(contenders))];
+  return async () => [...(await alone()), ...(await contend(contenders))];
 }
 
 async function lock(node: Node, name: string): Promise<void> {
@@ -32,7 +36,7 @@ export async function etcdLocking(setting: Setting): Promise<Run> {
     await client.kv.txn({ compare, success: [{ request_put: { key, lease } }, owner], failure: [owner] });
     await client.kv.deleteRange({ key });
   });
-  return () => loaded(alone, [128, 1], setting);
+  return loaded(alone, [128, 1], setting);
 }
 
 export async function kvLocking({ servers }: Setting): Promise<Run> {

@@ -16,7 +16,7 @@ export async function answering({ servers }: Setting): Promise<Run> {
 
 export async function requests(setting: Setting): Promise<Run> {
   const connection = await connect({ servers: setting.servers, noAsyncTraces: true });
-  return () => loaded(async () => unpack((await connection.request("echo", pack(PAYLOAD))).data), [1], setting);
+  return loaded(async () => unpack((await connection.request("echo", pack(PAYLOAD))).data), [1], setting);
 }
 
 /** The engine alone: nobody leads, nothing is decided. */
@@ -30,13 +30,13 @@ export async function records(setting: Setting): Promise<Run> {
     log.append(pack(PAYLOAD));
     return heard();
   };
-  return () => loaded(append, [1], setting);
+  return loaded(append, [1], setting);
 }
 
 export async function decisions(setting: Setting): Promise<Run> {
   const term = await leading(jetStreamLog(await connected(setting)));
   let count = 0;
-  return () => loaded(() => set(term, `key ${count++ % 128}`, count), [1, 16, 128], setting);
+  return loaded(() => set(term, `key ${count++ % 128}`, count), [1, 16, 128], setting);
 }
 
 /** Writes until a snapshot has begun, and watches the event loop until its last part is written. */

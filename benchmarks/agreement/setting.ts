@@ -3,7 +3,7 @@ import { createNode, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import type { Reading } from "../bench.js";
 import { forkProgram, type Program } from "../child-process.js";
-import { type Call, drive } from "../commands-load.js";
+import { type Call, drive, type Load } from "../commands-load.js";
 
 export interface Setting {
   readonly servers: string;
@@ -45,11 +45,17 @@ export async function repeated(times: number, measure: () => Promise<number>): P
   return values;
 }
 
-/** Rate and latencies for each number of callers. */
-export async function loaded(call: Call, callers: readonly number[], { operations }: Setting): Promise<Reading[]> {
-  const readings: Reading[] = [];
-  for (const inFlight of callers) {
-    readings.push(...(await drive(call, { label: `${inFlight} in flight`, inFlight, isStaggered: false }, operations)));
-  }
-  return readings;
+/** Calls before the first measurement, until all on the way is compiled: the first thousands take several times as long. */
+const WARMING_CALLS = 3_000;
+
+/** Measures rate and latencies for each number of callers. */
+export function loaded(call: Call, callers: readonly number[], { operations }: Setting): Run {
+  const loadOf = (inFlight: number): Load => ({ label: `${inFlight} in flight`, inFlight, isStaggered: false });
+  let warmed: Promise<unknown> | null = null;
+  return async () => {
+    await (warmed ??= drive(call, loadOf(1), operations ?? WARMING_CALLS));
+    const readings: Reading[] = [];
+    for (const inFlight of callers) readings.push(...(await drive(call, loadOf(inFlight), operations)));
+    return readings;
+  };
 }

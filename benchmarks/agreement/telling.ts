@@ -12,8 +12,9 @@ export async function storing(setting: Setting): Promise<Run> {
   const writer = stores(await child("writer", await connected(setting)));
   const watcher = stores(await child("watcher", await connected(setting)));
   let count = 0;
+  const putting = loaded(() => writer.put(`key${count++ % 128}`, count), [128], setting);
   return async () => {
-    const puts = await loaded(() => writer.put(`key${count++ % 128}`, count), [128], setting);
+    const puts = await putting();
     const changes = watcher.watch("watched", { after: (await writer.put("watched", 0)).revision });
     const delaysMs = await repeated(setting.operations ?? 1_000, async () => {
       const startedAtMs = performance.now();
