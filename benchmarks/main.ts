@@ -21,6 +21,7 @@ import { missing, toRows } from "./rows.js";
 import { services } from "./services.js";
 import { soak } from "./soak.js";
 import { toTable } from "./table.js";
+import { workstreams } from "./workstreams/workstreams.js";
 
 const BENCHES: readonly Bench[] = [
   agreement,
@@ -36,6 +37,7 @@ const BENCHES: readonly Bench[] = [
   recovery,
   services,
   soak,
+  workstreams,
 ];
 
 const USAGE = `Usage: npm run bench -- NAME [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers]

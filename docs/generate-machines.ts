@@ -15,6 +15,7 @@ import { raftRoleMachine } from "../machines/raft/roles.js";
 import { supervisedChildMachine } from "../machines/supervised-child.js";
 import { taskMachine } from "../machines/tasks/task.js";
 import { runMachine, stepMachine } from "../machines/workflows/lifecycles.js";
+import { workstreamMachine } from "../machines/workstreams/workstream.js";
 
 const FILE = new URL("machines.md", import.meta.url);
 
@@ -30,6 +31,7 @@ const MACHINES: readonly (readonly [file: string, machine: AnyStateMachine])[] =
   ["machines/tasks/task.ts", taskMachine],
   ["machines/workflows/lifecycles.ts", runMachine],
   ["machines/workflows/lifecycles.ts", stepMachine],
+  ["machines/workstreams/workstream.ts", workstreamMachine],
 ];
 
 type StateNode = AnyStateMachine["root"];

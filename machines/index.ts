@@ -28,6 +28,8 @@ export { noteRestart, restartsLeft } from "./restart-intensity.js";
 export { supervisedChildMachine, supervisedChildTable } from "./supervised-child.js";
 export { SteadyMap } from "./steady-map.js";
 export { Supervisor } from "./supervisor.js";
+export { workstreamMachine, workstreamTable } from "./workstreams/workstream.js";
+export { createWorkstreams } from "./workstreams/workstreams.js";
 export { isComplete, isEnough, isFailure, isStarted, NO_CHILDREN, reaches } from "./thresholds.js";
 
 export type { BackoffOptions } from "./backoff.js";
@@ -147,3 +149,6 @@ export type {
   SupervisorOptions,
 } from "./supervision.js";
 export type { ChildCounts, Threshold, Thresholds } from "./thresholds.js";
+export type { WorkstreamRefusalCode } from "./workstreams/refusals.js";
+export type { WorkstreamAnswer, WorkstreamNotice, WorkstreamRequest } from "./workstreams/requests.js";
+export type { WorkstreamEvent, WorkstreamState } from "./workstreams/workstream.js";

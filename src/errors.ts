@@ -8,6 +8,7 @@ import type { Refusal } from "../machines/log-machine.js";
 import type { TaskEnd } from "../machines/tasks/requests.js";
 import type { GraphFault } from "../machines/workflows/graph.js";
 import type { WorkflowState } from "../machines/workflows/views.js";
+import type { GroupStatus } from "../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
 
 export type ErrorCode =
@@ -40,6 +41,9 @@ export type ErrorCode =
   | "NOT_HOSTED"
   | "DEADLOCK"
   | "BARRIER_BROKEN"
+  | "CONVERGENCE_FAILED"
+  | "STREAM_ABORTED"
+  | "INVALID_TEMPLATE"
   | "STALE_TOKEN"
   | "TASK_FAILED"
   | "TASK_REVOKED"
@@ -464,6 +468,54 @@ export class StaleTokenError extends FractalTreeError {
     );
     this.resource = resource;
     this.token = token;
+  }
+}
+
+type ByStream = Readonly<Record<string, unknown>>;
+
+/** A group of workstreams has ended without converging: a stream has failed, files are in conflict, or it was cancelled. */
+export class ConvergenceFailedError extends FractalTreeError {
+  override readonly name = "ConvergenceFailedError";
+  /** With the `conflicts`, and what became of each stream. */
+  readonly status: GroupStatus;
+  /** Of the streams that have returned. */
+  readonly results: ByStream;
+  /** What the others saved last. */
+  readonly partials: ByStream;
+
+  constructor(status: GroupStatus, { results, partials }: { readonly results: ByStream; readonly partials: ByStream }) {
+    super("CONVERGENCE_FAILED", `group ${status.name} did not converge: ${status.explanation}`);
+    this.status = status;
+    this.results = results;
+    this.partials = partials;
+  }
+}
+
+/** This attempt of a workstream is over: the guardian has ended it, its group has ended, or its handler has returned. */
+export class StreamAbortedError extends FractalTreeError {
+  override readonly name = "StreamAbortedError";
+  readonly stream: string;
+
+  constructor(stream: string, why: string) {
+    super("STREAM_ABORTED", `this attempt of workstream ${stream} is over: ${why}`);
+    this.stream = stream;
+  }
+}
+
+/** A YAML template for workstreams breaks a rule. */
+export class InvalidTemplateError extends FractalTreeError {
+  override readonly name = "InvalidTemplateError";
+  /** Counts from 1. */
+  readonly line: number;
+  /** As `coordination.recovery.timeout`. */
+  readonly field: string;
+  readonly rule: string;
+
+  constructor(line: number, cause: InvalidOptionError) {
+    super("INVALID_TEMPLATE", `line ${line}: ${cause.message}`, { cause });
+    this.line = line;
+    this.field = cause.option;
+    this.rule = cause.rule;
   }
 }
 

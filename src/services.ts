@@ -11,6 +11,8 @@ export { replicas } from "./services/replicas/replicas.js";
 export { singleton } from "./services/elections/singleton.js";
 export { stores } from "./services/store/store.js";
 export { tasks } from "./services/tasks/tasks.js";
+export { parseTemplate } from "./services/workstreams/template.js";
+export { workstreams } from "./services/workstreams/workstreams.js";
 export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barriers/barriers.js";
 export type { Elections, Leadership, NodeElectOptions } from "./services/elections/elections.js";
 export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./services/guards/http.js";
@@ -66,3 +68,30 @@ export type {
   WorkerDescription,
 } from "../machines/tasks/requests.js";
 export type { TaskState } from "../machines/tasks/task.js";
+export type { Convergence, WorkstreamGroup } from "./services/workstreams/group.js";
+export type { GroupOptions, WorkstreamOptions } from "./services/workstreams/group-options.js";
+export type {
+  FileLock,
+  ResourceGrant,
+  RunningWorkstream,
+  SendOptions,
+  WorkstreamHandler,
+} from "./services/workstreams/running-workstream.js";
+export type { SharedState, StateChange } from "./services/workstreams/shared-state.js";
+export type { WorkstreamWaitOptions } from "./services/workstreams/waiting.js";
+export type { Workstreams, WorkstreamWorker, WorkstreamWorkOptions } from "./services/workstreams/workstreams.js";
+export type { FileConflict } from "../machines/workstreams/file-changes.js";
+export type {
+  Amounts,
+  Contender,
+  Contention,
+  GroupEvent,
+  GroupSettings,
+  GroupStatus,
+  GroupSummary,
+  GuardianQuery,
+  WorkstreamMessage,
+  WorkstreamsOptions,
+  WorkstreamStatus,
+} from "../machines/workstreams/requests.js";
+export type { WorkstreamState } from "../machines/workstreams/workstream.js";

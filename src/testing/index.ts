@@ -5,6 +5,7 @@ export { SimulatedNetwork } from "./world/simulated-network.js";
 export { shrink } from "./simulation/shrink.js";
 export { SimulatedWorld } from "./world/simulated-world.js";
 export { simulate } from "./simulation/simulate.js";
+export { blockConvergence, deadlockStreams, silenceStream } from "./workstream-faults.js";
 
 export type { RunOptions, SimulatedClockOptions } from "./world/simulated-clock.js";
 export type { SimulatedHost } from "./world/simulated-host.js";
@@ -14,3 +15,4 @@ export type { Invariant, Violation } from "./simulation/journal.js";
 export type { Fault, FaultKind, FaultSchedule } from "./simulation/schedule.js";
 export type { ShrinkOptions } from "./simulation/shrink.js";
 export type { SimulationOptions, SimulationResult } from "./simulation/simulate.js";
+export type { StreamFaultOptions } from "./workstream-faults.js";

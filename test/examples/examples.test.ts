@@ -7,7 +7,9 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, inject, it } from "vitest";
+import { findNatsServer } from "../support/find-nats-server.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { folderWith } from "../workstreams/kit.js";
 import { keepAsking } from "./keep-asking.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -20,6 +22,7 @@ const TESTED = [
   "model-based-test",
   "pipeline",
   "quick-start",
+  "repository-review",
   "service",
   "simulated-tree",
   "stock",
@@ -29,6 +32,7 @@ const TESTED = [
   "supervised-worker",
   "workflow-approval", // in test/postgres
   "workflow-patterns",
+  "workstream-patterns",
 ];
 
 const running = new Set<ChildProcess>();
@@ -83,6 +87,29 @@ describe("the quick start", () => {
   it("commands a child, run as its first lines say", async () => {
     const child = startProgram(["--import", "tsx", "examples/quick-start.ts"], {});
     expect(await outputOf(child)).toBe("{ reserved: 2 }\n");
+  });
+});
+
+describe.each([[[]], [["--processes"]]])("workstreams %j", (flags: readonly string[]) => {
+  async function runWith(name: string, ...args: readonly string[]): Promise<string> {
+    const program = join(inject("programs"), `examples/${name}.js`);
+    return outputOf(startProgram([program, ...args, ...flags], { NATS_SERVER: await findNatsServer() }));
+  }
+
+  it("change, test and document a project", async () => {
+    const output = await runWith("workstream-patterns");
+    expect(output).toContain("modernized: { cart: 1, tax: 1 }\ntests passed: [ 'integration.mjs', 'unit.mjs' ]");
+    expect(output).toContain("missing: nothing\nthe project has API.md, EXAMPLES.md, README.md, src, test\n");
+  });
+
+  it("review a repository", async () => {
+    const output = await runWith(
+      "repository-review",
+      await folderWith({ "a.js": "eval(x);", "lib/b.py": "\neval(y) # FIXME" }),
+    );
+    expect(output).toContain("## security\n2 findings in 2 files\n- a.js:1: code is made from text\n- lib/b.py:2:");
+    expect(output).toContain("## maintainability\n1 findings in 2 files");
+    expect(output.includes("security went on elsewhere")).toBe(flags.length > 0);
   });
 });
 

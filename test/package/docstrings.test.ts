@@ -17,6 +17,7 @@ import { raftLog, raftOperator } from "fractal-tree/raft";
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { parseTemplate, workstreams } from "fractal-tree/services";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 declare const node: Node;
 declare const commands: Commands;

@@ -53,6 +53,14 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   RaftMemberError: () => new errors.RaftMemberError("a", "diskFull", "the disk is full; make room"),
   LogDamagedError: () => new errors.LogDamagedError("billing"),
   LeaseLostError: () => new errors.LeaseLostError("shop.orders", "its host has not answered"),
+  ConvergenceFailedError: () =>
+    new errors.ConvergenceFailedError({ name: "review", explanation: "lint failed" } as never, {
+      results: {},
+      partials: {},
+    }),
+  StreamAbortedError: () => new errors.StreamAbortedError("lint", "the guardian ended it"),
+  InvalidTemplateError: () =>
+    new errors.InvalidTemplateError(3, new errors.InvalidOptionError("timeout", 0, "above 0")),
   NotHostedError: () => new errors.NotHostedError("shop"),
   DeadlockError: () => new errors.DeadlockError("to wait would never end", []),
   StaleTokenError: () => new errors.StaleTokenError("stock/A1", 7),

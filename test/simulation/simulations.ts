@@ -3,6 +3,7 @@ import { shrink } from "fractal-tree/testing";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
+import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { explain } from "./explain.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
@@ -36,6 +37,7 @@ export const TREES: Simulation = {
 
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
+  workstreams: WORKSTREAMS,
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",
     program: new URL("../services/simulation/seed-worker.ts", import.meta.url),

@@ -5,6 +5,8 @@ import type { LogMachine } from "../../../machines/log-machine.js";
 import type { LocksOptions } from "../../../machines/locks/requests.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import type { TasksOptions } from "../../../machines/tasks/requests.js";
+import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.js";
+import { WORKSTREAMS_LIMITS } from "../../../machines/workstreams/workstreams.js";
 import { delayOrNone, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 
 export interface HostingOptions {
@@ -23,16 +25,19 @@ export interface HostingOptions {
   readonly store?: StoreOptions;
   /** Limits of the tasks, and how long ended ones are kept. */
   readonly tasks?: TasksOptions;
+  /** Limits of the workstreams, and how long ended groups are kept. */
+  readonly workstreams?: WorkstreamsOptions;
   /** Machines of your own, for `useMachine`. A machine that is taken out keeps its state in the log. @default [] */
   readonly machines?: readonly LogMachine<never, unknown, unknown>[];
 }
 
-type Service = "locks" | "barriers" | "elections" | "store" | "tasks";
+type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams";
 
 const LIMITS: Readonly<Record<Service, readonly string[]>> = {
   locks: ["locksMax", "queueMax"],
   barriers: ["barriersMax", "participantsMax"],
   elections: ["electionsMax", "candidatesMax"],
+  workstreams: Object.keys(WORKSTREAMS_LIMITS),
   store: [
     "keysMax",
     "valueBytesMax",

@@ -4,6 +4,7 @@ import { createElections } from "../../../machines/elections/elections.js";
 import { createLocks } from "../../../machines/locks/locks.js";
 import { createStore } from "../../../machines/store/store.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
+import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
@@ -24,7 +25,7 @@ import { setOwnHost } from "./own-host.js";
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
 
 /**
- * Has a root host the services of its tree: locks, barriers, elections, a store and tasks. The state is in the log.
+ * Has a root host the services of its tree: locks, barriers, elections, a store, tasks and workstreams. The state is in the log.
  *
  * With a log the node first waits until it leads, as `elect` does; with a term it ends as soon as another process may lead.
  * A node below the root hosts only for those who name it: `locks(node, { at: "shop.orders" })`.
@@ -37,7 +38,7 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
  * ```
  */
 export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
-  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "machines"]);
+  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "workstreams", "machines"]);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
@@ -69,13 +70,22 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
 }
 
 /** Their clients know the types of their requests. @throws InvalidOptionError */
-function machinesOf({ locks, barriers, elections, store, tasks, machines = [] }: HostingOptions): readonly Machine[] {
+function machinesOf({
+  locks,
+  barriers,
+  elections,
+  store,
+  tasks,
+  workstreams,
+  machines = [],
+}: HostingOptions): readonly Machine[] {
   const own = [
     createLocks(locks),
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
     createTasks(tasks),
+    createWorkstreams(workstreams),
   ];
   const all = [...own, ...list("machines", machines)] as readonly unknown[] as readonly Machine[];
   for (const [place, machine] of all.entries()) {

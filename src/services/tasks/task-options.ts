@@ -69,7 +69,7 @@ export function toWish(options: TaskOptions, id: string, worker: string | null):
 }
 
 /** Labels alone are those that are true. */
-function toNeeds(option: string, needs: Needs | readonly string[] = {}): Needs {
+export function toNeeds(option: string, needs: Needs | readonly string[] = {}): Needs {
   return isList(needs) ? labelsOf(option, needs) : record(option, needs);
 }
 

@@ -21,6 +21,8 @@ export interface HarmPort {
   readonly truth: Truth;
   /** Of all processes. */
   readonly paths: readonly string[];
+  /** Whether the log keeps all that it was given, in every run. @default false */
+  readonly isLogSafe?: boolean;
   start(path: string): Place;
 }
 
@@ -35,7 +37,7 @@ export class Harm {
 
   constructor(port: HarmPort) {
     this.#port = port;
-    this.#canLose = port.stage.random() < 0.2;
+    this.#canLose = port.stage.random() < 0.2 && port.isLogSafe !== true;
   }
 
   begin(): void {
@@ -63,6 +65,16 @@ export class Harm {
     ];
     this.faults++;
     acts[Math.floor(random() * acts.length)]?.();
+  }
+
+  /** A deploy: a new process beside the one at this path. */
+  replace(path: string): void {
+    const index = this.#places.findIndex((place) => place.path === path);
+    const { host } = this.#places[index] as Place;
+    if (!host.isAlive && !this.#isOver) return;
+    this.#port.stage.note(`replace ${host.name}`);
+    host.reconnect();
+    this.#restart(index);
   }
 
   /** Everything works from now on. */

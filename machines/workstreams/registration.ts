@@ -1,0 +1,137 @@
+/** Groups and their streams come and go. Asking twice is the same as asking once. */
+import { isSameData } from "../plain-data.js";
+import { addChore } from "./chores.js";
+import type { Desk, Group, Stream } from "./desk.js";
+import { refuse, refuseLarge, unknownGroup } from "./refusals.js";
+import type { FieldsOf, GroupSettings, OpenedGroup, Refused, StreamWish } from "./requests.js";
+
+const FRESH_GROUP = {
+  state: "running",
+  isSequential: false,
+  isCheckpointDue: false,
+  merging: null,
+  isTidying: false,
+  ending: null,
+  conflicts: [],
+} as const;
+const FRESH_STREAM = { state: "pending", message: "", failures: 0, task: null, token: null, saved: null } as const;
+
+export function findGroup(desk: Desk, name: string): OpenedGroup | Refused {
+  const id = desk.get("names", name) as string | undefined;
+  return id === undefined ? unknownGroup(name) : { id, isNew: false, settings: desk.settings(id) };
+}
+
+export function openGroup(desk: Desk, { name, settings, streams }: FieldsOf<"group.open">): OpenedGroup | Refused {
+  const found = findGroup(desk, name);
+  if ("id" in found)
+    return refuseOther(name, found.settings, settings) ?? register(desk, found.id, streams ?? []) ?? found;
+  const full = makeRoom(desk);
+  if (full !== null) return full;
+  const id = String(desk.facts.token());
+  desk.set("names", name, id);
+  desk.set("settings", id, settings);
+  desk.changeGroup(id, { ...FRESH_GROUP, name, sinceMs: desk.facts.nowMs, isSealed: streams !== null } satisfies Group);
+  if (settings.convergence === "checkpoint") desk.wake(`checkpoint ${id}`, settings.checkpointIntervalMs);
+  return register(desk, id, streams ?? []) ?? { id, isNew: true, settings };
+}
+
+function refuseOther(name: string, present: GroupSettings, wanted: GroupSettings): Refused | null {
+  const option = (Object.keys(present) as (keyof GroupSettings)[]).find(
+    (key) => !isSameData(present[key], wanted[key]),
+  );
+  if (option === undefined) return null;
+  const difference = `${option} ${JSON.stringify(present[option])}, not ${JSON.stringify(wanted[option])}`;
+  return refuse("GROUP_EXISTS", `group ${name} exists with ${difference}; remove it, or use another name`);
+}
+
+function makeRoom(desk: Desk): Refused | null {
+  const { groupsMax } = desk.limits;
+  if (desk.size("groups") < groupsMax) return null;
+  const [oldest] = desk.entries("ended");
+  if (oldest !== undefined) return removeGroup(desk, oldest[0]);
+  return refuse("TOO_MANY_GROUPS", `${groupsMax} groups are running; cancel some, or raise workstreams.groupsMax`);
+}
+
+export function removeGroup(desk: Desk, group: string): Refused | null {
+  const { name, state } = desk.group(group);
+  if (state === "running") return refuse("GROUP_RUNNING", `group ${name} has not ended; cancel it first`);
+  addChore(desk, { kind: "sweep", group, settings: desk.settings(group) });
+  for (const table of ["streams", "input", "result", "partial", "beats", "deliveries", "events"])
+    desk.clear(`${table} ${group}`);
+  for (const table of ["groups", "settings", "ended", "events", "convergences"]) desk.delete(table, group);
+  desk.delete("names", name);
+  desk.wake(`forget ${group}`, null);
+  return null;
+}
+
+/** All of them, or none. */
+export function register(desk: Desk, group: string, wishes: readonly StreamWish[]): Refused | null {
+  const fresh = new Map<string, StreamWish>();
+  for (const wish of wishes) {
+    const present = wishOf(desk, group, wish.id);
+    if (fresh.has(wish.id) || (present !== null && !isSameData(present, wish))) {
+      return refuse("STREAM_EXISTS", `group ${desk.group(group).name} has another stream with the id ${wish.id}`);
+    }
+    if (present === null) fresh.set(wish.id, wish);
+  }
+  if (fresh.size === 0) return null;
+  let refused = refuseMore(desk, group, fresh.size);
+  for (const id of fresh.keys()) refused ??= add(desk, { group, fresh }, id, []);
+  return refused;
+}
+
+function wishOf(desk: Desk, group: string, id: string): StreamWish | null {
+  if (desk.get(`streams ${group}`, id) === undefined) return null;
+  const { type, needs, dependencies } = desk.stream({ group, id });
+  return { id, type, needs, dependencies, input: desk.get(`input ${group}`, id) };
+}
+
+function refuseMore(desk: Desk, group: string, count: number): Refused | null {
+  const { name, state, ending, merging, isTidying } = desk.group(group);
+  const { protocols, convergence } = desk.settings(group);
+  const [present, { streamsMax }] = [desk.size(`streams ${group}`), desk.limits];
+  if (state !== "running" || ending !== null || isTidying || (convergence === "barrier" && merging !== null)) {
+    return refuse("GROUP_ENDED", `group ${name} has ended, and takes no more streams; open another one`);
+  }
+  if (present > 0 && !protocols.includes("registration")) {
+    return refuse("REGISTRATION_OFF", `group ${name} takes its streams at once: its protocols lack "registration"`);
+  }
+  if (present + count <= streamsMax) return null;
+  return refuse(
+    "TOO_MANY_STREAMS",
+    `group ${name} would have ${present + count} streams; workstreams.streamsMax is ${streamsMax}`,
+  );
+}
+
+interface Batch {
+  readonly group: string;
+  readonly fresh: ReadonlyMap<string, StreamWish>;
+}
+
+/** Depth first, so that each stands after its dependencies; `way` are those that led here. */
+function add(desk: Desk, batch: Batch, id: string, way: readonly string[]): Refused | null {
+  if (desk.get(`streams ${batch.group}`, id) !== undefined) return null;
+  const wish = batch.fresh.get(id);
+  if (wish === undefined) {
+    return refuse(
+      "UNKNOWN_DEPENDENCY",
+      `${way.at(-1)} depends on ${id}, which must be registered before it or with it`,
+    );
+  }
+  if (way.includes(id)) {
+    const cycle = [...way.slice(way.indexOf(id)), id];
+    return refuse("CYCLIC_DEPENDENCIES", `dependencies must have no cycle, got ${cycle.join(" → ")}`, { cycle });
+  }
+  let refused = refuseLarge(desk, `the input of ${id}`, wish.input);
+  for (const dependency of wish.dependencies) refused ??= add(desk, batch, dependency, [...way, id]);
+  if (refused === null) enter(desk, batch.group, wish);
+  return refused;
+}
+
+function enter(desk: Desk, group: string, { input, ...wish }: StreamWish): void {
+  const stream: Stream = { ...wish, ...FRESH_STREAM, group, sinceMs: desk.facts.nowMs };
+  desk.set(`streams ${group}`, wish.id, stream);
+  desk.set(`input ${group}`, wish.id, input);
+  desk.note(stream, "stream.registered");
+  desk.touched.add(group);
+}

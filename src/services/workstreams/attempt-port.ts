@@ -1,0 +1,16 @@
+/** What the parts of one attempt share. */
+import type { AnswerTo, FieldsOf, GroupSettings, RequestType } from "../../../machines/workstreams/requests.js";
+import type { Clock } from "../../time/clock.js";
+
+export interface AttemptPort {
+  /** Of the stream. */
+  readonly id: string;
+  readonly settings: GroupSettings;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Proposes with the attempt's token, under its lease. */
+  readonly say: <Type extends Extract<RequestType, `attempt.${string}`>>(
+    type: Type,
+    fields: Omit<FieldsOf<Type>, "token">,
+  ) => Promise<AnswerTo<Type>>;
+}

@@ -1,0 +1,206 @@
+/** One attempt of a workstream, at the worker that runs it. */
+import { clip } from "../../../machines/workstreams/desk.js";
+import {
+  type AttemptEnd,
+  type AttemptNews,
+  type Briefing,
+  hasWorkspaces,
+} from "../../../machines/workstreams/requests.js";
+import { StreamAbortedError } from "../../errors.js";
+import { propertyOf, textOf } from "../../mishaps.js";
+import type { UsedLease } from "../client/used-lease.js";
+import { locks } from "../locks/locks.js";
+import { stores } from "../store/store.js";
+import type { AttemptPort } from "./attempt-port.js";
+import { FileAccess } from "./files/file-access.js";
+import { Target } from "./files/target.js";
+import { Workspace } from "./files/workspace.js";
+import { Grants } from "./grants.js";
+import { Heart } from "./heart.js";
+import { isOver, type Line, propose, surfaceUnlessOver } from "./line.js";
+import { Mailbox } from "./mailbox.js";
+import type { RunningWorkstream, WorkstreamHandler } from "./running-workstream.js";
+import { StateInStore } from "./shared-state.js";
+import { Bell, repeat, Turnstile, unlessAborted } from "./waiting.js";
+
+interface AttemptOptions {
+  readonly line: Line;
+  readonly lease: UsedLease;
+  readonly group: string;
+  readonly id: string;
+  readonly token: number;
+  readonly briefing: Briefing;
+}
+
+const STOPPED: AttemptEnd = { kind: "stopped" };
+
+const hearts = new WeakMap<RunningWorkstream, Heart>();
+
+/** For the testing kit. */
+export function muteAttempt(stream: RunningWorkstream): void {
+  const heart = hearts.get(stream);
+  if (heart !== undefined) heart.isMuted = true;
+}
+
+export class Attempt {
+  readonly #options: AttemptOptions;
+  readonly #port: AttemptPort;
+  readonly #abort = new AbortController();
+  readonly #heart: Heart;
+  readonly #mailbox: Mailbox;
+  readonly #grants: Grants;
+  readonly #state: StateInStore;
+  readonly #workspace: Workspace | null;
+  readonly #saves = new Turnstile();
+  readonly #checkpointPassed = new Bell();
+  #isCheckpointDue: boolean;
+  #hasEnded = false;
+
+  constructor(options: AttemptOptions) {
+    const { line, lease, group, id, token, briefing } = options;
+    const [{ settings }, { signal }, { node }] = [briefing, this.#abort, line];
+    const say: AttemptPort["say"] = (type, fields) => propose(lease, type, { ...fields, token } as never);
+    this.#options = options;
+    this.#port = { id, settings, signal, say, clock: node.clock };
+    this.#heart = new Heart(this.#port);
+    this.#mailbox = new Mailbox(this.#port);
+    this.#grants = new Grants(this.#port);
+    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, signal });
+    const target = hasWorkspaces(settings) ? new Target({ locks: locks(node), group, settings, signal }) : null;
+    this.#workspace = target === null ? null : new Workspace(target, options, briefing);
+    this.#isCheckpointDue = briefing.isCheckpointDue;
+  }
+
+  notified(news: AttemptNews): void {
+    if (news.type === "attempt.questioned") this.#heart.answer(news.query);
+    else if (news.type === "attempt.aborted") this.abort(new StreamAbortedError(this.#port.id, news.message));
+    else if (news.type === "attempt.granted") this.#grants.granted(news.id, news.granted);
+    else if (news.type === "attempt.mailed") this.#mailbox.bell.ring();
+    else if (news.type === "checkpoint.due") this.#isCheckpointDue = true;
+    else this.#checkpointPassed.ring();
+  }
+
+  abort(reason: unknown): void {
+    this.#abort.abort(reason);
+  }
+
+  /** Resolves when the machine knows how it has ended. @throws LeaseLostError */
+  async run(handler: WorkstreamHandler): Promise<AttemptEnd["kind"]> {
+    const working = this.#work(handler).catch(toFailure);
+    const end = await unlessAborted(working, this.#port.signal).catch(() => this.#stop(working));
+    this.#hasEnded = true;
+    this.abort(new StreamAbortedError(this.#port.id, "its handler has ended"));
+    await this.#workspace?.close();
+    await this.#port.say("attempt.end", { end, status: this.#heart.status }).catch((error: unknown) => {
+      if (isOver(error)) throw error;
+      // A result that is too large, or no plain data, would be so again.
+      return this.#port.say("attempt.end", { end: { ...toFailure(error), isFinal: true } });
+    });
+    return end.kind;
+  }
+
+  /** Nobody can kill a function: a handler that ignores its signal for `graceMs` is left behind. */
+  #stop(working: Promise<unknown>): Promise<AttemptEnd> {
+    const { clock, settings } = this.#port;
+    return new Promise((resolve) => {
+      const timer = clock.setTimeout(() => resolve(STOPPED), settings.graceMs);
+      void working.then(() => this.#saves.pass(async () => clock.clearTimeout(timer))).then(() => resolve(STOPPED));
+    });
+  }
+
+  async #work(handler: WorkstreamHandler): Promise<AttemptEnd> {
+    const { line, group, briefing } = this.#options;
+    const [dependencies] = await Promise.all([line.read(group, "result", briefing.dependencies), this.#state.sync()]);
+    await this.#workspace?.open();
+    this.#throwIfAborted();
+    repeat(() => this.#state.sync().catch(surfaceUnlessOver), {
+      ...this.#port,
+      everyMs: briefing.settings.syncIntervalMs,
+    });
+    const result = await handler(this.#handle(dependencies));
+    await this.#mailbox.flush();
+    this.#throwIfAborted();
+    return { kind: "returned", result, changes: await this.#saves.pass(() => this.#pack()) };
+  }
+
+  /** To look at the lease ends it if its time is up: after a stall no timer has told yet. */
+  #throwIfAborted(): void {
+    this.#options.lease.signal.throwIfAborted();
+    this.#port.signal.throwIfAborted();
+  }
+
+  #handle(dependencies: RunningWorkstream["dependencies"]): RunningWorkstream {
+    const { id, token, briefing } = this.#options;
+    const { name: group, input, partial, attempt, settings } = briefing;
+    const files = new FileAccess(this.#port, this.#grants, this.#workspace?.folder ?? settings.target);
+    const stream: RunningWorkstream = {
+      id,
+      group,
+      input,
+      dependencies,
+      partial,
+      attempt,
+      token,
+      signal: this.#port.signal,
+      state: this.#state,
+      get workspace() {
+        return files.folder;
+      },
+      report: this.#heart.report,
+      heartbeat: this.#heart.heartbeat,
+      onQuery: this.#heart.onQuery,
+      save: async (value) => void (await this.#save(value, { isCheckpoint: false })),
+      checkpoint: (value) => this.#checkpoint(value),
+      send: this.#mailbox.send,
+      broadcast: this.#mailbox.broadcast,
+      receive: this.#mailbox.receive,
+      request: this.#grants.request,
+      lockFile: files.lockFile,
+      readFile: files.readFile,
+      writeFile: files.writeFile,
+    };
+    hearts.set(stream, this.#heart);
+    return stream;
+  }
+
+  async #checkpoint(partial: unknown): Promise<boolean> {
+    this.#throwIfAborted();
+    this.#heart.report();
+    if (!this.#isCheckpointDue) return false;
+    this.#isCheckpointDue = false;
+    return this.#save(partial, { isCheckpoint: true }).catch((error: unknown) => {
+      this.#isCheckpointDue = true;
+      throw error;
+    });
+  }
+
+  #save(partial: unknown, { isCheckpoint }: { readonly isCheckpoint: boolean }): Promise<boolean> {
+    const { read } = this.#mailbox;
+    return this.#saves.pass(async () => {
+      if (this.#hasEnded) this.#throwIfAborted();
+      await this.#mailbox.flush();
+      const [changes, passed] = [await this.#pack(), this.#checkpointPassed.next()];
+      // Its workspace may have been removed while it was packed.
+      if (this.#hasEnded) this.#throwIfAborted();
+      const isPaused = await this.#port.say("attempt.save", { partial, changes, read, isCheckpoint });
+      if (isPaused) await this.#workspace?.handOver();
+      else await this.#workspace?.supersede(changes);
+      if (isPaused) await this.#resume(passed);
+      return isPaused;
+    });
+  }
+
+  async #resume(passed: Promise<void>): Promise<void> {
+    await unlessAborted(passed, this.#port.signal);
+    await this.#workspace?.refresh();
+    await this.#state.sync();
+  }
+
+  async #pack(): Promise<string | null> {
+    return (await this.#workspace?.pack()) ?? null;
+  }
+}
+
+function toFailure(thrown: unknown): Extract<AttemptEnd, { readonly kind: "threw" }> {
+  return { kind: "threw", message: clip(textOf(thrown)), isFinal: propertyOf(thrown, "isFinal") === true };
+}

@@ -1,0 +1,126 @@
+/** What users say of groups and streams, checked and made complete. */
+import { resolve } from "node:path";
+import type { Needs } from "../../../machines/tasks/fitting.js";
+import {
+  type Amounts,
+  CONVERGENCE_TYPES,
+  FALLBACKS,
+  FILE_ACCESSES,
+  GROUP_PROTOCOLS,
+  type GroupSettings,
+  type Letter,
+  STATE_TYPES,
+  type StreamWish,
+  WORKSPACE_TYPES,
+} from "../../../machines/workstreams/requests.js";
+import { InvalidOptionError } from "../../errors.js";
+import { atLeast, delay, delayOrNone, flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { text } from "../client/request-checks.js";
+import { toNeeds } from "../tasks/task-options.js";
+
+export interface WorkstreamOptions {
+  /** Names it in its group; at most 128 characters. */
+  readonly id: string;
+  /** Selects the worker's handler. @default its id */
+  readonly type?: string;
+  /** What its worker must have, as the `needs` of a task. @default nothing */
+  readonly capabilities?: Needs | readonly string[];
+  /** Streams of the group whose results and files it begins with. @default [] */
+  readonly dependencies?: readonly string[];
+  /** What the handler gets: plain data. */
+  readonly input?: unknown;
+}
+
+export interface GroupOptions extends Partial<GroupSettings> {
+  /** With these the group runs to its end by itself. Without, it stays open for `register` until somebody asks it to converge. */
+  readonly streams?: readonly WorkstreamOptions[];
+}
+
+const NAME_LENGTH_MAX = 128;
+
+/** @throws InvalidOptionError, like all below */
+export function resolveGroupOptions(options: GroupOptions): GroupSettings {
+  const { protocols = GROUP_PROTOCOLS } = record("options", options);
+  for (const [place, each] of list("protocols", protocols).entries())
+    oneOf(`protocols[${place}]`, each, GROUP_PROTOCOLS);
+  const settings: GroupSettings = {
+    convergence: oneOf("convergence", options.convergence ?? "barrier", CONVERGENCE_TYPES),
+    checkpointIntervalMs: delay("checkpointIntervalMs", options.checkpointIntervalMs ?? 300_000),
+    state: oneOf("state", options.state ?? "centralized", STATE_TYPES),
+    syncIntervalMs: delay("syncIntervalMs", options.syncIntervalMs ?? 300_000),
+    protocols: GROUP_PROTOCOLS.filter((each) => protocols.includes(each)),
+    resources: amounts("resources", options.resources ?? {}),
+    ...resolveIsolation(options),
+    ...resolveRecovery(options),
+  };
+  known("options", options, ["streams", ...Object.keys(settings)]);
+  return settings;
+}
+
+function resolveIsolation({ target = null, ignore = [".git", "node_modules"], ...options }: GroupOptions) {
+  for (const [place, each] of list("ignore", ignore).entries()) {
+    const option = `ignore[${place}]`;
+    if (/[/*]/.test(text(option, each))) throw new InvalidOptionError(option, each, "a name, not a path or a pattern");
+  }
+  return {
+    target: target === null ? null : resolve(text("target", target)),
+    ignore,
+    workspace: oneOf("workspace", options.workspace ?? "isolated", WORKSPACE_TYPES),
+    fileAccess: oneOf("fileAccess", options.fileAccess ?? "exclusive_write", FILE_ACCESSES),
+  };
+}
+
+function resolveRecovery(options: GroupOptions) {
+  const timeoutMs = delay("timeoutMs", options.timeoutMs ?? 600_000);
+  const heartbeatIntervalMs = delay(
+    "heartbeatIntervalMs",
+    options.heartbeatIntervalMs ?? Math.min(60_000, Math.ceil(timeoutMs / 3)),
+  );
+  atLeast("timeoutMs", timeoutMs, "twice heartbeatIntervalMs", 2 * heartbeatIntervalMs);
+  return {
+    timeoutMs,
+    heartbeatIntervalMs,
+    graceMs: delay("graceMs", options.graceMs ?? Math.min(30_000, timeoutMs)),
+    requireProgress: flag("requireProgress", options.requireProgress ?? false),
+    retriesMax: count("retriesMax", options.retriesMax ?? 2),
+    retryDelayMs: delayOrNone("retryDelayMs", options.retryDelayMs ?? 1_000),
+    fallback: oneOf("fallback", options.fallback ?? "sequential", FALLBACKS),
+  };
+}
+
+export function toStreamWishes(streams: readonly WorkstreamOptions[]): readonly StreamWish[] {
+  return list("streams", streams).map((stream, place) => {
+    const option = `streams[${place}]`;
+    known(option, record(option, stream), ["id", "type", "capabilities", "dependencies", "input"]);
+    const { id, type = id, capabilities, dependencies = [], input } = stream;
+    return {
+      id: shortName(`${option}.id`, id),
+      type: shortName(`${option}.type`, type),
+      needs: toNeeds(`${option}.capabilities`, capabilities),
+      dependencies: list(`${option}.dependencies`, dependencies).map((each, at) =>
+        shortName(`${option}.dependencies[${at}]`, each),
+      ),
+      input,
+    };
+  });
+}
+
+export function toLetter(to: string | null, body: unknown, options: { readonly isDurable?: boolean } = {}): Letter {
+  known("options", record("options", options), ["isDurable"]);
+  return { to, body, isDurable: flag("isDurable", options.isDurable ?? false) };
+}
+
+export function shortName(option: string, value: string): string {
+  if (text(option, value).length <= NAME_LENGTH_MAX) return value;
+  throw new InvalidOptionError(option, value, `a text of at most ${NAME_LENGTH_MAX} characters`);
+}
+
+export function amounts(option: string, value: Amounts): Amounts {
+  for (const [name, amount] of Object.entries(record(option, value))) positiveInteger(`${option}.${name}`, amount);
+  return value;
+}
+
+export function count(option: string, value: number): number {
+  if (!Number.isSafeInteger(value) || value < 0) throw new InvalidOptionError(option, value, "an integer >= 0");
+  return value;
+}

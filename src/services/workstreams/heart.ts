@@ -1,0 +1,70 @@
+/** An attempt's heartbeats, and its answers to the guardian. */
+import { bytesOfData } from "../../../machines/plain-data.js";
+import { type GuardianQuery, STATUS_BYTES_MAX } from "../../../machines/workstreams/requests.js";
+import { InvalidOptionError } from "../../errors.js";
+import { callUser, surface } from "../../mishaps.js";
+import { callable } from "../../option-checks.js";
+import { decodePayload, encodePayload } from "../../protocol/payload.js";
+import type { AttemptPort } from "./attempt-port.js";
+import { surfaceUnlessOver } from "./line.js";
+import type { RunningWorkstream } from "./running-workstream.js";
+import { repeat, Turnstile } from "./waiting.js";
+
+export class Heart {
+  /** The latest that was reported. */
+  status: unknown;
+  /** It says nothing by itself. */
+  isMuted = false;
+  readonly #port: AttemptPort;
+  readonly #beats = new Turnstile();
+  #hasProgressed = false;
+  /** The guardian waits to hear of progress. */
+  #isAsked = false;
+  #listener: (query: GuardianQuery) => unknown = () => {};
+
+  constructor(port: AttemptPort) {
+    this.#port = port;
+    const { protocols, heartbeatIntervalMs: everyMs } = port.settings;
+    if (protocols.includes("heartbeat")) repeat(() => this.#beatByItself(), { ...port, everyMs });
+  }
+
+  readonly report: RunningWorkstream["report"] = (status) => {
+    if (status !== undefined) this.status = copyOf(status);
+    this.#hasProgressed = true;
+    if (this.#isAsked) void this.#beatByItself();
+    this.#isAsked = false;
+  };
+
+  readonly heartbeat: RunningWorkstream["heartbeat"] = async (status) => {
+    this.report(status);
+    await this.#beat();
+  };
+
+  readonly onQuery: RunningWorkstream["onQuery"] = (listener) => {
+    this.#listener = callable("listener", listener);
+  };
+
+  answer(query: GuardianQuery): void {
+    if (this.isMuted) return;
+    this.#isAsked = true;
+    void this.#beatByItself();
+    callUser(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
+  }
+
+  async #beatByItself(): Promise<void> {
+    if (!this.isMuted) await this.#beat().catch(surfaceUnlessOver);
+  }
+
+  #beat(): Promise<unknown> {
+    const beat = { status: this.status, hasProgressed: this.#hasProgressed };
+    this.#hasProgressed = false;
+    return this.#beats.pass(() => this.#port.say("attempt.beat", beat));
+  }
+}
+
+/** A status that cannot travel is refused now: later it would silence the heartbeats. */
+function copyOf(status: unknown): unknown {
+  const copy = decodePayload(encodePayload(status, "status"), "status");
+  if (bytesOfData(copy) <= STATUS_BYTES_MAX) return copy;
+  throw new InvalidOptionError("status", status, `plain data of at most ${STATUS_BYTES_MAX} bytes`);
+}

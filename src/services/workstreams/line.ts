@@ -1,0 +1,95 @@
+/** A node's line to the machine of the workstreams: typed requests, and notices for whoever listens. */
+import type { AnswerTo, FieldsOf, RequestType, WorkstreamNotice } from "../../../machines/workstreams/requests.js";
+import { codeOf, propertyOf, surface } from "../../mishaps.js";
+import type { Node } from "../../node/node.js";
+import { answerOf } from "../client/answers.js";
+import { clientOf, type ServiceClient } from "../client/client.js";
+import type { UsedLease } from "../client/used-lease.js";
+import { Bell, unlessAborted } from "./waiting.js";
+
+const SERVICE = "workstreams";
+
+/** @throws RequestRefusedError, LeaseLostError, NotHostedError */
+export async function propose<Type extends RequestType>(
+  lease: UsedLease,
+  type: Type,
+  fields: FieldsOf<Type> & object,
+): Promise<AnswerTo<Type>> {
+  return answerOf(await lease.propose({ service: SERVICE, request: { ...fields, type } })) as AnswerTo<Type>;
+}
+
+export class Line {
+  readonly node: Node;
+  readonly #client: ServiceClient;
+  readonly #listeners = new Set<(notice: WorkstreamNotice) => void>();
+
+  constructor(node: Node) {
+    this.node = node;
+    this.#client = clientOf(node);
+    this.#client.listen(SERVICE, (notice) =>
+      this.#listeners.forEach((listener) => listener(notice as WorkstreamNotice)),
+    );
+  }
+
+  listen(listener: (notice: WorkstreamNotice) => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  lease(): Promise<UsedLease> {
+    return this.#client.lease();
+  }
+
+  /** Asks what changes nothing. */
+  async ask<Type extends RequestType>(type: Type, fields: FieldsOf<Type> & object): Promise<AnswerTo<Type>> {
+    return answerOf(await this.#client.ask({ service: SERVICE, request: { ...fields, type } })) as AnswerTo<Type>;
+  }
+
+  /** Proposes what may be decided twice, under as many leases as it takes. */
+  insist<Type extends RequestType>(type: Type, fields: FieldsOf<Type> & object): Promise<AnswerTo<Type>> {
+    return this.underAnyLease((lease) => propose(lease, type, fields));
+  }
+
+  async underAnyLease<Value>(job: (lease: UsedLease) => Promise<Value>): Promise<Value> {
+    for (;;) {
+      try {
+        return await job(await this.lease());
+      } catch (error) {
+        if (codeOf(error) !== "LEASE_LOST") throw error;
+      }
+    }
+  }
+
+  /** The results or partial results of these streams, by id. */
+  async read(group: string, what: "result" | "partial", streams: readonly string[]): Promise<Record<string, unknown>> {
+    const read = async (stream: string) =>
+      [stream, (await this.ask("group.read", { group, stream, what })).value] as const;
+    return Object.fromEntries(await Promise.all(streams.map(read)));
+  }
+
+  /** Resolves when the group's counter may have grown, or the group has ended. */
+  untilChanged(wait: FieldsOf<"group.wait">, signal: AbortSignal): Promise<void> {
+    const changed = this.underAnyLease(async (lease) => {
+      const bell = new Bell();
+      const rung = bell.next();
+      using _ = this.listen((notice) =>
+        notice.type === "group.changed" && notice.group === wait.group ? bell.ring() : undefined,
+      );
+      if (await propose(lease, "group.wait", wait)) return;
+      await unlessAborted(unlessAborted(rung, signal), lease.signal).finally(lease.keep());
+    });
+    return unlessAborted(changed, signal);
+  }
+}
+
+/** Whether the error only says that the lease, the node or the attempt has ended: then the machine has others go on. */
+export function isOver(error: unknown): boolean {
+  return (
+    ["LEASE_LOST", "NODE_ENDED", "STREAM_ABORTED"].includes(codeOf(error)) ||
+    propertyOf(error, "reason") === "STALE_TOKEN"
+  );
+}
+
+export function surfaceUnlessOver(error: unknown): void {
+  if (!isOver(error)) surface(error, "a worker of workstreams failed");
+}

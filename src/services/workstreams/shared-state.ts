@@ -1,0 +1,146 @@
+/** The state that the streams of a group share: keys of the store below a prefix of the group's, each with the stream that wrote it. */
+import { isSameData } from "../../../machines/plain-data.js";
+import type { StoreVersion } from "../../../machines/store/requests.js";
+import type { GroupSettings } from "../../../machines/workstreams/requests.js";
+import { InvalidOptionError, WrongStateError } from "../../errors.js";
+import { callable } from "../../option-checks.js";
+import { text } from "../client/request-checks.js";
+import type { Store, StoreHistory } from "../store/store.js";
+
+/** One version of a key. */
+export interface StateChange {
+  readonly key: string;
+  readonly value: unknown;
+  /** Counts the key's versions from 1. */
+  readonly version: number;
+  /** Orders the changes of all keys. */
+  readonly revision: number;
+  readonly atMs: number;
+  /** Who wrote it; null for the group's handle. */
+  readonly stream: string | null;
+}
+
+/** All methods throw what those of the store do. */
+export interface SharedState {
+  /** All values as of the last `sync`, and one's own writes. A stream syncs when it begins, after a checkpoint, and every `syncIntervalMs`. */
+  readonly snapshot: Readonly<Record<string, unknown>>;
+  /** The latest value; undefined for none. */
+  get(key: string): Promise<unknown>;
+  /** Writes plain data. @throws WrongStateError if the state is `immutable` and the key has another value */
+  set(key: string, value: unknown): Promise<void>;
+  /** Writes what `change` makes of the value, as a new version, and returns it. If another stream writes meanwhile, `change` is called again. */
+  update<Value>(key: string, change: (value: Value | undefined) => Value | Promise<Value>): Promise<Value>;
+  /** Reads `snapshot` anew. */
+  sync(): Promise<void>;
+  /** Every version of every key that the store remembers, oldest first. */
+  changeLog(): Promise<readonly StateChange[]>;
+}
+
+interface StatePort {
+  readonly store: Store;
+  readonly group: string;
+  readonly type: GroupSettings["state"];
+  readonly stream: string | null;
+  /** Aborts when its user may write no more. */
+  readonly signal?: AbortSignal;
+}
+
+type Signed = Pick<StateChange, "value" | "stream">;
+
+export function statePrefix(group: string): string {
+  return `workstreams/${group}/`;
+}
+
+export class StateInStore implements SharedState {
+  readonly #port: StatePort;
+  readonly #prefix: string;
+  readonly #known = new Map<string, Pick<StateChange, "value" | "revision">>();
+  #snapshot: SharedState["snapshot"] | null = null;
+
+  constructor(port: StatePort) {
+    this.#port = port;
+    this.#prefix = statePrefix(port.group);
+  }
+
+  get snapshot(): SharedState["snapshot"] {
+    return (this.#snapshot ??= Object.freeze(
+      Object.fromEntries(Array.from(this.#known, ([key, { value }]) => [key, value])),
+    ));
+  }
+
+  async get(key: string): Promise<unknown> {
+    return (await this.#read(key))?.value;
+  }
+
+  async set(key: string, value: unknown): Promise<void> {
+    const isWritten = await this.#write(key, value, this.#port.type === "immutable" ? 0 : null);
+    // A retry may set again what its first attempt has set.
+    if (isWritten || isSameData(await this.get(key), value)) return;
+    throw new WrongStateError(`the shared state is immutable, and ${key} has a value; make a new version by update`);
+  }
+
+  async update<Value>(key: string, change: (value: Value | undefined) => Value | Promise<Value>): Promise<Value> {
+    callable("change", change);
+    for (;;) {
+      const present = await this.#read(key);
+      const value = await change(present?.value as Value | undefined);
+      if (await this.#write(key, value, present?.revision ?? 0)) return value;
+    }
+  }
+
+  async sync(): Promise<void> {
+    for (const entry of (await this.#port.store.list(this.#prefix)).entries) this.#learn(this.#toChange(entry));
+  }
+
+  async changeLog(): Promise<readonly StateChange[]> {
+    const changes: StateChange[] = [];
+    for (const { key, revision } of (await this.#port.store.list(this.#prefix)).entries) {
+      for (let before: number | undefined = revision + 1; before !== undefined;) {
+        const page: StoreHistory = await this.#port.store.history(key, { before });
+        changes.push(...page.versions.map((version) => this.#toChange(version)));
+        before = page.rest === "more" ? page.versions.at(-1)?.revision : undefined;
+      }
+    }
+    return changes.toSorted((one, other) => one.revision - other.revision);
+  }
+
+  async #read(key: string): Promise<StateChange | null> {
+    const entry = await this.#port.store.get(this.#prefix + text("key", key));
+    return entry === null ? null : this.#toChange(entry);
+  }
+
+  /** Only if the key is at the revision `expected`, unless that is null. */
+  async #write(name: string, value: unknown, expected: number | null): Promise<boolean> {
+    const { store, stream, signal } = this.#port;
+    if (value === undefined) throw new InvalidOptionError("value", value, "plain data");
+    signal?.throwIfAborted();
+    const key = this.#prefix + text("key", name);
+    const compare = expected === null ? [] : [{ key, revision: expected }];
+    const success = [{ type: "put", key, value: { value, stream } satisfies Signed }] as const;
+    const { succeeded, revision } = await store.transaction({ compare, success });
+    if (succeeded) this.#learn({ key: name, value: this.#guard(structuredClone(value)), revision });
+    return succeeded;
+  }
+
+  #learn({ key, value, revision }: Pick<StateChange, "key" | "value" | "revision">): void {
+    if (revision <= (this.#known.get(key)?.revision ?? 0)) return;
+    this.#known.set(key, { value, revision });
+    this.#snapshot = null;
+  }
+
+  #toChange({ key, value: signed, version, revision, atMs }: StoreVersion): StateChange {
+    const { value, stream = null } = (signed ?? {}) as Partial<Signed>;
+    return { key: key.slice(this.#prefix.length), value: this.#guard(value), version, revision, atMs, stream };
+  }
+
+  #guard(value: unknown): unknown {
+    return this.#port.type === "immutable" ? freeze(value) : value;
+  }
+}
+
+/** Bytes cannot be frozen. */
+function freeze(value: unknown): unknown {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
+  for (const part of Object.values(value)) freeze(part);
+  return Object.freeze(value);
+}

@@ -1,0 +1,153 @@
+/** Parallel work that converges, for whoever is in the tree. */
+import { availableParallelism, hostname, totalmem } from "node:os";
+import type { Amounts, AttemptNews, GroupSummary, Supply } from "../../../machines/workstreams/requests.js";
+import { InvalidOptionError } from "../../errors.js";
+import type { Node } from "../../node/node.js";
+import { callable, known, record } from "../../option-checks.js";
+import type { RunningTask } from "../tasks/claimed-task.js";
+import { tasks, type WorkOptions } from "../tasks/tasks.js";
+import { Attempt } from "./attempt.js";
+import { Chores, type StreamOfTask, taskTypeOf } from "./chores.js";
+import { GroupHandle, type WorkstreamGroup } from "./group.js";
+import { amounts, type GroupOptions, resolveGroupOptions, shortName, toStreamWishes } from "./group-options.js";
+import { Line, propose } from "./line.js";
+import type { WorkstreamHandler } from "./running-workstream.js";
+import { whenAborted } from "./waiting.js";
+
+export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" | "metadata"> {
+  /** How many streams it runs at a time. Streams that wait for each other's messages need a slot each. @default 16 */
+  readonly slots?: number;
+  /**
+   * What its streams may request, besides or instead of the detected `cpu_cores` and `memory_mb`. All workers with the same host name share
+   * what is detected; a worker that names resources has all of its own. @default those that are detected
+   */
+  readonly resources?: Amounts;
+}
+
+export interface WorkstreamWorker extends AsyncDisposable {
+  /** Its name on the board of tasks. */
+  readonly id: string;
+  /** Takes no more streams; resolves when those that it runs have ended. Idempotent. */
+  close(): Promise<void>;
+}
+
+export interface Workstreams {
+  /**
+   * Makes this node run streams whose type has a handler. When it ends or dies they go on elsewhere, from what they have saved.
+   *
+   * @throws InvalidOptionError, NotHostedError, RequestRefusedError (`TOO_MANY_WORKERS`)
+   */
+  work(
+    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    options?: WorkstreamWorkOptions,
+  ): Promise<WorkstreamWorker>;
+  /**
+   * Opens a group of streams that converge together. With the name and options of one that exists it gives that one: a process that was
+   * restarted runs the same code and goes on.
+   *
+   * @throws InvalidOptionError, NotHostedError, RequestRefusedError (`GROUP_EXISTS`, `TOO_MANY_GROUPS`, and those of `register`)
+   */
+  open<Result = unknown>(name: string, options?: GroupOptions): Promise<WorkstreamGroup<Result>>;
+  /** A group that anybody has opened. @throws RequestRefusedError (`UNKNOWN_GROUP`) */
+  get<Result = unknown>(name: string): Promise<WorkstreamGroup<Result>>;
+  /** All groups that run or are still kept, oldest first. */
+  list(): Promise<readonly GroupSummary[]>;
+}
+
+const services = new WeakMap<Node, Workstreams>();
+
+/**
+ * The workstreams of the tree that a node is in; its root hosts them, see `hosting`.
+ *
+ * @example
+ * ```ts
+ * await workstreams(node).work({ unit: async () => 12, integration: async () => 3 });
+ * const group = await workstreams(node).open("tests", { streams: [{ id: "unit" }, { id: "integration" }] });
+ * console.log(await group.converge()); // { unit: 12, integration: 3 }
+ * ```
+ */
+export function workstreams(node: Node): Workstreams {
+  let service = services.get(node);
+  if (service === undefined) services.set(node, (service = new WorkstreamsOfNode(new Line(node))));
+  return service;
+}
+
+class WorkstreamsOfNode implements Workstreams {
+  readonly #line: Line;
+  readonly #chores: Chores;
+  #workers = 0;
+
+  constructor(line: Line) {
+    this.#line = line;
+    this.#chores = new Chores(line);
+  }
+
+  async work(
+    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    options: WorkstreamWorkOptions = {},
+  ): Promise<WorkstreamWorker> {
+    known("options", record("options", options), ["capabilities", "metadata", "slots", "resources"]);
+    const { resources, slots = 16, ...rest } = options;
+    const { node } = this.#line;
+    const id = `${node.path}/workstreams-${++this.#workers}`;
+    const ofTasks = this.#toTaskHandlers(handlers, supplyOf(id, resources));
+    const worker = await this.#line.underAnyLease(() => tasks(node).work(ofTasks, { ...rest, id, slots }));
+    const leave = await this.#chores.attend(Object.keys(handlers));
+    let closed: Promise<void> | null = null;
+    const close = (): Promise<void> => (closed ??= worker.close().then(leave));
+    return { id, close, [Symbol.asyncDispose]: close };
+  }
+
+  async open<Result>(name: string, options: GroupOptions = {}): Promise<WorkstreamGroup<Result>> {
+    const settings = resolveGroupOptions(options);
+    const streams = options.streams === undefined ? null : toStreamWishes(options.streams);
+    const opened = await this.#line.insist("group.open", { name: shortName("name", name), settings, streams });
+    return new GroupHandle(this.#line, name, opened);
+  }
+
+  async get<Result>(name: string): Promise<WorkstreamGroup<Result>> {
+    return new GroupHandle(this.#line, name, await this.#line.ask("group.find", { name: shortName("name", name) }));
+  }
+
+  list(): Promise<readonly GroupSummary[]> {
+    return this.#line.ask("group.list", {});
+  }
+
+  #toTaskHandlers(handlers: Readonly<Record<string, WorkstreamHandler>>, supply: Supply) {
+    const entries = Object.entries(record("handlers", handlers)).map(([type, handler]) => {
+      callable(`handlers.${type}`, handler);
+      return [taskTypeOf(type), (task: RunningTask) => this.#run(task, handler, supply)] as const;
+    });
+    if (entries.length === 0) throw new InvalidOptionError("handlers", handlers, "an object with at least one handler");
+    return Object.fromEntries(entries);
+  }
+
+  /** The task completes however the attempt ends, unless it was interrupted: then the board has it back. */
+  async #run(
+    { id: task, token, input, signal }: RunningTask,
+    handler: WorkstreamHandler,
+    supply: Supply,
+  ): Promise<void> {
+    const [line, { group, stream: id }] = [this.#line, input as StreamOfTask];
+    const lease = await line.lease();
+    signal.throwIfAborted();
+    const early: AttemptNews[] = [];
+    let notify = (news: AttemptNews): void => void early.push(news);
+    using _ = line.listen((notice) => ("token" in notice && notice.token === token ? notify(notice) : undefined));
+    const briefing = await propose(lease, "stream.begin", { task, token, supply });
+    if (briefing === null) return;
+    const attempt = new Attempt({ line, lease, group, id, token, briefing });
+    notify = (news) => attempt.notified(news);
+    for (const news of early) notify(news);
+    whenAborted(signal, () => attempt.abort(signal.reason));
+    if ((await attempt.run(handler)) === "stopped") signal.throwIfAborted();
+  }
+}
+
+/** In a container its limit of memory counts. */
+function supplyOf(worker: string, resources: Amounts | undefined): Supply {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const detected = { cpu_cores: availableParallelism(), memory_mb: Math.floor(memoryBytes / 2 ** 20) };
+  if (resources === undefined) return { name: hostname(), amounts: detected };
+  return { name: worker, amounts: { ...detected, ...amounts("resources", resources) } };
+}
