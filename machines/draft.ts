@@ -12,7 +12,7 @@ export class Draft<Told> implements Tables {
   readonly #tables: Tables;
   readonly #overlays = new Map<string, Overlay>();
   readonly #notices: Notice<Told>[] = [];
-  readonly #alarms = new Map<string, number | null>();
+  readonly #alarms = new Map<string, AlarmChange>();
 
   constructor(tables: Tables) {
     this.#tables = tables;
@@ -56,13 +56,12 @@ export class Draft<Told> implements Tables {
   }
 
   /** Null takes the alarm back. */
-  wake(key: string, afterMs: number | null): void {
-    this.#alarms.set(key, afterMs);
+  wake(key: string, afterMs: number | null, atMs?: number): void {
+    this.#alarms.set(key, atMs === undefined ? { key, afterMs } : { key, afterMs, atMs });
   }
 
   get effects(): Required<Effects<Told>> {
-    const alarms: AlarmChange[] = [];
-    for (const [key, afterMs] of this.#alarms) alarms.push({ key, afterMs });
+    const alarms = [...this.#alarms.values()];
     return { changes: this.#changes(), notices: this.#notices, alarms };
   }
 

@@ -121,21 +121,23 @@ export type { TaskRefusal, TaskRefusalCode } from "./tasks/refusals.js";
 export type {
   Assignment,
   TaskAnswer,
-  TaskDescription,
   TaskEnd,
-  TaskError,
-  TaskFailure,
   TaskLimit,
   TaskNotice,
   TaskRequest,
   TasksOptions,
-  TasksStats,
-  TaskSummary,
   TaskWish,
-  TrailEntry,
-  WorkerDescription,
   WorkerWish,
 } from "./tasks/requests.js";
+export type {
+  TaskDescription,
+  TaskError,
+  TaskFailure,
+  TasksStats,
+  TaskSummary,
+  TrailEntry,
+  WorkerDescription,
+} from "./tasks/descriptions.js";
 export type { TaskEvent, TaskState } from "./tasks/task.js";
 export type { AutoShutdown, ChildPlan, ExitKind, RestartType, Shutdown, Strategy } from "./child-spec.js";
 export type { IntensityOptions, RestartHistory } from "./restart-intensity.js";

@@ -53,6 +53,8 @@ export interface Notice<Content> {
 export interface AlarmChange {
   readonly key: string;
   readonly afterMs: number | null;
+  /** The same moment by `Facts.nowMs`, for an appointment: a new host then waits only for what is left. */
+  readonly atMs?: number;
 }
 
 /** What changes, besides the answer. All of it counts, or nothing. */

@@ -36,10 +36,11 @@ export type {
 } from "./services/store/store.js";
 export type { ClaimedTask, RunningTask } from "./services/tasks/claimed-task.js";
 export type { Blocker, BlockerOptions, Severity } from "./services/tasks/task-blockers.js";
-export type { TaskOptions } from "./services/tasks/task-options.js";
+export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
 export type { TrailOptions } from "./services/tasks/task-trail.js";
 export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
-export type { Task, Tasks, WorkOptions } from "./services/tasks/tasks.js";
+export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";
+export type { Task, Tasks } from "./services/tasks/tasks.js";
 export type { LockDescription, LockMode, LocksOptions, WantedLock } from "../machines/locks/requests.js";
 export type {
   BarrierDescription,
@@ -60,13 +61,12 @@ export type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../machin
 export type {
   TaskDescription,
   TaskFailure,
-  TaskLimit,
-  TasksOptions,
   TasksStats,
   TaskSummary,
   TrailEntry,
   WorkerDescription,
-} from "../machines/tasks/requests.js";
+} from "../machines/tasks/descriptions.js";
+export type { TaskLimit, TasksOptions } from "../machines/tasks/requests.js";
 export type { TaskState } from "../machines/tasks/task.js";
 export type { Convergence, WorkstreamGroup } from "./services/workstreams/group.js";
 export type { GroupOptions, WorkstreamOptions } from "./services/workstreams/group-options.js";

@@ -1,110 +1,123 @@
 /** Who gets which task: claims, from the moment a task is due until its handler has ended. */
-import type { Board, Claim, Task } from "./board.js";
-import { demandOf, findIdle, roomOf, setLoad } from "./crew.js";
-import { bytesOfData } from "../plain-data.js";
-import { dequeue, enqueue, givePermitBack, isQueued, nextPermitted, nextTask, takePermit } from "./queues.js";
+import { type Board, weigh, type Worker } from "./board.js";
+import { findIdle, roomOf, setLoad } from "./crew.js";
+import {
+  dequeue,
+  enqueue,
+  findQueue,
+  givePermitBack,
+  nextPermitted,
+  nextTask,
+  openQueue,
+  queueFor,
+  takePermit,
+} from "./queues.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
-
-/** Tasks that one decision gives a worker; the rest follow by an alarm: a record holds them. */
-const GIVEN_MAX = 32;
+import type { Claim, Task } from "./rows.js";
 
 /** It is due: a worker gets it, or it waits. */
-export function admit(board: Board, id: string): void {
-  const task = board.task(id);
-  if (task === undefined) return;
-  if (task.limit === null || takePermit(board, task.limit)) place(board, id, task);
+export function admit(board: Board, task: Task): void {
+  if (task.limit === null || takePermit(board, task.limit)) place(board, task);
   else {
-    board.set(`limited ${task.limit.key}`, id, true);
-    board.move(id, "task.limited");
+    board.set(`limited ${task.limit.key}`, task.id, true);
+    board.move(task.id, "task.limited");
   }
-  if (task.waitMs !== null && board.stand(id)?.state !== "running") board.wake(`wait ${id}`, task.waitMs);
+  limitWait(board, task);
 }
 
-/** It has a permit if it needs one. */
-export function place(board: Board, id: string, task: Task): void {
-  const stand = board.stand(id);
-  if (stand === undefined) return;
-  const worker = isQueued(board, task, stand) ? null : findIdle(board, demandOf(task, stand.avoids), task.prefers);
-  if (worker === null) enqueue(board, id, task, stand);
-  else give(board, id, task, worker);
+export function limitWait(board: Board, { id, waitMs }: Task): void {
+  if (waitMs !== null && board.stand(id).state !== "running") board.wake(board.alarmOf("wait", id), waitMs);
 }
 
-/** Gives a worker the most urgent tasks for which it has room (TK3). */
+/** It has a permit if it needs one. Where others wait for the same, nobody who could run it has room (TK3). */
+export function place(board: Board, task: Task): void {
+  const queue = queueFor(task, board.stand(task.id));
+  const queueId = findQueue(board, queue);
+  const worker = queueId === undefined ? findIdle(board, queue, task.prefers) : null;
+  if (worker === null) enqueue(board, task.id, queueId ?? openQueue(board, queue));
+  else give(board, task, worker);
+}
+
+/** Gives a worker the most urgent tasks for which it has room (TK3); by an alarm, what one record does not hold. */
 export function fill(board: Board, id: string): void {
-  for (let rest = GIVEN_MAX; ; rest -= 1) {
-    const [worker, load] = [board.worker(id), board.load(id)];
-    const room = worker === undefined || load === undefined ? 0 : roomOf(worker, load);
-    const next = worker === undefined || room <= 0 ? null : nextTask(board, id, worker, room);
-    const task = next === null ? undefined : board.task(next);
-    if (next === null || task === undefined) return;
-    if (rest === 0) return board.wake(`fill ${id}`, 0);
-    give(board, next, task, id);
+  const worker = board.worker(id);
+  if (worker === undefined) return;
+  for (;;) {
+    const room = roomOf(worker, board.load(id));
+    const next = room <= 0 ? null : nextTask(board, worker, room);
+    if (next === null) return;
+    if (board.isFull) return board.wake(`fill ${id}`, 0);
+    give(board, board.task(next), worker);
   }
 }
 
-function give(board: Board, id: string, task: Task, worker: string): void {
-  const assignment = assign(board, id, task, worker);
-  const load = board.load(worker);
-  if (load !== undefined && load.asked > 0) {
-    setLoad(board, worker, { ...load, asked: load.asked - 1 }, String(assignment.token));
-  }
-  board.tell(board.worker(worker)?.lease ?? "", { type: "task.assigned", assignment });
+function give(board: Board, task: Task, worker: Worker): void {
+  board.notify(worker.lease, { type: "task.assigned", assignment: assign(board, task, worker, 1) });
 }
 
-/** The only place where a task gets a token: it has none when it comes here (TK1). */
-export function assign(board: Board, id: string, task: Task, worker: string): Assignment {
+/** The only place where a task gets a token: it has none when it comes here (TK1). `answered`: how many of the worker's asks that uses up. */
+export function assign(board: Board, task: Task, owner: Worker, answered: number): Assignment {
+  const { id, cost, input } = task;
+  const { worker, lease } = owner;
+  const { queue, attempts, interruptions } = board.stand(id);
   const token = board.token();
-  const [stand, load] = [board.stand(id), board.load(worker)];
-  if (stand === undefined || load === undefined) throw new TypeError(`no task ${id} or no worker ${worker}`);
-  if (stand.queue !== null) dequeue(board, id, stand.queue);
-  board.move(id, "task.claimed", { queue: null, worker, token });
-  const lease = board.worker(worker)?.lease ?? "";
-  const claim: Claim = { task: id, lease, cost: task.cost, key: task.limit?.key ?? null, isVoid: false };
-  board.set(`claims ${worker}`, String(token), claim);
-  setLoad(board, worker, { ...load, used: load.used + task.cost }, String(token));
-  if (task.waitMs !== null) board.wake(`wait ${id}`, null);
-  if (task.runMs !== null) board.wake(`run ${id}`, task.runMs);
-  board.note("task.claimed", { task: id, worker });
-  const isLarge = task.input !== undefined && bytesOfData(task.input) > INLINE_BYTES_MAX;
-  const input = isLarge || task.input === undefined ? {} : { input: task.input };
-  return { worker, token, id, type: task.type, attempt: stand.attempts + 1, isLarge, ...input };
+  const isOffer = interruptions > 0; // TK5
+  if (queue !== null) dequeue(board, id, queue);
+  if (task.waitMs !== null) board.wake(board.alarmOf("wait", id), null);
+  board.move(id, "task.claimed", { worker, token, lease });
+  board.setClaim({ lease, token, task: id, worker, cost, key: task.limit?.key ?? null, isVoid: false, isOffer });
+  const load = board.load(worker);
+  setLoad(board, owner, { ...load, used: load.used + cost, asked: Math.max(0, load.asked - answered) });
+  if (task.runMs !== null) board.wake(board.alarmOf("run", id), task.runMs);
+  board.note("task.claimed", id, worker);
+  const bytes = weigh(input);
+  const isLarge = bytes > INLINE_BYTES_MAX;
+  board.count(task.type.length + (isLarge ? 0 : bytes));
+  const attempt = attempts + 1;
+  return {
+    worker,
+    token,
+    id,
+    type: task.type,
+    attempt,
+    input: isLarge ? undefined : input,
+    isLarge: isLarge || undefined,
+    isOffer: isOffer || undefined,
+  };
 }
 
-export interface Tally {
-  readonly completed?: number;
-  readonly failed?: number;
-}
-
-/** The handler has ended: its worker has room again, and others with its key may run. */
-export function closeClaim(board: Board, worker: string, token: number, tally: Tally = {}): void {
-  const [claim, load] = [board.claim(worker, token), board.load(worker)];
-  if (claim === undefined) return;
-  board.delete(`claims ${worker}`, String(token));
-  forgetIfGone(board, worker, claim.lease);
-  if (load !== undefined) {
-    const { completed = 0, failed = 0 } = tally;
-    const used = load.used - claim.cost;
-    const counts = { completed: load.completed + completed, failed: load.failed + failed };
-    const next = { ...load, used, ...counts, failedInRow: completed > 0 ? 0 : load.failedInRow + failed };
-    setLoad(board, worker, next, String(token));
-    fill(board, worker);
-  }
+/** The handler has ended: its worker has room again, and others with its key may run (TK4). */
+export function closeClaim(board: Board, claim: Claim, how: "completed" | "failed" | "left"): void {
+  board.deleteClaim(claim);
+  // First, so that the next task with this key is among those of which the worker gets the most urgent.
   if (claim.key !== null) freePermit(board, claim.key);
+  const worker = board.worker(claim.worker);
+  // Another process may have registered by this id since.
+  if (worker?.lease !== claim.lease) return;
+  const { used, asked, place: before, completed, failed, failedInRow } = board.load(claim.worker);
+  const failure = Number(how === "failed");
+  setLoad(board, worker, {
+    used: used - claim.cost,
+    asked,
+    place: before,
+    completed: completed + Number(how === "completed"),
+    failed: failed + failure,
+    failedInRow: how === "completed" ? 0 : failedInRow + failure,
+  });
+  fill(board, claim.worker);
 }
 
 /** A task with this key has ended, or waits no more: the next ones may run. */
 export function freePermit(board: Board, key: string): void {
   givePermitBack(board, key);
-  for (;;) {
-    const next = nextPermitted(board, key);
-    const task = next === null ? undefined : board.task(next);
-    if (next === null || task === undefined) return;
-    place(board, next, task);
-  }
+  placePermitted(board, key);
 }
 
-/** A client is remembered as long as a worker of it is registered, or has something to end. */
-export function forgetIfGone(board: Board, worker: string, lease: string): void {
-  if (board.worker(worker)?.lease !== lease && board.size(`claims ${worker}`) === 0)
-    board.delete(`of ${lease}`, worker);
+export function placePermitted(board: Board, key: string): void {
+  while (!board.isFull) {
+    const next = nextPermitted(board, key);
+    if (next === null) return;
+    place(board, next);
+  }
+  board.wake(`permit ${key}`, 0);
 }

@@ -1,66 +1,94 @@
 /** Whoever needs something done: creates a task, needs it no more, or has it tried anew. */
-import type { Board, Task } from "./board.js";
+import type { Board } from "./board.js";
 import { admit } from "./claims.js";
-import { endEarly } from "./ends.js";
-import { findObstacle } from "./explaining.js";
-import { notEnded, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
-import type { RequestOf, TaskOutcome, TaskWish } from "./requests.js";
+import { endEarly, shortEnd } from "./ends.js";
+import { findObstacle } from "./obstacles.js";
+import { notEnded, refuseMore, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
+import type { RequestOf, TaskAnswer, TaskOutcome, TaskWish } from "./requests.js";
+import { type TaskRow, toTask } from "./rows.js";
+
+const CREATED: TaskAnswer = { type: "task.created" };
 
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null): TaskOutcome {
-  const { id, idempotencyKey, delayMs } = wish;
-  const known = board.task(id) === undefined ? board.get("keys", idempotencyKey ?? "") : id;
-  if (known !== undefined) return { type: "task.created", id: known as string, isNew: false, obstacle: null };
-  const refusal = refuseTask(board, wish) ?? refuseNamedWorker(board, wish);
+  const row: TaskRow = [withPushTimeout(board, wish), board.asker.caller, board.asker.lease, board.nowMs];
+  const task = toTask(row);
+  const { id, idempotencyKey, delayMs } = task;
+  const known = board.has(id) ? id : idempotencyKey === null ? undefined : board.get("keys", idempotencyKey);
+  if (known !== undefined) return { type: "task.known", id: known as string };
+  const obstacle = findObstacle(board, task);
+  const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
-  const task: Task = { ...wish, by: board.asker.caller, createdMs: board.nowMs };
-  board.set("tasks", id, task);
+  if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
+  board.set("tasks", id, row);
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
-  begin(board, id, task, avoids);
-  board.note("task.created", { task: id });
-  if (delayMs > 0) board.wake(`due ${id}`, delayMs);
-  else admit(board, id);
-  const isRunning = board.stand(id)?.state === "running";
-  return { type: "task.created", id, isNew: true, obstacle: isRunning ? null : findObstacle(board, task) };
+  const sinceMs = board.nowMs;
+  const dueMs = sinceMs + delayMs;
+  board.setStand(id, {
+    state: "delayed",
+    sinceMs,
+    dueMs,
+    queue: null,
+    worker: null,
+    token: null,
+    lease: null,
+    attempts: 0,
+    interruptions: 0,
+    avoids,
+    round: 0,
+  });
+  board.note("task.created", id, task.worker);
+  if (delayMs > 0) board.wakeAt(board.alarmOf("due", id), dueMs);
+  else admit(board, task);
+  return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
 }
 
-function begin(board: Board, id: string, { delayMs }: Task, avoids: string | null): void {
-  const fresh = { queue: null, worker: null, token: null, attempts: 0, interruptions: 0, avoids };
-  const { lease: creator } = board.asker;
-  const { nowMs } = board;
-  board.set("stands", id, { state: "delayed", sinceMs: nowMs, creator, dueMs: nowMs + delayMs, ...fresh });
+function withPushTimeout({ limits }: Board, wish: TaskWish): TaskWish {
+  return typeof wish.worker === "string" ? { ...wish, waitMs: wish.waitMs ?? limits.pushTimeoutMs } : wish;
+}
+
+/** Has the client told how it ends, or tells it now. */
+export function followTask(board: Board, id: string): TaskOutcome {
+  const end = board.end(id);
+  if (end !== undefined) return { type: "task.followed", round: end.round, end: shortEnd(board, end) };
+  const { lease } = board.asker;
+  const followers = board.followers(id);
+  if (lease !== board.task(id).creator && !followers.includes(lease)) board.set("follows", id, [...followers, lease]);
+  return { type: "task.followed", round: board.stand(id).round, end: null };
 }
 
 export function cancelTask(board: Board, id: string, reason: string): TaskOutcome {
-  const stand = board.stand(id);
-  if (stand === undefined || board.end(id) !== undefined) {
-    return { type: "task.cancelled", state: stand?.state ?? "cancelled" };
-  }
+  if (board.end(id) !== undefined) return { type: "task.cancelled", state: board.stand(id).state };
   const message = `${board.asker.caller ?? "somebody"} cancelled it${reason === "" ? "" : `: ${reason}`}`;
   endEarly(board, id, { state: "cancelled", message });
   return { type: "task.cancelled", state: "cancelled" };
 }
 
 /** Done without a worker, or in spite of the one that has it. */
-export function resolveTask(board: Board, { id, ...rest }: RequestOf<"task.resolve">): TaskOutcome {
-  const refusal = refuseValue(board, "result", rest.result);
+export function resolveTask(board: Board, { id, result }: RequestOf<"task.resolve">): TaskOutcome {
+  const refusal = refuseValue(board, "result", result);
   if (refusal !== null) return { refusal };
-  const state = board.stand(id)?.state ?? "completed";
-  if (board.end(id) !== undefined) return { type: "task.resolved", state };
+  if (board.end(id) !== undefined) return { type: "task.resolved", state: board.stand(id).state };
   const by = board.asker.caller;
-  const value = rest.result === undefined ? {} : { result: rest.result };
-  endEarly(board, id, { state: "completed", message: `${by ?? "somebody"} has done it`, by, ...value });
+  endEarly(board, id, { state: "completed", message: `${by ?? "somebody"} has done it`, by, result });
   return { type: "task.resolved", state: "completed" };
 }
 
 /** As if it was created now. */
 export function redriveTask(board: Board, id: string): TaskOutcome {
-  const state = board.stand(id)?.state ?? "completed";
-  if (board.end(id) === undefined || state === "completed") return { refusal: notEnded(id, state) };
-  board.move(id, "task.redriven", { attempts: 0, interruptions: 0, avoids: null, dueMs: board.nowMs });
+  const { state, round } = board.stand(id);
+  const refusal = board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board);
+  if (refusal !== null) return { refusal };
+  board.move(id, "task.redriven", {
+    attempts: 0,
+    interruptions: 0,
+    avoids: null,
+    dueMs: board.nowMs,
+    round: round + 1,
+  });
   board.delete("ends", id);
-  board.delete("ended", id);
-  board.note("task.redriven", { task: id });
-  admit(board, id);
+  board.delete("progress", id);
+  board.note("task.redriven", id, null);
+  admit(board, board.task(id));
   return { type: "task.redriven" };
 }

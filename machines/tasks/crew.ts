@@ -6,7 +6,6 @@
  */
 import type { Board, Kind, Load, Worker } from "./board.js";
 import { countMet, exactLabel, exactNeed, missingLabel, type Needs } from "./fitting.js";
-import type { TaskWish } from "./requests.js";
 
 /** What a worker must be like. */
 export interface Demand {
@@ -15,10 +14,6 @@ export interface Demand {
   readonly cost: number;
   readonly worker: string | null;
   readonly avoids: string | null;
-}
-
-export function demandOf({ type, needs, cost, worker }: TaskWish, avoids: string | null): Demand {
-  return { type, needs, cost, worker, avoids };
 }
 
 /** Whether such workers can run it once they have room. */
@@ -41,7 +36,9 @@ export function joinKind(board: Board, id: string, { types, capabilities, slots 
   return kindId;
 }
 
-export function leaveKind(board: Board, id: string, { kind, types, capabilities, slots }: Worker): void {
+export function leaveKind(board: Board, worker: Worker): void {
+  const { worker: id, kind, types, capabilities, slots } = worker;
+  moveIdle(board, worker, { before: board.load(id).place, next: null });
   board.delete(`members ${kind}`, id);
   if (board.size(`members ${kind}`) > 0) return;
   board.delete("kindIds", JSON.stringify([types, Object.entries(capabilities), slots]));
@@ -59,13 +56,11 @@ export function roomOf({ slots, isPulling }: Worker, { used, asked }: Load): num
   return isPulling && asked === 0 ? 0 : slots - used;
 }
 
-/** Sets what it does, and puts it last among the idle of its kind, or takes it from them. `place` must be new to them. */
-export function setLoad(board: Board, id: string, load: Omit<Load, "place">, place: string): void {
-  const worker = board.worker(id);
-  const before = board.load(id)?.place ?? null;
-  const next = worker !== undefined && roomOf(worker, { ...load, place }) > 0 ? place : null;
-  board.set("loads", id, { ...load, place: next });
-  if (worker !== undefined) moveIdle(board, id, worker, { before, next });
+/** Sets what it does, and puts it last among the idle of its kind, or takes it from them. */
+export function setLoad(board: Board, worker: Worker, load: Load): void {
+  const next = roomOf(worker, load) > 0 ? String(board.token()) : null;
+  board.set("loads", worker.worker, { ...load, place: next });
+  if (load.place !== next) moveIdle(board, worker, { before: load.place, next });
 }
 
 interface Places {
@@ -73,7 +68,7 @@ interface Places {
   readonly next: string | null;
 }
 
-export function moveIdle(board: Board, id: string, { kind, types }: Worker, { before, next }: Places): void {
+function moveIdle(board: Board, { worker: id, kind, types }: Worker, { before, next }: Places): void {
   const table = `idle ${kind}`;
   const wasReady = board.size(table) > 0;
   if (before !== null) board.delete(table, before);
@@ -102,7 +97,7 @@ export function* ableKinds(
 export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids">, except: string | null): boolean {
   for (const kind of ableKinds(board, demand, false)) {
     const members = `members ${kind}`;
-    if (board.size(members) > 1 || board.first(members) !== except) return true;
+    if (except === null || board.size(members) > 1 || board.first(members) !== except) return true;
   }
   return false;
 }
@@ -111,31 +106,40 @@ export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids"
 const COMPARED_MAX = 64;
 
 /** A worker that can run it now, with the most of what it prefers; null for none. */
-export function findIdle(board: Board, demand: Demand, prefers: Needs): string | null {
-  if (demand.worker !== null) return hasRoom(board, demand.worker, demand) ? demand.worker : null;
+export function findIdle(board: Board, demand: Demand, prefers: Needs): Worker | null {
+  if (demand.worker !== null) return withRoom(board, demand.worker, demand);
   const wanted = Object.keys(prefers).length;
-  let best: string | null = null;
+  let best: Worker | null = null;
   let bestMet = -1;
   let compared = 0;
   for (const kind of ableKinds(board, demand, true)) {
     const met = countMet((board.get("kinds", kind) as Kind).capabilities, prefers);
     const worker = met > bestMet ? firstWithRoom(board, kind, demand) : null;
     if (worker !== null) [best, bestMet] = [worker, met];
-    if (bestMet === wanted || (compared += 1) === COMPARED_MAX) break;
+    if (bestMet === wanted || (best !== null && (compared += 1) === COMPARED_MAX)) break;
   }
   return best;
 }
 
-function firstWithRoom(board: Board, kind: string, demand: Demand): string | null {
-  for (const [, id] of board.entries(`idle ${kind}`)) {
-    const worker = id as string;
-    const isAvoided = worker === demand.avoids && isAnyAble(board, demand, worker);
-    if (!isAvoided && hasRoom(board, worker, demand)) return worker;
+function firstWithRoom(board: Board, kind: string, demand: Demand): Worker | null {
+  const table = `idle ${kind}`;
+  const place = board.first(table);
+  const first = place === undefined ? null : withRoom(board, board.get(table, place) as string, demand);
+  if (first !== null) return first;
+  for (const [, id] of board.entries(table)) {
+    const worker = withRoom(board, id as string, demand);
+    if (worker !== null) return worker;
   }
   return null;
 }
 
-function hasRoom(board: Board, id: string, demand: Demand): boolean {
-  const [worker, load] = [board.worker(id), board.load(id)];
-  return worker !== undefined && load !== undefined && demand.cost <= roomOf(worker, load) && isAble(worker, demand);
+function withRoom(board: Board, id: string, demand: Demand): Worker | null {
+  const worker = board.worker(id);
+  const hasRoom = worker !== undefined && demand.cost <= roomOf(worker, board.load(id));
+  return hasRoom && isAble(worker, demand) && !isAvoided(board, id, demand) ? worker : null;
+}
+
+/** Whoever failed at it lets others try, if there are any. */
+export function isAvoided(board: Board, id: string, demand: Demand): boolean {
+  return demand.avoids === id && demand.worker === null && isAnyAble(board, demand, id);
 }

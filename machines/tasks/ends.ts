@@ -1,11 +1,12 @@
-/** How tasks end or are tried again, and how long ended ones are kept. */
-import { bytesOfData } from "../plain-data.js";
-import type { Board, Claim, Stand, Task } from "./board.js";
-import { admit, closeClaim, freePermit, place } from "./claims.js";
+/** How tasks end or are tried again. */
+import { type Board, weigh } from "./board.js";
+import { admit, closeClaim, freePermit, limitWait, place, placePermitted } from "./claims.js";
 import { dequeue } from "./queues.js";
-import { INLINE_BYTES_MAX, type TaskEnd, type TaskError } from "./requests.js";
+import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
+import { keepEnd } from "./retention.js";
+import type { Claim, Stand, Task } from "./rows.js";
 
-type Ending = Pick<TaskEnd, "state" | "message"> & Partial<Pick<TaskEnd, "by" | "result">>;
+type Ending = Pick<TaskEnd, "state" | "message" | "result"> & Partial<Pick<TaskEnd, "by">>;
 
 const EVENTS = {
   completed: "task.completed",
@@ -15,62 +16,58 @@ const EVENTS = {
 } as const;
 
 const FAILURES_MAX = 10;
-/** Ended tasks that one decision forgets. */
-const FORGOTTEN_MAX = 32;
+const BACKOFF_MAX_MS = 3_600_000;
+/** More would reach Infinity, and make NaN of no backoff at all. */
+const DOUBLINGS_MAX = 32;
 
 /** Whoever wants to know is told. */
-export function endTask(board: Board, id: string, { state, message, by = null, ...value }: Ending): void {
+export function endTask(board: Board, id: string, { state, message, by = null, result }: Ending): void {
+  const task = board.task(id);
   const stand = board.stand(id);
-  if (stand === undefined) return;
-  stopWaiting(board, id, stand);
-  board.move(id, EVENTS[state], { queue: null });
-  const end: TaskEnd = { id, state, message, by, isLarge: false, ...value };
-  board.set("ends", id, end);
-  board.set("ended", id, board.nowMs);
-  board.note(EVENTS[state], { task: id, ...(stand.worker !== null && { worker: stand.worker }), message });
+  board.move(id, EVENTS[state]);
+  board.note(EVENTS[state], id, stand.worker, message === "" ? undefined : { message });
+  if (stand.state === "running") stopRunning(board, task);
+  else stopWaiting(board, task, stand);
+  const end = shortEnd(board, { type: "task.ended", id, state, round: stand.round, message, by, result });
   endBlocking(board, end);
-  const notice = { type: "task.ended", ...shortEnd(end) } as const;
-  for (const lease of followersOf(board, id, stand)) board.tell(lease, notice);
-  if (board.size("ended") === 1) board.wake("forget", board.limits.endedMs);
-  else forgetEnded(board);
-}
-
-function followersOf(board: Board, id: string, { creator }: Stand): ReadonlySet<string> {
-  return new Set([creator, ...Array.from(board.entries(`follows ${id}`), ([lease]) => lease)]);
+  board.notify(task.creator, end);
+  for (const lease of board.followers(id)) board.notify(lease, shortEnd(board, end));
+  board.drop("follows", id);
+  keepEnd(board, id, result === undefined ? [message, by] : [message, by, result]);
 }
 
 /** As it fits into a notice. */
-export function shortEnd(end: TaskEnd): TaskEnd {
-  if (end.result === undefined || bytesOfData(end.result) <= INLINE_BYTES_MAX) return end;
-  const { result: _, ...rest } = end;
-  return { ...rest, isLarge: true };
+export function shortEnd(board: Board, end: TaskEnd): TaskEnd {
+  const bytes = weigh(end.result);
+  const isInline = bytes <= INLINE_BYTES_MAX && !board.isFull;
+  board.count(end.message.length + (isInline ? bytes : 0));
+  return isInline || bytes === 0 ? end : { ...end, result: undefined, isLarge: true };
 }
 
 /** Takes back what it is to be woken for, and its place. */
-function stopWaiting(board: Board, id: string, { state, queue }: Stand): void {
-  const task = board.task(id);
-  if (task === undefined) return;
-  if (state === "delayed") board.wake(`due ${id}`, null);
-  else if (state === "running") return stopRunning(board, id, task);
-  else if (task.waitMs !== null) board.wake(`wait ${id}`, null);
+function stopWaiting(board: Board, { id, waitMs, limit }: Task, { state, queue }: Stand): void {
+  if (state === "delayed") return board.wake(board.alarmOf("due", id), null);
+  if (waitMs !== null) board.wake(board.alarmOf("wait", id), null);
   if (queue !== null) dequeue(board, id, queue);
-  if (task.limit === null) return;
-  if (state === "limited") board.delete(`limited ${task.limit.key}`, id);
-  if (state === "waiting") freePermit(board, task.limit.key);
+  if (limit === null) return;
+  if (state === "waiting") return freePermit(board, limit.key);
+  board.delete(`limited ${limit.key}`, id);
+  placePermitted(board, limit.key);
 }
 
 /** An attempt is over; whatever blocked it is nobody's concern any more. */
-function stopRunning(board: Board, id: string, { runMs }: Task): void {
-  if (runMs !== null) board.wake(`run ${id}`, null);
-  const message = `nobody waits for it any more: task ${id} is not at the worker that was blocked`;
-  for (const [blocker] of board.entries(`blockers ${id}`)) endEarly(board, blocker, { state: "cancelled", message });
+function stopRunning(board: Board, { id, runMs }: Task): void {
+  if (runMs !== null) board.wake(board.alarmOf("run", id), null);
+  for (const { blocker } of board.blockers(id)) {
+    const message = `nobody waits for it any more: task ${id} is not at the worker that was blocked`;
+    endEarly(board, blocker, { state: "cancelled", message });
+  }
 }
 
 /** Ends it wherever it is: its handler is to end, too. */
 export function endEarly(board: Board, id: string, ending: Ending): void {
-  const stand = board.stand(id);
+  revoke(board, board.stand(id), ending.message);
   endTask(board, id, ending);
-  if (stand?.state === "running") revoke(board, stand, ending.message);
 }
 
 /** Who removed what blocked another task is remembered. */
@@ -78,99 +75,74 @@ function endBlocking(board: Board, { id: blocker, state, by, message }: TaskEnd)
   const task = board.get("blocks", blocker) as string | undefined;
   if (task === undefined) return;
   board.delete("blocks", blocker);
-  board.delete(`blockers ${task}`, blocker);
+  const rest = board.blockers(task).filter((each) => each.blocker !== blocker);
+  board.set("blockers", task, rest.length === 0 ? undefined : rest);
   const what = state === "completed" ? "blocker.resolved" : "blocker.left";
-  board.note(what, { task, blocker, message: by === null ? message : `by ${by}` });
+  board.note(what, task, by, { blocker, message: by === null ? message : `by ${by}` });
 }
+
+type Failure = Pick<RequestOf<"task.fail">, "error" | "isFinal">;
 
 /** An attempt failed: another one follows, by another worker if there is one, unless it was the last. */
-export function failAttempt(board: Board, id: string, error: TaskError, isFinal: boolean): void {
-  const [task, stand] = [board.task(id), board.stand(id)];
-  if (task === undefined || stand === undefined) return;
+export function failAttempt(board: Board, task: Task, { error, isFinal }: Failure): void {
+  const { id } = task;
+  const stand = board.stand(id);
   const attempts = stand.attempts + 1;
-  const failure = { ...error, atMs: board.nowMs, worker: stand.worker ?? "" };
-  board.set("failures", id, [...board.failures(id), failure].slice(-FAILURES_MAX));
+  const failures = [...board.failures(id), { ...error, atMs: board.nowMs, worker: stand.worker ?? "" }];
+  board.set("failures", id, failures.slice(-FAILURES_MAX));
+  board.count(weigh(failures));
+  board.setStand(id, { ...stand, attempts });
   if (isFinal || attempts >= task.attemptsMax) {
-    board.set("stands", id, { ...stand, attempts });
     return endTask(board, id, { state: "dead", message: `attempt ${attempts} failed: ${error.message}` });
   }
-  stopRunning(board, id, task);
-  board.move(id, "task.returned", { attempts, avoids: stand.worker });
-  board.note("task.failed", { task: id, worker: stand.worker ?? "", message: error.message });
-  board.wake(`due ${id}`, Math.min(task.backoffMs * 2 ** (attempts - 1), BACKOFF_MAX_MS));
+  board.note("task.failed", id, stand.worker, { message: error.message });
+  takeBack(board, task, { avoids: stand.worker });
+  board.wakeAt(board.alarmOf("due", id), board.nowMs + backoffOf(task, attempts));
 }
 
-const BACKOFF_MAX_MS = 3_600_000;
-
-/** An attempt ended with its worker (TK5): the task goes on at once, before those that came later. */
-export function interruptClaim(board: Board, worker: string, { task: id, key, isVoid }: Claim): void {
-  const [task, stand] = [board.task(id), board.stand(id)];
-  if (isVoid || task === undefined || stand === undefined) {
-    if (key !== null) freePermit(board, key);
-    return;
-  }
-  const interruptions = stand.interruptions + 1;
-  if (interruptions <= board.limits.interruptionsMax) {
-    board.note("task.interrupted", { task: id, worker });
-    return giveBack(board, id, { interruptions });
-  }
-  board.set("stands", id, { ...stand, interruptions });
-  const message = `its worker ended ${interruptions} times while it ran, the last time ${worker}: it may be the cause`;
-  endTask(board, id, { state: "dead", message });
-  if (key !== null) freePermit(board, key);
+/** From a failure to the next attempt, milliseconds. */
+export function backoffOf({ backoffMs }: Task, attempts: number): number {
+  return Math.min(backoffMs * 2 ** Math.min(attempts - 1, DOUBLINGS_MAX), Math.max(backoffMs, BACKOFF_MAX_MS));
 }
 
-/** It keeps its permit. */
-function giveBack(board: Board, id: string, change: Partial<Stand>): void {
-  const task = board.task(id);
-  if (task === undefined) return;
-  stopRunning(board, id, task);
-  board.move(id, "task.returned", change);
-  place(board, id, task);
-  if (task.waitMs !== null && board.stand(id)?.state !== "running") board.wake(`wait ${id}`, task.waitMs);
+function takeBack(board: Board, task: Task, change: Partial<Stand>): void {
+  stopRunning(board, task);
+  board.move(task.id, "task.returned", change);
+}
+
+/** An attempt ended with its worker (TK5): the task keeps its permit and goes on at once, before those that came later. */
+export function interruptClaim(board: Board, claim: Claim): void {
+  if (claim.isVoid) return closeClaim(board, claim, "left");
+  const task = board.task(claim.task);
+  const interruptions = board.stand(task.id).interruptions + Number(!claim.isOffer);
+  if (interruptions > board.limits.interruptionsMax) return bury(board, claim, interruptions);
+  board.deleteClaim(claim);
+  board.note("task.interrupted", task.id, claim.worker);
+  takeBack(board, task, { interruptions });
+  place(board, task);
+  limitWait(board, task);
+}
+
+function bury(board: Board, claim: Claim, interruptions: number): void {
+  board.setStand(claim.task, { ...board.stand(claim.task), interruptions });
+  const message = `its worker ended ${interruptions} times while it ran, the last time ${claim.worker}: it may be the cause`;
+  endTask(board, claim.task, { state: "dead", message });
+  closeClaim(board, claim, "left");
 }
 
 /** Its worker does not want it now: that costs nothing. */
-export function releaseClaim(board: Board, worker: string, token: number, { task: id }: Claim): void {
-  const task = board.task(id);
-  board.note("task.released", { task: id, worker });
-  if (task !== undefined) stopRunning(board, id, task);
-  board.move(id, "task.returned", { avoids: worker });
-  closeClaim(board, worker, token);
-  admit(board, id);
+export function releaseClaim(board: Board, claim: Claim, avoids: string | null): void {
+  const task = board.task(claim.task);
+  board.note("task.released", task.id, claim.worker);
+  takeBack(board, task, avoids === null ? {} : { avoids });
+  closeClaim(board, claim, "left");
+  admit(board, task);
 }
 
 /** Nothing more that is said by the claim counts; its handler is told to end (TK2). */
-export function revoke(board: Board, { worker, token }: Stand, message: string): void {
-  const claim = worker === null || token === null ? undefined : board.claim(worker, token);
-  if (worker === null || token === null || claim === undefined) return;
-  board.set(`claims ${worker}`, String(token), { ...claim, isVoid: true });
-  board.tell(claim.lease, { type: "task.revoked", worker, token, message });
-}
-
-/** Removes ended tasks that are too many or too old. */
-function forgetEnded(board: Board): void {
-  const { endedMax, endedMs } = board.limits;
-  for (let rest = FORGOTTEN_MAX; rest > 0; rest -= 1) {
-    const id = board.first("ended");
-    if (id === undefined) return;
-    const isOld = board.nowMs - Number(board.get("ended", id)) >= endedMs;
-    if (!isOld && board.size("ended") <= endedMax) return;
-    forget(board, id);
-  }
-}
-
-/** One alarm is set as long as there are ended tasks. */
-export function forgetInTime(board: Board): void {
-  forgetEnded(board);
-  const id = board.first("ended");
-  if (id === undefined) return;
-  board.wake("forget", Math.max(0, Number(board.get("ended", id)) + board.limits.endedMs - board.nowMs));
-}
-
-function forget(board: Board, id: string): void {
-  const key = board.task(id)?.idempotencyKey ?? null;
-  if (key !== null) board.delete("keys", key);
-  for (const table of ["tasks", "stands", "ends", "ended", "failures", "progress"]) board.delete(table, id);
-  for (const [lease] of board.entries(`follows ${id}`)) board.delete(`follows ${id}`, lease);
+export function revoke(board: Board, { lease, token }: Stand, message: string): void {
+  const claim = lease === null || token === null ? undefined : board.claim(lease, token);
+  if (claim === undefined) return;
+  board.setClaim({ ...claim, isVoid: true });
+  board.notify(claim.lease, { type: "task.revoked", token: claim.token, message });
 }

@@ -6,10 +6,11 @@
  * type, for a type and a label, or for one worker, `avoided <type>` those that wait for
  * another worker than the one at which their tasks failed. `permits` counts by key the tasks that run or are next, `limited <key>` has those behind them.
  */
-import type { Board, Stand, Task, Worker } from "./board.js";
-import { type Demand, demandOf, isAble, isAnyAble } from "./crew.js";
+import type { Board, Worker } from "./board.js";
+import { type Demand, isAble, isAvoided } from "./crew.js";
 import { exactLabel, exactNeed } from "./fitting.js";
 import type { TaskLimit } from "./requests.js";
+import { NO_NEEDS, type Stand, type Task } from "./rows.js";
 
 interface Queue extends Demand {
   readonly priority: number;
@@ -17,34 +18,35 @@ interface Queue extends Demand {
   readonly isAgain: boolean;
 }
 
-function queueFor(task: Task, { avoids, token }: Stand): Queue {
-  return { ...demandOf(task, avoids), priority: task.priority, isAgain: token !== null };
+export function queueFor({ type, needs, cost, worker, priority }: Task, { avoids, token }: Stand): Queue {
+  return { type, needs, cost, worker, avoids, priority, isAgain: token !== null };
 }
 
+/** Names have no line breaks. */
 function textOf({ type, needs, cost, worker, avoids, priority, isAgain }: Queue): string {
-  return JSON.stringify([type, Object.entries(needs), cost, worker, avoids, priority, isAgain]);
+  const needed = needs === NO_NEEDS ? "{}" : JSON.stringify(needs);
+  return `${type}\n${needed}\n${worker ?? ""}\n${avoids ?? ""}\n${cost} ${priority} ${isAgain}`;
 }
 
 function tableOf({ type, needs, worker }: Queue): string {
   return worker === null ? `open ${type}\n${exactNeed(needs) ?? ""}` : `open\n${worker}`;
 }
 
-/** Where others wait for the same, nobody who could run it has room (TK3). */
-export function isQueued(board: Board, task: Task, stand: Stand): boolean {
-  return board.get("queueIds", textOf(queueFor(task, stand))) !== undefined;
+/** Its id; undefined if nobody waits in it. */
+export function findQueue(board: Board, queue: Queue): string | undefined {
+  return board.size("queueIds") === 0 ? undefined : (board.get("queueIds", textOf(queue)) as string | undefined);
 }
 
-export function enqueue(board: Board, id: string, task: Task, stand: Stand): void {
-  const queue = queueFor(task, stand);
-  const text = textOf(queue);
-  let queueId = board.get("queueIds", text) as string | undefined;
-  if (queueId === undefined) {
-    queueId = String(board.token());
-    board.set("queueIds", text, queueId);
-    board.set("queues", queueId, queue);
-    board.set(tableOf(queue), queueId, true);
-    if (queue.avoids !== null) board.set(`avoided ${queue.type}`, queueId, queue.avoids);
-  }
+export function openQueue(board: Board, queue: Queue): string {
+  const queueId = String(board.token());
+  board.set("queueIds", textOf(queue), queueId);
+  board.set("queues", queueId, queue);
+  board.set(tableOf(queue), queueId, true);
+  if (queue.avoids !== null) board.set(`avoided ${queue.type}`, queueId, queue.avoids);
+  return queueId;
+}
+
+export function enqueue(board: Board, id: string, queueId: string): void {
   board.set(`queue ${queueId}`, id, true);
   board.move(id, "task.queued", { queue: queueId });
 }
@@ -65,33 +67,31 @@ export function avoidedFor(board: Board, type: string): readonly string[] {
 }
 
 /** The most urgent task that the worker can run in so many slots; null for none. */
-export function nextTask(board: Board, id: string, worker: Worker, room: number): string | null {
+export function nextTask(board: Board, worker: Worker, room: number): string | null {
+  if (board.size("queues") === 0) return null;
   let next: string | null = null;
   let nextRank = Infinity;
-  for (const table of tablesFor(id, worker)) {
+  for (const table of tablesFor(worker)) {
+    if (board.size(table) === 0) continue;
     for (const [queueId] of board.entries(table)) {
       const queue = board.get("queues", queueId) as Queue;
-      if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, id, queue)) continue;
+      if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, worker.worker, queue)) continue;
       const task = board.first(`queue ${queueId}`) ?? "";
       // Both age alike: what is older by `ageingMs` is as urgent as what has a priority greater by 1.
-      const rank = (board.stand(task)?.dueMs ?? 0) - queue.priority * board.limits.ageingMs;
+      const rank = board.stand(task).dueMs - queue.priority * board.limits.ageingMs;
       if (rank < nextRank) [next, nextRank] = [task, rank];
     }
   }
   return next;
 }
 
-function* tablesFor(id: string, { types, capabilities }: Worker): Iterable<string> {
-  yield `open\n${id}`;
+function tablesFor({ worker, types, capabilities }: Worker): readonly string[] {
+  const tables = [`open\n${worker}`];
   for (const type of types) {
-    yield `open ${type}\n`;
-    for (const label in capabilities) yield `open ${type}\n${exactLabel(label, capabilities[label] ?? "")}`;
+    tables.push(`open ${type}\n`);
+    for (const label in capabilities) tables.push(`open ${type}\n${exactLabel(label, capabilities[label] ?? "")}`);
   }
-}
-
-/** Whoever failed at it lets others try, if there are any. */
-function isAvoided(board: Board, id: string, queue: Queue): boolean {
-  return queue.avoids === id && isAnyAble(board, queue, id);
+  return tables;
 }
 
 // Limits by key
@@ -110,11 +110,11 @@ export function givePermitBack(board: Board, key: string): void {
 }
 
 /** The task that is next with this key, and now has a permit; null for none. */
-export function nextPermitted(board: Board, key: string): string | null {
-  const next = board.first(`limited ${key}`);
-  const limit = next === undefined ? null : (board.task(next)?.limit ?? null);
-  if (next === undefined || limit === null || !takePermit(board, limit)) return null;
-  board.delete(`limited ${key}`, next);
+export function nextPermitted(board: Board, key: string): Task | null {
+  const id = board.first(`limited ${key}`);
+  const next = id === undefined ? null : board.task(id);
+  if (next === null || next.limit === null || !takePermit(board, next.limit)) return null;
+  board.delete(`limited ${key}`, next.id);
   return next;
 }
 

@@ -1,13 +1,16 @@
 /** Why the board refuses a request, and what to do instead. */
 import type { Refusal } from "../log-machine.js";
-import { bytesOfData } from "../plain-data.js";
-import type { Board, Worker } from "./board.js";
-import type { TaskWish, WorkerWish } from "./requests.js";
+import { type Board, weigh, type Worker } from "./board.js";
+import { describeNeed, missingLabel } from "./fitting.js";
+import { TASK_NAME_LENGTH_MAX, type WorkerWish } from "./requests.js";
+import type { Task } from "./rows.js";
 
 export type TaskRefusalCode =
   | "INVALID_NAME"
   | "UNKNOWN_TASK"
   | "UNKNOWN_WORKER"
+  | "UNKNOWN_CAPABILITY"
+  | "TOO_MANY_BLOCKERS"
   | "FOREIGN_WORKER"
   | "TOO_MANY_WORKERS"
   | "TOO_MANY_TASKS"
@@ -22,27 +25,28 @@ export interface TaskRefusal extends Refusal {
   readonly code: TaskRefusalCode;
 }
 
-const NAME_LENGTH_MAX = 512;
+/** Of one attempt, at a time. */
+const BLOCKERS_MAX = 16;
 
 function refuseName(field: string, name: string): TaskRefusal | null {
-  if (name !== "" && name.length <= NAME_LENGTH_MAX && !name.includes("\n")) return null;
-  const message = `${field} must have 1 to ${NAME_LENGTH_MAX} characters and no line break: got ${JSON.stringify(name.slice(0, 40))}`;
+  if (name !== "" && name.length <= TASK_NAME_LENGTH_MAX && !name.includes("\n")) return null;
+  const message = `${field} must have 1 to ${TASK_NAME_LENGTH_MAX} characters and no line break: got ${JSON.stringify(name.slice(0, 40))}`;
   return { code: "INVALID_NAME", message, details: { field } };
 }
 
-export function refuseWorker(board: Board, { worker, types }: WorkerWish): TaskRefusal | null {
+export function refuseWorker(board: Board, { worker, types, metadata }: WorkerWish): TaskRefusal | null {
   const wrong = [refuseName("worker", worker), ...types.map((type) => refuseName("types", type))];
-  const refusal = wrong.find((each) => each !== null);
-  if (refusal !== undefined) return refusal;
+  const refusal = wrong.find((each) => each !== null) ?? refuseValue(board, "metadata", metadata);
+  if (refusal !== null) return refusal;
   const former = board.worker(worker);
   if (former !== undefined && former.path !== board.asker.caller) {
     const message = `${worker} is registered by ${former.path}: give each worker an id of its own`;
     return { code: "FOREIGN_WORKER", message, details: { worker, path: former.path } };
   }
-  const { workersMax } = board.limits;
-  if (former !== undefined || board.size("workers") < workersMax) return null;
-  const message = `${workersMax} workers are registered, as many as may (workersMax): raise the limit at the host`;
-  return { code: "TOO_MANY_WORKERS", message, details: { workersMax } };
+  const { maxWorkers } = board.limits;
+  if (former !== undefined || board.size("workers") < maxWorkers) return null;
+  const message = `${maxWorkers} workers are registered, as many as may (maxWorkers): raise the limit at the host`;
+  return { code: "TOO_MANY_WORKERS", message, details: { maxWorkers } };
 }
 
 export function unknownWorker(worker: string): TaskRefusal {
@@ -55,54 +59,84 @@ export function unknownTask(id: string): TaskRefusal {
   return { code: "UNKNOWN_TASK", message, details: { id } };
 }
 
-export function refuseTask(board: Board, { id, type, input, idempotencyKey }: TaskWish): TaskRefusal | null {
-  const { tasksMax } = board.limits;
-  const refusal =
+export function refuseTask(board: Board, { id, type, input, idempotencyKey }: Task): TaskRefusal | null {
+  return (
     refuseName("id", id) ??
     refuseName("type", type) ??
     (idempotencyKey === null ? null : refuseName("idempotencyKey", idempotencyKey)) ??
-    refuseValue(board, "input", input);
-  if (refusal !== null || board.size("tasks") - board.size("ended") < tasksMax) return refusal;
+    refuseValue(board, "input", input) ??
+    refuseMore(board)
+  );
+}
+
+export function refuseBlocker(board: Board, id: string): TaskRefusal | null {
+  if (board.blockers(id).length < BLOCKERS_MAX) return null;
+  const message = `task ${id} has ${BLOCKERS_MAX} blockers, as many as it may: wait until one is resolved`;
+  return { code: "TOO_MANY_BLOCKERS", message, details: { id } };
+}
+
+export function refuseMore(board: Board): TaskRefusal | null {
+  const { tasksMax } = board.limits;
+  if (board.size("tasks") - board.size("ends") < tasksMax) return null;
   const message = `${tasksMax} tasks have not ended, as many as may be (tasksMax): create this one later, or raise the limit at the host`;
   return { code: "TOO_MANY_TASKS", message, details: { tasksMax } };
 }
 
 /** What is larger is kept elsewhere, and named. */
 export function refuseValue(board: Board, field: string, value: unknown): TaskRefusal | null {
-  const { valueBytesMax } = board.limits;
-  const bytes = value === undefined ? 0 : bytesOfData(value);
+  return refuseBytes(field, weigh(value), board.limits);
+}
+
+export function refuseBytes(
+  field: string,
+  bytes: number,
+  { valueBytesMax }: { readonly valueBytesMax: number },
+): TaskRefusal | null {
   if (bytes <= valueBytesMax) return null;
   const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and hand over its name`;
   return { code: "TOO_LARGE", message, details: { field, bytes, valueBytesMax } };
 }
 
 /** Only a worker that could be given it gets it. */
-export function refuseNamedWorker(board: Board, { worker: id, type }: TaskWish): TaskRefusal | null {
+export function refuseNamedWorker(board: Board, task: Task): TaskRefusal | null {
+  const { worker: id, type } = task;
   if (id === null) return null;
   const worker = board.worker(id);
   if (worker === undefined) {
     const message = `no worker ${id} is registered: see who is by workers()`;
     return { code: "UNKNOWN_WORKER", message, details: { worker: id } };
   }
-  if (worker.types.includes(type)) return null;
-  const message = `worker ${id} has no handler for ${type}, only for ${worker.types.join(", ")}`;
+  if (!worker.isPulling && worker.types.includes(type)) return refuseClaimant(worker, task);
+  const instead = worker.isPulling ? "it takes its tasks by hand" : `only for ${worker.types.join(", ")}`;
+  const message = `worker ${id} has no handler for ${type}, ${instead}`;
   return { code: "NO_HANDLER", message, details: { worker: id, type } };
 }
 
-export function refuseClaimant(id: string, worker: Worker, why: string): TaskRefusal {
-  const message = `worker ${worker.worker} cannot run task ${id}: ${why}`;
-  return { code: "NOT_ABLE", message, details: { id, worker: worker.worker } };
+export function refuseClaimant(worker: Worker, task: Task): TaskRefusal | null {
+  const why = whyNot(worker, task);
+  if (why === null) return null;
+  const message = `worker ${worker.worker} cannot run task ${task.id}: ${why}`;
+  return { code: "NOT_ABLE", message, details: { id: task.id, worker: worker.worker } };
 }
 
-export function refuseFull({ worker, slots }: Worker, cost: number, used: number): TaskRefusal {
+function whyNot({ worker, types, capabilities, slots }: Worker, task: Task): string | null {
+  if (task.worker !== null && task.worker !== worker) return `it is for ${task.worker}`;
+  if (!types.includes(task.type)) return `its type is ${task.type}, and the worker takes ${types.join(", ")}`;
+  if (task.cost > slots) return `it takes ${task.cost} slots, and the worker has ${slots}`;
+  const label = missingLabel(capabilities, task.needs);
+  return label === null ? null : `it needs ${describeNeed(label, task.needs[label] ?? true)}`;
+}
+
+export function refuseFull({ worker, slots }: Worker, cost: number, used: number): TaskRefusal | null {
+  if (used + cost <= slots) return null;
   const message = `worker ${worker} has ${slots - used} of ${slots} slots free, and the task takes ${cost}: end another one first`;
   return { code: "NO_ROOM", message, details: { worker, slots, used, cost } };
 }
 
 /** Nobody but the present owner says how a task ended (TK2). */
-export function staleToken(worker: string, token: number): TaskRefusal {
-  const message = `worker ${worker} has nothing with token ${token}: its claim has ended, and what it did since does not count`;
-  return { code: "STALE_TOKEN", message, details: { worker, token } };
+export function staleToken(token: number): TaskRefusal {
+  const message = `this process has no claim with token ${token}: that has ended, or is another one's, and nothing that is said by it counts`;
+  return { code: "STALE_TOKEN", message, details: { token } };
 }
 
 export function notEnded(id: string, state: string): TaskRefusal {

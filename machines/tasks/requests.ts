@@ -6,6 +6,14 @@
  * `task.ended`. Inputs and results above `INLINE_BYTES_MAX` are not in notices: they are asked for by `task.read`.
  */
 import type { Refusal } from "../log-machine.js";
+import type {
+  TaskDescription,
+  TaskError,
+  TasksStats,
+  TaskSummary,
+  TrailEntry,
+  WorkerDescription,
+} from "./descriptions.js";
 import type { Capabilities, Needs } from "./fitting.js";
 import type { TaskState } from "./task.js";
 
@@ -15,11 +23,15 @@ export interface TaskLimit {
   readonly max: number;
 }
 
-export interface TaskWish {
+/** What is left out has its default. */
+export interface TaskWish extends Partial<TaskTerms> {
   readonly id: string;
   /** Selects the worker's handler. */
   readonly type: string;
-  readonly input?: unknown;
+}
+
+export interface TaskTerms {
+  readonly input: unknown;
   readonly needs: Needs;
   /** Capabilities that are taken if a free worker has them. */
   readonly prefers: Needs;
@@ -40,6 +52,7 @@ export interface TaskWish {
   readonly worker: string | null;
   /** Of two tasks with the same key the second is the first. */
   readonly idempotencyKey: string | null;
+  readonly ifUnrunnable: "wait" | "refuse";
 }
 
 export interface WorkerWish {
@@ -53,34 +66,48 @@ export interface WorkerWish {
 }
 
 export interface ClaimName {
-  readonly worker: string;
   readonly token: number;
 }
 
-export interface TaskError {
-  readonly message: string;
-  /** Of the error, if it had one. */
-  readonly code?: string;
+export interface PageWish {
+  readonly offset: number;
+  readonly limit: number;
+}
+
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly hasMore: boolean;
+}
+
+export interface TrailPage {
+  readonly entries: readonly TrailEntry[];
+  /** All up to this number were looked at. */
+  readonly last: number;
 }
 
 export type TaskRequest =
+  /** Decided in order, as many as one record holds. */
+  | { readonly type: "batch"; readonly requests: readonly TaskRequest[] }
   | ({ readonly type: "worker.register" } & WorkerWish)
   | { readonly type: "worker.update"; readonly worker: string; readonly capabilities: Capabilities }
   | { readonly type: "worker.unregister"; readonly worker: string }
   /** A pulling worker wants so many tasks more; less than none takes that back. */
   | { readonly type: "worker.ask"; readonly worker: string; readonly count: number }
-  | { readonly type: "worker.list"; readonly limit: number }
+  | ({ readonly type: "worker.list" } & PageWish)
+  | { readonly type: "worker.describe"; readonly worker: string }
   | { readonly type: "task.create"; readonly task: TaskWish }
   /** Has the client told how it ends. */
   | { readonly type: "task.follow"; readonly id: string }
   | { readonly type: "task.describe"; readonly id: string }
-  | { readonly type: "task.list"; readonly state: TaskState | null; readonly limit: number }
+  | ({ readonly type: "task.list"; readonly state: TaskState | null } & PageWish)
   | { readonly type: "task.read"; readonly id: string; readonly what: "input" | "result" }
   | { readonly type: "task.claim"; readonly worker: string; readonly id: string }
+  /** Takes up an offer. */
+  | ({ readonly type: "task.begin" } & ClaimName)
   | ({ readonly type: "task.complete"; readonly result?: unknown } & ClaimName)
   | ({ readonly type: "task.fail"; readonly error: TaskError; readonly isFinal: boolean } & ClaimName)
-  /** Gives it back: this attempt does not count. */
-  | ({ readonly type: "task.release" } & ClaimName)
+  /** Gives it back: this attempt does not count. What is declined goes to another worker, if there is one. */
+  | ({ readonly type: "task.release"; readonly isDeclined: boolean } & ClaimName)
   | ({ readonly type: "task.progress"; readonly progress: unknown } & ClaimName)
   | { readonly type: "task.cancel"; readonly id: string; readonly reason: string }
   /** It is done, without a worker or whatever that does. */
@@ -89,6 +116,7 @@ export type TaskRequest =
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
   | { readonly type: "task.stats" }
+  | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
   | {
       readonly type: "trail.read";
       readonly after: number;
@@ -109,15 +137,20 @@ export interface Assignment {
   readonly attempt: number;
   readonly input?: unknown;
   /** The input is to be read. */
-  readonly isLarge: boolean;
+  readonly isLarge?: true | undefined;
+  /** The handler is not to begin before `task.begin` is answered. */
+  readonly isOffer?: true | undefined;
 }
 
 export interface TaskEnd {
+  readonly type: "task.ended";
   readonly id: string;
+  /** How often the task was redriven before. */
+  readonly round: number;
   readonly state: Extract<TaskState, "completed" | "dead" | "cancelled" | "expired">;
   readonly result?: unknown;
   /** The result is to be read. */
-  readonly isLarge: boolean;
+  readonly isLarge?: true;
   /** For people: why it was not completed. */
   readonly message: string;
   /** The worker that completed it, or the path of the node that said so; null if it was not completed. */
@@ -128,132 +161,56 @@ export type TaskNotice =
   | { readonly type: "task.assigned"; readonly assignment: Assignment }
   /** The claim is void: the handler is to end, and to say so. */
   | ({ readonly type: "task.revoked"; readonly message: string } & ClaimName)
-  | ({ readonly type: "task.ended" } & TaskEnd)
-  | { readonly type: "trail.grown" };
+  | TaskEnd
+  /** Another process at the same path has registered by this id. */
+  | { readonly type: "worker.replaced"; readonly worker: string }
+  /** The first entries after `after` that begin with `what`. */
+  | ({ readonly type: "trail.grown"; readonly what: string; readonly after: number } & TrailPage)
+  | { readonly type: "batch"; readonly notices: readonly TaskNotice[] };
 
 export type TaskAnswer =
-  | { readonly type: "worker.registered" }
-  | { readonly type: "worker.unregistered" }
-  | { readonly type: "worker.asked" }
-  | { readonly type: "worker.listed"; readonly workers: readonly WorkerDescription[]; readonly total: number }
-  | {
-      readonly type: "task.created";
-      readonly id: string;
-      /** False if there was one with this id or idempotency key. */
-      readonly isNew: boolean;
-      /** Why no worker in the tree can run it; null if one can. */
-      readonly obstacle: string | null;
-    }
+  /** The outcomes of the first requests, and what these gave to the client's own workers. */
+  | { readonly type: "batch"; readonly outcomes: readonly TaskOutcome[]; readonly assignments: readonly Assignment[] }
+  | { readonly type: "worker.registered"; readonly claimTimeoutMs: number }
+  | { readonly type: "worker.noted" }
+  | ({ readonly type: "worker.listed" } & Page<WorkerDescription>)
+  | { readonly type: "worker.described"; readonly worker: WorkerDescription | null }
+  /** `obstacle`: why no worker in the tree can run it. */
+  | { readonly type: "task.created"; readonly obstacle?: string }
+  /** There is one with this id or idempotency key. */
+  | { readonly type: "task.known"; readonly id: string }
   /** `end` is null as long as it has not ended. */
-  | { readonly type: "task.followed"; readonly end: TaskEnd | null }
+  | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null }
   | { readonly type: "task.described"; readonly task: TaskDescription }
-  | { readonly type: "task.listed"; readonly tasks: readonly TaskSummary[]; readonly total: number }
+  | ({ readonly type: "task.listed" } & Page<TaskSummary>)
   | { readonly type: "task.value"; readonly value?: unknown }
   | { readonly type: "task.claimed"; readonly assignment: Assignment }
   /** Somebody else has it, or it has ended, or is not due. */
   | { readonly type: "task.taken"; readonly state: TaskState; readonly worker: string | null }
-  /** `isVoid`: the claim was revoked before, and nothing of it counts. */
-  | { readonly type: "claim.closed"; readonly isVoid: boolean }
-  | { readonly type: "task.noted" }
+  | { readonly type: "claim.noted" }
+  /** The claim was revoked before, and nothing of it counts. */
+  | { readonly type: "claim.void" }
   | { readonly type: "task.cancelled"; readonly state: TaskState }
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
   | { readonly type: "task.counted"; readonly stats: TasksStats }
-  /** `last`: all up to this number were looked at. */
-  | { readonly type: "trail.entries"; readonly entries: readonly TrailEntry[]; readonly last: number };
+  | { readonly type: "trail.confirmed"; readonly last: number }
+  | ({ readonly type: "trail.entries" } & TrailPage);
 
 export type RequestOf<Type extends TaskRequest["type"]> = Extract<TaskRequest, { readonly type: Type }>;
 
 export type TaskOutcome = TaskAnswer | { readonly refusal: Refusal };
 
-export interface TaskSummary {
-  readonly id: string;
-  readonly type: string;
-  readonly state: TaskState;
-  /** When it came into this state, milliseconds since 1970. */
-  readonly sinceMs: number;
-  /** Who runs it, or ran it last. */
-  readonly worker: string | null;
-}
-
-export interface TaskDescription extends TaskSummary {
-  /** One sentence: why it is in this state, and what would change that. */
-  readonly explanation: string;
-  readonly createdMs: number;
-  /** The node that created it, if known. */
-  readonly by: string | null;
-  readonly priority: number;
-  readonly cost: number;
-  readonly needs: Needs;
-  /** Failed ones. */
-  readonly attempts: number;
-  readonly attemptsMax: number;
-  /** Attempts that ended with their worker. */
-  readonly interruptions: number;
-  readonly progress?: unknown;
-  /** The latest failures, oldest first. */
-  readonly failures: readonly TaskFailure[];
-}
-
-export interface TaskFailure extends TaskError {
-  readonly atMs: number;
-  readonly worker: string;
-}
-
-export interface WorkerDescription {
-  readonly id: string;
-  /** Of its node, if known. */
-  readonly path: string | null;
-  readonly types: readonly string[];
-  readonly capabilities: Capabilities;
-  readonly metadata?: unknown;
-  readonly slots: number;
-  /** Slots in use. */
-  readonly used: number;
-  readonly sinceMs: number;
-  readonly completed: number;
-  readonly failed: number;
-  /** `failing`: nothing but failures, three or more, since it completed something; `full`: no slot is free. */
-  readonly health: "ready" | "full" | "failing";
-}
-
-/** The board in numbers. */
-export interface TasksStats {
-  /** How many are in each state. */
-  readonly tasks: Readonly<Record<TaskState, number>>;
-  /** Those that wait for a worker that is not there: no worker can run them. */
-  readonly unrunnable: number;
-  /** How long the oldest one has waited for a worker, milliseconds. */
-  readonly longestWaitMs: number;
-  readonly workers: number;
-  /** Of all workers. */
-  readonly slots: number;
-  /** Slots in use. */
-  readonly used: number;
-}
-
-/** One operation of the board's: who did what, and when. */
-export interface TrailEntry {
-  /** Grows from one to the next. */
-  readonly number: number;
-  readonly atMs: number;
-  /** As `task.created`. */
-  readonly what: string;
-  /** The path of the node that asked for it; null for the board itself. */
-  readonly by: string | null;
-  readonly task?: string;
-  readonly worker?: string;
-  /** The task that is to remove what blocks `task`. */
-  readonly blocker?: string;
-  readonly message?: string;
-}
-
 export interface TasksOptions {
   /** Workers that are registered at a time. @default 10_000 */
-  readonly workersMax?: number;
+  readonly maxWorkers?: number;
+  /** How long a worker's `claim` waits for the board's answer, milliseconds. @default 5_000 */
+  readonly claimTimeoutMs?: number;
+  /** How long a pushed task waits for room at its worker before it expires, milliseconds. @default 10_000 */
+  readonly pushTimeoutMs?: number;
   /** Tasks that have not ended. @default 100_000 */
   readonly tasksMax?: number;
-  /** The largest input or result. @default 65_536 */
+  /** The largest input, result or progress; 262_144 at most. @default 65_536 */
   readonly valueBytesMax?: number;
   /** How long a task waits to be as urgent as one with a priority that is greater by 1, milliseconds. @default 60_000 */
   readonly ageingMs?: number;
@@ -263,9 +220,17 @@ export interface TasksOptions {
   readonly endedMs?: number;
   /** @default 10_000 */
   readonly endedMax?: number;
-  /** Decisions whose operations are in the trail; 0 for none. @default 10_000 */
+  /** Entries that the trail keeps; 0 for no trail. @default 50_000 */
   readonly trailMax?: number;
+  /** How long it keeps them, milliseconds. @default 604_800_000, a week */
+  readonly trailMs?: number;
 }
 
 /** What notices hold of an input or a result. */
 export const INLINE_BYTES_MAX = 1_024;
+/** The most that `valueBytesMax` may be: a record holds it beside all else. */
+export const VALUE_BYTES_LIMIT = 262_144;
+/** After so much a page of a list or of the trail ends. */
+export const PAGE_BYTES_MAX = 49_152;
+/** Of ids, types, keys and labels. */
+export const TASK_NAME_LENGTH_MAX = 512;

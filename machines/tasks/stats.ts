@@ -1,25 +1,16 @@
 /** The board in numbers. */
-import type { Board, Load, Stand, Worker } from "./board.js";
-import { type Demand, isAnyAble } from "./crew.js";
-import type { TasksStats } from "./requests.js";
-import type { TaskState } from "./task.js";
-
-const STATES: readonly TaskState[] = [
-  "delayed",
-  "limited",
-  "waiting",
-  "running",
-  "completed",
-  "dead",
-  "cancelled",
-  "expired",
-];
+import type { Board, Load, Worker } from "./board.js";
+import type { Demand } from "./crew.js";
+import type { TasksStats } from "./descriptions.js";
+import { findObstacle } from "./obstacles.js";
+import { type StandRow, toStand } from "./rows.js";
+import { TASK_STATES, type TaskState } from "./task.js";
 
 export function statsOf(board: Board): TasksStats {
-  const tasks = Object.fromEntries(STATES.map((state) => [state, 0])) as Record<TaskState, number>;
+  const tasks = Object.fromEntries(TASK_STATES.map((state) => [state, 0])) as Record<TaskState, number>;
   let oldestMs = board.nowMs;
   for (const [, value] of board.entries("stands")) {
-    const { state, dueMs } = value as Stand;
+    const { state, dueMs } = toStand(value as StandRow);
     tasks[state] += 1;
     if (state === "waiting" && dueMs < oldestMs) oldestMs = dueMs;
   }
@@ -38,9 +29,7 @@ function slotsOf(board: Board): Pick<TasksStats, "slots" | "used"> {
 function countUnrunnable(board: Board): number {
   let count = 0;
   for (const [id, value] of board.entries("queues")) {
-    const demand = value as Demand;
-    const isGone = demand.worker !== null && board.worker(demand.worker) === undefined;
-    if (isGone || !isAnyAble(board, demand, null)) count += board.size(`queue ${id}`);
+    if (findObstacle(board, value as Demand) !== null) count += board.size(`queue ${id}`);
   }
   return count;
 }

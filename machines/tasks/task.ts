@@ -77,3 +77,5 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
 });
 
 export const taskTable = lifecycleTable<TaskState, TaskEvent["type"]>(taskMachine);
+
+export const TASK_STATES = Object.keys(taskTable) as readonly TaskState[];

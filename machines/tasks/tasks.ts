@@ -5,43 +5,37 @@
  * TK2. Only the owner's token says how an attempt ended. What a former owner says changes nothing.
  * TK3. No task waits while a worker that can run it has room for it.
  * TK4. No more tasks with one key run than may, not even for a moment: a place is free when the handler has ended.
- * TK5. An attempt that ends with its worker does not count as failed; how often that may happen has a limit of its own.
+ * TK5. An attempt that ends with its worker does not count as failed; how often that may happen has a limit of its own. From the second
+ *      time on it counts only if the worker had said that it begins: many that die together would use the limit up by doing nothing.
  * TK6. Every task ends, or the board says what it waits for.
+ * TK7. A decision fits into a record, however many tasks it concerns: the rest follows by an alarm, or is asked for again.
  */
 import type { Decision, Effects, LogMachine } from "../log-machine.js";
-import { claimByHand, ownWorker, settle } from "./attempts.js";
+import { ring } from "./alarms.js";
+import { claimByHand, ownWorker, report, settle } from "./attempts.js";
 import { reportBlocker } from "./blockers.js";
-import { Board, type Stand, type TasksLimits } from "./board.js";
-import { admit, fill } from "./claims.js";
-import { cancelTask, createTask, redriveTask, resolveTask } from "./creation.js";
-import { endTask, failAttempt, forgetInTime, revoke, shortEnd } from "./ends.js";
-import { describeTask, describeWorker, summaryOf } from "./explaining.js";
-import { statsOf } from "./stats.js";
+import { Board, type TasksLimits } from "./board.js";
+import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./creation.js";
+import { describeTask, describeWorker } from "./explaining.js";
+import { listTasks, listWorkers } from "./lists.js";
 import { refuseWorker, unknownTask, unknownWorker } from "./refusals.js";
-import type {
-  RequestOf,
-  TaskAnswer,
-  TaskNotice,
-  TaskOutcome,
-  TaskRequest,
-  TasksOptions,
-  TaskSummary,
-} from "./requests.js";
-import { keepTrail, readTrail } from "./trail.js";
+import type { RequestOf, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
+import { statsOf } from "./stats.js";
+import { confirmTrail, keepTrail, readTrail } from "./trail.js";
 import { ask, endLease, register, unregister, updateWorker } from "./workers.js";
 
-type Outcome = TaskOutcome;
-type Of<Type extends TaskRequest["type"]> = RequestOf<Type>;
-
 const DEFAULTS: TasksLimits = {
-  workersMax: 10_000,
+  maxWorkers: 10_000,
+  claimTimeoutMs: 5_000,
+  pushTimeoutMs: 10_000,
   tasksMax: 100_000,
   valueBytesMax: 65_536,
   ageingMs: 60_000,
   interruptionsMax: 5,
   endedMs: 3_600_000,
   endedMax: 10_000,
-  trailMax: 10_000,
+  trailMax: 50_000,
+  trailMs: 604_800_000,
 };
 
 const HOST = { lease: "", caller: null };
@@ -69,28 +63,17 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   };
 }
 
+/** Each client gets one notice for all that concerns it. */
 function effectsOf(board: Board): Effects<TaskNotice> {
-  keepTrail(board, board.notes);
+  keepTrail(board);
+  for (const [lease, notices] of board.news) if (notices.length > 0) board.tell(lease, { type: "batch", notices });
   return board.effects;
 }
 
-function answer(board: Board, request: TaskRequest): Outcome {
+function answer(board: Board, request: TaskRequest): TaskOutcome {
   switch (request.type) {
-    case "worker.register": {
-      const refusal = refuseWorker(board, request);
-      if (refusal !== null) return { refusal };
-      const { type: _, ...wish } = request;
-      register(board, wish);
-      return { type: "worker.registered" };
-    }
-    case "worker.update":
-    case "worker.unregister":
-    case "worker.ask":
-      return changeWorker(board, request);
-    case "worker.list": {
-      const found = firstKeys(board, "workers", request.limit).flatMap((id) => describeWorker(board, id) ?? []);
-      return { type: "worker.listed", workers: found, total: board.size("workers") };
-    }
+    case "batch":
+      return answerBatch(board, request.requests);
     case "task.create":
       return createTask(board, request.task);
     case "task.claim":
@@ -98,59 +81,83 @@ function answer(board: Board, request: TaskRequest): Outcome {
     case "task.complete":
     case "task.fail":
     case "task.release":
-    case "task.progress":
       return settle(board, request);
+    case "task.begin":
+    case "task.progress":
+      return report(board, request);
     case "task.block":
       return reportBlocker(board, request);
     case "task.list":
-      return list(board, request);
+      return listTasks(board, request);
     case "task.stats":
       return { type: "task.counted", stats: statsOf(board) };
+    case "worker.register":
+      return addWorker(board, request);
+    case "worker.update":
+    case "worker.unregister":
+    case "worker.ask":
+      return changeWorker(board, request);
+    case "worker.list":
+      return listWorkers(board, request);
+    case "worker.describe":
+      return { type: "worker.described", worker: describeWorker(board, request.worker) };
     case "trail.read":
       return readTrail(board, request);
+    case "trail.confirm":
+      return confirmTrail(board, request);
     default:
       return ofTask(board, request);
   }
 }
 
-function firstKeys(board: Board, table: string, limit: number): readonly string[] {
-  const keys: string[] = [];
-  for (const [key] of board.entries(table)) {
-    if (keys.length >= limit) break;
-    keys.push(key);
+/** Whatever refuses a request does so before it changes anything. The next task comes with the answer to the last one's end. */
+function answerBatch(board: Board, requests: readonly TaskRequest[]): TaskAnswer {
+  const outcomes: TaskOutcome[] = [];
+  for (const request of requests) {
+    outcomes.push(answer(board, request));
+    if (board.isFull) break; // TK7
   }
-  return keys;
+  const own = board.news.get(board.asker.lease) ?? [];
+  const rest = own.filter(({ type }) => type !== "task.assigned");
+  board.news.set(board.asker.lease, rest);
+  const assignments = own.filter((notice) => notice.type === "task.assigned").map(({ assignment }) => assignment);
+  return { type: "batch", outcomes, assignments };
 }
 
-// Workers
+function addWorker(board: Board, request: RequestOf<"worker.register">): TaskOutcome {
+  const { type: _, ...wish } = request;
+  const refusal = refuseWorker(board, wish);
+  if (refusal !== null) return { refusal };
+  register(board, wish);
+  return { type: "worker.registered", claimTimeoutMs: board.limits.claimTimeoutMs };
+}
 
-function changeWorker(board: Board, request: Of<"worker.update" | "worker.unregister" | "worker.ask">): Outcome {
+function changeWorker(
+  board: Board,
+  request: RequestOf<"worker.update" | "worker.unregister" | "worker.ask">,
+): TaskOutcome {
   const worker = ownWorker(board, request.worker);
   if (worker === null) return { refusal: unknownWorker(request.worker) };
-  if (request.type === "worker.update") updateWorker(board, request.worker, worker, request.capabilities);
-  else if (request.type === "worker.ask") ask(board, request.worker, request.count);
-  else unregister(board, request.worker, worker);
-  return { type: request.type === "worker.unregister" ? "worker.unregistered" : "worker.asked" };
+  if (request.type === "worker.update") updateWorker(board, worker, request.capabilities);
+  else if (request.type === "worker.ask") ask(board, worker, request.count);
+  else unregister(board, worker);
+  return { type: "worker.noted" };
 }
 
-type OfTask = Of<"task.follow" | "task.describe" | "task.read" | "task.cancel" | "task.resolve" | "task.redrive">;
+type OfTask = RequestOf<
+  "task.follow" | "task.describe" | "task.read" | "task.cancel" | "task.resolve" | "task.redrive"
+>;
 
-function ofTask(board: Board, request: OfTask): Outcome {
+function ofTask(board: Board, request: OfTask): TaskOutcome {
   const { id } = request;
-  const [task, stand] = [board.task(id), board.stand(id)];
-  if (task === undefined || stand === undefined) return { refusal: unknownTask(id) };
+  if (!board.has(id)) return { refusal: unknownTask(id) };
   switch (request.type) {
     case "task.describe":
-      return { type: "task.described", task: describeTask(board, id, task, stand) };
-    case "task.read": {
-      const value = request.what === "input" ? task.input : board.end(id)?.result;
-      return { type: "task.value", ...(value !== undefined && { value }) };
-    }
-    case "task.follow": {
-      const end = board.end(id);
-      if (end === undefined) board.set(`follows ${id}`, board.asker.lease, true);
-      return { type: "task.followed", end: end === undefined ? null : shortEnd(end) };
-    }
+      return { type: "task.described", task: describeTask(board, id) };
+    case "task.read":
+      return { type: "task.value", value: request.what === "input" ? board.task(id).input : board.end(id)?.result };
+    case "task.follow":
+      return followTask(board, id);
     case "task.cancel":
       return cancelTask(board, id, request.reason);
     case "task.resolve":
@@ -158,44 +165,4 @@ function ofTask(board: Board, request: OfTask): Outcome {
     default:
       return redriveTask(board, id);
   }
-}
-
-function list(board: Board, { state, limit }: Of<"task.list">): Outcome {
-  const tasks: TaskSummary[] = [];
-  for (const [id, value] of board.entries("stands")) {
-    const [task, stand] = [board.task(id), value as Stand];
-    if (tasks.length >= limit) break;
-    if (task !== undefined && (state === null || stand.state === state)) tasks.push(summaryOf(task, id, stand));
-  }
-  return { type: "task.listed", tasks, total: board.size("stands") };
-}
-
-// Alarms
-
-function ring(board: Board, key: string): void {
-  const end = key.indexOf(" ");
-  const [what, id] = end === -1 ? [key, ""] : [key.slice(0, end), key.slice(end + 1)];
-  const stand = board.stand(id);
-  if (what === "forget") forgetInTime(board);
-  else if (what === "left") endLease(board, id);
-  else if (what === "fill") fill(board, id);
-  else if (stand === undefined) return;
-  else if (what === "due") admit(board, id);
-  else if (what === "wait") expire(board, id);
-  else timeOut(board, id, stand);
-}
-
-/** It waited for too long: whatever it waited for is told. */
-function expire(board: Board, id: string): void {
-  const [task, stand] = [board.task(id), board.stand(id)];
-  if (task === undefined || stand === undefined) return;
-  const { explanation } = describeTask(board, id, task, stand);
-  endTask(board, id, { state: "expired", message: `it waited for ${task.waitMs} ms: ${explanation}` });
-}
-
-/** Its handler is to end; until it has, others with its key wait (TK4). */
-function timeOut(board: Board, id: string, stand: Stand): void {
-  const message = `it took longer than ${board.task(id)?.runMs} ms`;
-  revoke(board, stand, message);
-  failAttempt(board, id, { message }, false);
 }

@@ -1,78 +1,137 @@
 /**
- * Who did what and when: a trail of the board's operations that outlives whatever they were about.
+ * Who did what and when: a trail of the board's operations. It is state, not history of the log, so that it outlives both the log's
+ * compaction and the tasks that it is about.
  *
- * `trail` leads from the number of a stretch's first entry to itself, `trail <first>` has the stretch: by number of each decision's first
- * entry what it did. Whoever reads from somewhere on looks through one stretch only. `trail readers` are told once that there is more.
+ * Entries are numbered without gaps. `trail` has the entries of one decision under the number of the first, `trail span` which numbers
+ * are kept, `trail readers` who waits for more, `witnesses` how far each sink has got.
  */
+import { bytesOfData } from "../plain-data.js";
 import type { Board } from "./board.js";
-import type { RequestOf, TaskOutcome, TrailEntry } from "./requests.js";
+import type { TrailEntry } from "./descriptions.js";
+import { PAGE_BYTES_MAX, type RequestOf, type TaskOutcome, type TrailPage } from "./requests.js";
+import type { NoteRow } from "./rows.js";
 
-/** Into which the trail is parted. */
-const STRETCHES = 16;
-
-/** Keeps what one decision did, and forgets what is too old. */
-export function keepTrail(board: Board, entries: readonly TrailEntry[]): void {
-  const { trailMax } = board.limits;
-  const [first] = entries;
-  if (first === undefined || trailMax === 0) return;
-  const stretches = Array.from(board.entries("trail"), ([key]) => key);
-  let stretch = stretches.at(-1);
-  if (stretch === undefined || board.size(`trail ${stretch}`) >= trailMax / STRETCHES) {
-    stretch = String(first.number);
-    board.set("trail", stretch, first.number);
-    stretches.push(stretch);
-  }
-  board.set(`trail ${stretch}`, String(first.number), entries);
-  if (stretches.length > STRETCHES) shorten(board, stretches[0] ?? "");
-  for (const [key, reader] of board.entries("trail readers")) tellOf(board, key, reader as TrailReader, entries);
-}
+type Stretch = readonly [atMs: number, by: string | null, notes: readonly NoteRow[]];
+type Span = readonly [first: number, next: number];
 
 interface TrailReader {
   readonly lease: string;
   readonly what: string;
+  /** Nothing after this number was for it. */
+  readonly after: number;
 }
 
-function tellOf(board: Board, key: string, { lease, what }: TrailReader, entries: readonly TrailEntry[]): void {
-  if (!entries.some((entry) => entry.what.startsWith(what))) return;
-  board.delete("trail readers", key);
-  board.tell(lease, { type: "trail.grown" });
+/** Stretches that one decision forgets beyond those that make room for its own. */
+const SHORTENED_MAX = 256;
+/** Entries that come with a notice. */
+const TOLD_ENTRIES_MAX = 4;
+
+/** Keeps what one decision did, and forgets what is too much. */
+export function keepTrail(board: Board): void {
+  const { notes, limits } = board;
+  if (notes.length === 0) return;
+  const [first, next] = spanOf(board) ?? firstSpan(board);
+  board.set("trail", String(next), [board.nowMs, board.asker.caller, notes] satisfies Stretch);
+  shorten(board, [first, next + notes.length]);
+  if (first === next) board.wakeAt("trail", board.nowMs + limits.trailMs);
+  if (board.size("trail readers") === 0) return;
+  for (const [key, reader] of board.entries("trail readers")) tellReader(board, key, reader as TrailReader, next - 1);
 }
 
-/** Faster than it grows, so that no decision has much to forget. */
-function shorten(board: Board, stretch: string): void {
-  for (let count = 0; count < 2; count += 1) {
-    const oldest = board.first(`trail ${stretch}`);
-    if (oldest !== undefined) board.delete(`trail ${stretch}`, oldest);
+/** One alarm is set as long as there are entries. */
+export function shortenInTime(board: Board): void {
+  const oldest = shorten(board, spanOf(board) ?? firstSpan(board));
+  if (oldest !== undefined) board.wakeAt("trail", oldest[0] + board.limits.trailMs);
+}
+
+function spanOf(board: Board): Span | undefined {
+  return board.get("trail span", "") as Span | undefined;
+}
+
+/** From a token on: numbers grow also where a log was lost and made anew. */
+function firstSpan(board: Board): Span {
+  const first = board.token();
+  return [first, first];
+}
+
+function stretchAt(board: Board, number: number): Stretch | undefined {
+  return board.get("trail", String(number)) as Stretch | undefined;
+}
+
+/** Returns the oldest stretch that stays. */
+function shorten(board: Board, [from, next]: Span): Stretch | undefined {
+  const { trailMax, trailMs } = board.limits;
+  let first = from;
+  let oldest = stretchAt(board, first);
+  for (let rest = SHORTENED_MAX + board.notes.length; oldest !== undefined && rest > 0; rest -= 1) {
+    const [atMs, , { length }] = oldest;
+    if (next - first - length < trailMax && board.nowMs - atMs < trailMs) break;
+    board.delete("trail", String(first));
+    oldest = stretchAt(board, (first += length));
   }
-  if (board.size(`trail ${stretch}`) === 0) board.delete("trail", stretch);
+  board.set("trail span", "", [first, next] satisfies Span);
+  return oldest;
+}
+
+function tellReader(board: Board, key: string, { lease, what, after }: TrailReader, before: number): void {
+  if (!board.notes.some((note) => note[0].startsWith(what))) return;
+  board.delete("trail readers", key);
+  const page = pageOf(board, { after: before, what, limit: TOLD_ENTRIES_MAX });
+  board.count(bytesOfData(page));
+  board.notify(lease, { type: "trail.grown", what, after, ...page });
 }
 
 /** A reader that waits for more is told when there is some. */
 export function readTrail(board: Board, request: RequestOf<"trail.read">): TaskOutcome {
-  const { after, what, limit, isWaiting } = request;
-  const entries: TrailEntry[] = [];
-  let last = after;
-  for (const entry of entriesFrom(board, after)) {
-    if (entries.length >= limit) break;
-    last = entry.number;
-    if (entry.what.startsWith(what)) entries.push(entry);
-  }
-  const { lease } = board.asker;
-  if (isWaiting && last === after) board.set("trail readers", `${lease} ${what}`, { lease, what });
-  return { type: "trail.entries", entries, last };
+  const page = pageOf(board, request);
+  const reader: TrailReader = { lease: board.asker.lease, what: request.what, after: page.last };
+  const key = `${reader.lease} ${reader.what}`;
+  const isWaiting = request.isWaiting && page.entries.length === 0;
+  if (isWaiting && board.get("trail readers", key) === undefined) board.set("trail readers", key, reader);
+  board.count(bytesOfData(page));
+  return { type: "trail.entries", ...page };
 }
 
-function* entriesFrom(board: Board, after: number): Iterable<TrailEntry> {
-  const stretches = Array.from(board.entries("trail"), ([, first]) => first as number);
-  const begin = Math.max(
-    0,
-    stretches.findLastIndex((first) => first <= after),
-  );
-  for (const stretch of stretches.slice(begin)) {
-    for (const [, entries] of board.entries(`trail ${stretch}`)) {
-      for (const entry of entries as readonly TrailEntry[]) if (entry.number > after) yield entry;
+type Wanted = Pick<RequestOf<"trail.read">, "after" | "what" | "limit">;
+
+function pageOf(board: Board, wanted: Wanted): TrailPage {
+  const span = spanOf(board) ?? [1, 1];
+  const entries: TrailEntry[] = [];
+  let bytes = 0;
+  for (const entry of entriesOf(board, span, wanted)) {
+    bytes += bytesOfData(entry);
+    if (entries.push(entry) >= wanted.limit || bytes > PAGE_BYTES_MAX) return { entries, last: entry.number };
+  }
+  return { entries, last: span[1] - 1 };
+}
+
+function* entriesOf(board: Board, [first, next]: Span, { after, what }: Wanted): Iterable<TrailEntry> {
+  if (after > 0 && after < first - 1) yield lossOf(board, after, first - 1);
+  let number = Math.max(first, after + 1);
+  if (number >= next) return;
+  while (stretchAt(board, number) === undefined) number -= 1;
+  for (let stretch = stretchAt(board, number); stretch !== undefined; stretch = stretchAt(board, number)) {
+    for (const note of stretch[2]) {
+      if (number > after && note[0].startsWith(what)) yield toEntry(number, stretch, note);
+      number += 1;
     }
   }
+}
+
+function toEntry(number: number, [atMs, by]: Stretch, [what, task, worker, more]: NoteRow): TrailEntry {
+  return { number, atMs, what, by, ...(task !== null && { task }), ...(worker !== null && { worker }), ...more };
+}
+
+function lossOf({ nowMs }: Board, after: number, number: number): TrailEntry {
+  const message = `${number - after} entries were forgotten before they were read: read faster, or raise trailMax and trailMs`;
+  return { number, atMs: nowMs, what: "trail.lost", by: null, message };
+}
+
+/** A sink has all up to `last`; 0 only asks how far it has got. */
+export function confirmTrail(board: Board, { name, last }: RequestOf<"trail.confirm">): TaskOutcome {
+  const before = Number(board.get("witnesses", name) ?? 0);
+  if (last > before) board.set("witnesses", name, last);
+  return { type: "trail.confirmed", last: Math.max(before, last) };
 }
 
 export function forgetReader(board: Board, lease: string): void {

@@ -98,9 +98,9 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
 
   #begin(): void {
     let failure: unknown = null;
-    const begun = this.#term.decide((tables) => {
+    const begun = this.#term.decide((tables, facts) => {
       try {
-        return this.#steps.begin(this.#term.log, tables);
+        return this.#steps.begin(this.#term.log, tables, facts);
       } catch (error) {
         failure = error;
         throw error;

@@ -48,14 +48,14 @@ export class MachineSteps<Request, Answer, Told> {
    *
    * @throws LogTooNewError when a newer version has written them
    */
-  begin(log: string, tables: Tables): Decided<readonly AlarmChange[]> {
+  begin(log: string, tables: Tables, { nowMs }: Facts): Decided<readonly AlarmChange[]> {
     const { name, version } = this.#machine;
     const present = Number(tables.get(VERSIONS, name) ?? 0);
     if (present > version) throw new LogTooNewError(log, name, present);
     const changes = present === version ? NONE : [{ table: VERSIONS, key: name, value: version }];
-    const alarms = Array.from(tables.entries(this.#nameOf(ALARMS)), ([key, afterMs]) => ({
+    const alarms = Array.from(tables.entries(this.#nameOf(ALARMS)), ([key, when]) => ({
       key,
-      afterMs: Number(afterMs),
+      afterMs: typeof when === "number" ? when : Math.max(0, (when as { readonly atMs: number }).atMs - nowMs),
     }));
     return { changes, result: alarms };
   }
@@ -93,8 +93,8 @@ export class MachineSteps<Request, Answer, Told> {
     return { table: this.#nameOf(table), key, value };
   }
 
-  #alarmInLog({ key, afterMs }: AlarmChange): Change {
-    return { table: this.#nameOf(ALARMS), key, value: afterMs ?? undefined };
+  #alarmInLog({ key, afterMs, atMs }: AlarmChange): Change {
+    return { table: this.#nameOf(ALARMS), key, value: atMs === undefined ? (afterMs ?? undefined) : { atMs } };
   }
 
   /** The machine's own tables, by the names that it gave them. */

@@ -61,7 +61,5 @@ test("each of many tasks is done once, though a worker and the root are lost mea
   expect(results).toEqual(Array.from({ length: 200 }, (_, input) => input ** 2));
   const tried = await Promise.all(created.map(({ id }) => tasks(boss.node).explain(id)));
   expect(tried.filter(({ attempts }) => attempts > 0)).toEqual([]);
-  const twice = tried.filter(({ interruptions }) => interruptions > 0).length;
-  console.log(`${twice} tasks were interrupted, and went on elsewhere`);
   await end(...workers.slice(1), boss, second);
 });

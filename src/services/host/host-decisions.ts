@@ -78,7 +78,7 @@ export class HostDecisions {
   /** The first decision of a term. @throws LogTooNewError */
   begin(log: string): Decide<Estate> {
     return (tables, facts) => {
-      const begun = Array.from(this.#services, ([service, steps]) => ({ service, ...steps.begin(log, tables) }));
+      const begun = Array.from(this.#services, ([service, steps]) => ({ service, ...steps.begin(log, tables, facts) }));
       const leases = Array.from(allLeases(tables));
       const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((content) => ({ lease, content })));
       const alarms = begun.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));

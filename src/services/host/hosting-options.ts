@@ -4,10 +4,11 @@ import type { ElectionsOptions } from "../../../machines/elections/requests.js";
 import type { LogMachine } from "../../../machines/log-machine.js";
 import type { LocksOptions } from "../../../machines/locks/requests.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
-import type { TasksOptions } from "../../../machines/tasks/requests.js";
+import { type TasksOptions, VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";
 import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.js";
 import { WORKSTREAMS_LIMITS } from "../../../machines/workstreams/workstreams.js";
-import { delayOrNone, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { delay, delayOrNone, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { InvalidOptionError } from "../../errors.js";
 
 export interface HostingOptions {
   /**
@@ -33,6 +34,8 @@ export interface HostingOptions {
 
 type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams";
 
+const TASK_DELAYS = ["claimTimeoutMs", "pushTimeoutMs", "endedMs", "trailMs"] as const;
+
 const LIMITS: Readonly<Record<Service, readonly string[]>> = {
   locks: ["locksMax", "queueMax"],
   barriers: ["barriersMax", "participantsMax"],
@@ -49,7 +52,7 @@ const LIMITS: Readonly<Record<Service, readonly string[]>> = {
     "pageMax",
     "pageBytesMax",
   ],
-  tasks: ["workersMax", "tasksMax", "valueBytesMax", "ageingMs", "interruptionsMax", "endedMs", "endedMax"],
+  tasks: ["maxWorkers", "tasksMax", "valueBytesMax", "ageingMs", "interruptionsMax", "endedMax", ...TASK_DELAYS],
 };
 
 /** A misspelt limit would be none. @throws InvalidOptionError */
@@ -59,6 +62,10 @@ export function checkLimits(options: HostingOptions): void {
   if (victim !== undefined) oneOf("locks.victim", victim, ["requester", "youngest"]);
   const { trailMax, ...tasks } = record("tasks", options.tasks ?? {});
   if (trailMax !== undefined && trailMax !== 0) positiveInteger("tasks.trailMax", trailMax);
+  for (const name of TASK_DELAYS) delay(`tasks.${name}`, tasks[name] ?? 1);
+  if ((tasks.valueBytesMax ?? 0) > VALUE_BYTES_LIMIT) {
+    throw new InvalidOptionError("tasks.valueBytesMax", tasks.valueBytesMax, `at most ${VALUE_BYTES_LIMIT}`);
+  }
   const parted: Readonly<Partial<Record<string, object>>> = { locks, tasks };
   for (const [service, names] of Object.entries(LIMITS)) {
     const given = parted[service] ?? record(service, options[service as Service] ?? {});

@@ -1,12 +1,14 @@
 /** One attempt at a task, at the worker that has it. */
+import type { TaskError } from "../../../machines/tasks/descriptions.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import { TaskRevokedError } from "../../errors.js";
 import { codeOf, propertyOf, toError } from "../../mishaps.js";
-import { onAbort } from "../../shared-listeners.js";
+import { flag, known, record } from "../../option-checks.js";
+import type { BoardLine } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
-import { proposeTask } from "./task-board.js";
-import type { UsedLease } from "../client/used-lease.js";
+import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
+import { packValue, shortText, unpackValue } from "./task-values.js";
 
 /** What a handler gets. */
 export interface RunningTask<Input = unknown> {
@@ -19,7 +21,7 @@ export interface RunningTask<Input = unknown> {
   readonly token: number;
   /** Aborts when the task was cancelled or takes too long, when its worker's node ends, and when another worker may have it. */
   readonly signal: AbortSignal;
-  /** Says how far it is: plain data, seen by `explain`. Of several at once only the latest is told. */
+  /** Says how far it is: plain data, seen by `explain`. Of several at once only the latest is told; it need not be awaited. */
   readonly progress: (value: unknown) => Promise<void>;
   /**
    * Says what stops it: a worker with a handler `help` and the needed capabilities is asked at once, and whoever follows the trail hears it.
@@ -41,131 +43,159 @@ export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncD
 }
 
 type Closing = RequestOf<"task.complete" | "task.fail" | "task.release">;
-type Unnamed<Request> = Request extends Closing ? Omit<Request, "worker" | "token"> : never;
 
-export interface ClaimOptions {
-  readonly lease: UsedLease;
-  readonly followed: FollowedTasks;
+export interface ClaimOwner {
+  /** The worker has it no more. */
+  closed(): void;
+}
+
+export interface ClaimPort {
+  readonly crew: { readonly board: RemoteBoard; readonly followed: FollowedTasks; readonly claims: Map<number, Claim> };
+  readonly owner: ClaimOwner;
+  readonly line: BoardLine;
   readonly assignment: Assignment;
-  /** Also if it was too large for the assignment. */
-  readonly input: unknown;
-  /** Called when the worker has it no more. */
-  readonly closed: () => void;
 }
 
 export class Claim implements ClaimedTask {
-  readonly input: unknown;
-  readonly #assignment: Assignment;
-  readonly #lease: UsedLease;
-  readonly #followed: FollowedTasks;
-  readonly #abort = new AbortController();
-  readonly #forget: (() => void)[];
-  readonly #closed: () => void;
-  #isClosed = false;
+  readonly id: string;
+  readonly type: string;
+  readonly attempt: number;
+  readonly token: number;
+  input: unknown;
+  readonly #port: ClaimPort;
+  readonly #unuse: () => void;
+  /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
+  #abort: AbortController | null = null;
   #blockers = 0;
   #progress: { readonly value: unknown } | null = null;
   #telling: Promise<void> | null = null;
 
-  constructor({ lease, followed, assignment, input, closed }: ClaimOptions) {
-    this.#followed = followed;
-    this.input = input;
-    this.#assignment = assignment;
-    this.#lease = lease;
-    this.#closed = closed;
+  constructor(port: ClaimPort) {
+    const { id, type, attempt, token, input } = port.assignment;
+    this.id = id;
+    this.type = type;
+    this.attempt = attempt;
+    this.token = token;
+    this.input = unpackValue(input);
+    this.#port = port;
     // The end of its node waits until it is given back.
-    this.#forget = [lease.use(), onAbort(lease.signal, () => this.#abort.abort(lease.signal.reason))];
-    if (lease.signal.aborted) this.#abort.abort(lease.signal.reason);
+    this.#unuse = port.line.lease.use();
   }
 
-  get id(): string {
-    return this.#assignment.id;
-  }
-
-  get type(): string {
-    return this.#assignment.type;
-  }
-
-  get attempt(): number {
-    return this.#assignment.attempt;
-  }
-
-  get token(): number {
-    return this.#assignment.token;
-  }
-
+  /** Asking the lease has it look at the clock: the process may have stood still. */
   get signal(): AbortSignal {
-    return this.#abort.signal;
+    const { signal } = this.#port.line.lease;
+    if (signal.aborted) this.abort(signal.reason);
+    return (this.#abort ??= new AbortController()).signal;
   }
 
-  /** Nothing that this worker says of it counts any more. */
-  revoke(message: string): void {
-    this.#abort.abort(new TaskRevokedError(this.id, message));
+  get isAborted(): boolean {
+    return this.#abort?.signal.aborted === true;
+  }
+
+  get isOpen(): boolean {
+    return this.#port.crew.claims.has(this.token);
+  }
+
+  abort(reason: unknown): void {
+    (this.#abort ??= new AbortController()).abort(reason);
+  }
+
+  /** Whether the user's code is to get it; if not, it is given back. */
+  async prepare(): Promise<boolean> {
+    const { assignment, line, crew } = this.#port;
+    try {
+      if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
+      if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
+      if (line.lease.state !== "lost" && !this.isAborted) return true;
+    } catch (error) {
+      unlessOver(error);
+    }
+    await this.giveBack();
+    return false;
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */
-  readonly progress = (value: unknown): Promise<void> => {
-    this.#progress = { value };
-    return (this.#telling ??= this.#tellProgress().finally(() => (this.#telling = null)));
+  readonly progress = async (value: unknown): Promise<void> => {
+    this.#progress = { value: packValue("progress", value) };
+    await (this.#telling ??= this.#tellProgress());
   };
 
   readonly blocked = (options: BlockerOptions): Promise<unknown> => {
-    const { worker, token } = this.#assignment;
-    const claim = { task: this.id, lease: this.#lease, place: (this.#blockers += 1), worker, token };
-    return askForHelp(this.#followed, claim, options);
+    const { crew, line, assignment } = this.#port;
+    return askForHelp(crew.followed, { line, assignment, place: (this.#blockers += 1) }, options);
   };
 
-  complete(result?: unknown): Promise<void> {
-    return this.#close({ type: "task.complete", ...(result !== undefined && { result }) });
-  }
-
-  /** An error with `isFinal: true` says so itself. */
-  fail(thrown: unknown, { isFinal = propertyOf(thrown, "isFinal") === true } = {}): Promise<void> {
-    const code = codeOf(thrown);
-    const error = { message: toError(thrown).message, ...(code !== "" && { code }) };
-    return this.#close({ type: "task.fail", error, isFinal });
-  }
-
-  async release(): Promise<void> {
-    if (!this.#isClosed) await this.#close({ type: "task.release" });
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.release();
-  }
-
-  /** Ends it once the board has decided so; what is refused can be said otherwise. */
-  async #close(closing: Unnamed<Closing>): Promise<void> {
-    const request = { ...closing, worker: this.#assignment.worker, token: this.token } as Closing;
-    try {
-      const { isVoid } = await proposeTask<"claim.closed">(this.#lease, request);
-      this.#end();
-      if (isVoid && closing.type === "task.complete") throw this.#revoked();
-    } catch (error) {
-      if (this.#lease.state === "lost") this.#end();
-      throw error;
-    }
-  }
-
-  #revoked(): Error {
+  async complete(result?: unknown): Promise<void> {
+    if (await this.#close({ type: "task.complete", token: this.token, result: packValue("result", result) })) return;
     const reason: unknown = this.signal.reason;
-    return reason instanceof TaskRevokedError
+    throw reason instanceof TaskRevokedError
       ? reason
       : new TaskRevokedError(this.id, "it was cancelled, or took too long");
   }
 
+  /** An error with `isFinal: true` says so itself. */
+  async fail(thrown: unknown, options: { readonly isFinal?: boolean } = {}): Promise<void> {
+    known("options", record("options", options), ["isFinal"]);
+    const isFinal = flag("isFinal", options.isFinal ?? propertyOf(thrown, "isFinal") === true);
+    await this.#close({ type: "task.fail", token: this.token, error: toTaskError(thrown), isFinal });
+  }
+
+  release(): Promise<void> {
+    return this.#release({ isDeclined: true });
+  }
+
+  /** As `release`, where this worker would take it again. */
+  giveBack(): Promise<void> {
+    return this.#release({ isDeclined: false });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  async #release(how: { readonly isDeclined: boolean }): Promise<void> {
+    if (this.isOpen) await this.#close({ type: "task.release", token: this.token, ...how }).catch(unlessOver);
+  }
+
+  /** Ends it once the board has decided so; what is refused can be said otherwise. False if it was void. */
+  async #close(closing: Closing): Promise<boolean> {
+    if (this.#progress !== null) this.#sendProgress().catch(unlessOver);
+    try {
+      const { type } = await this.#port.line.propose(closing);
+      this.#end();
+      return type !== "claim.void";
+    } catch (error) {
+      if (isOver(error)) this.#end();
+      throw error;
+    }
+  }
+
   #end(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    for (const forget of this.#forget) forget();
-    this.#closed();
+    if (!this.#port.crew.claims.delete(this.token)) return;
+    this.#unuse();
+    this.#port.owner.closed();
   }
 
   async #tellProgress(): Promise<void> {
-    while (this.#progress !== null && !this.#isClosed) {
-      const { value } = this.#progress;
-      this.#progress = null;
-      const named = { worker: this.#assignment.worker, token: this.token };
-      await proposeTask(this.#lease, { type: "task.progress", ...named, progress: value });
+    try {
+      while (this.#progress !== null) await this.#sendProgress();
+    } catch (error) {
+      if (!isOver(error)) throw error;
+    } finally {
+      this.#telling = null;
     }
   }
+
+  #sendProgress(): Promise<unknown> {
+    const progress = this.#progress?.value;
+    this.#progress = null;
+    return this.#port.line.propose({ type: "task.progress", token: this.token, progress });
+  }
+}
+
+function toTaskError(thrown: unknown): TaskError {
+  const [code, stack] = [shortText(codeOf(thrown)), propertyOf(thrown, "stack")];
+  const message = shortText(toError(thrown).message);
+  return { message, ...(code !== "" && { code }), ...(typeof stack === "string" && { stack: shortText(stack) }) };
 }

@@ -1,103 +1,127 @@
-/** Tasks whose ends this process waits for: each is told once, also if its lease is lost meanwhile. */
+/**
+ * Tasks whose ends this process waits for, also if its lease is lost meanwhile.
+ *
+ * TF1. Notices and answers overtake each other. An end counts once the board has said in which round the task was when it was asked:
+ *      who has just redriven a task does not get its former end.
+ */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
 import { TaskFailedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
-import type { ServiceClient } from "../client/client.js";
-import { proposeTask, readValue } from "./task-board.js";
-import type { UsedLease } from "../client/used-lease.js";
+import type { BoardLine } from "./board-line.js";
+import type { RemoteBoard } from "./task-board.js";
+import { unpackValue } from "./task-values.js";
 
-interface Followed {
+const nothing = (): void => {};
+
+/** One who waits for one task. */
+export class Follower {
+  readonly id: string;
   readonly result: Promise<unknown>;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
+  resolve: (result: unknown) => void = nothing;
+  reject: (error: unknown) => void = nothing;
+  /** Null until the board has answered. */
+  round: number | null = null;
+  /** The latest end that was told. */
+  end: TaskEnd | null = null;
+
+  constructor(id: string) {
+    this.id = id;
+    this.result = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
 }
 
 export class FollowedTasks {
-  readonly #client: ServiceClient;
-  readonly #tasks = new Map<string, Followed>();
-  #lease: UsedLease | null = null;
-  #unkeep = (): void => {};
+  readonly #board: RemoteBoard;
+  readonly #followers = new Map<string, readonly Follower[]>();
+  #line: BoardLine | null = null;
+  #unkeep = nothing;
 
-  constructor(client: ServiceClient) {
-    this.#client = client;
+  constructor(board: RemoteBoard) {
+    this.#board = board;
   }
 
-  /** The lease is kept as long as something is followed by it. */
-  add(id: string, lease: UsedLease): Promise<unknown> {
-    const present = this.#tasks.get(id);
-    if (present !== undefined) return present.result;
-    let [resolve, reject]: ((value: unknown) => void)[] = [];
-    const result = new Promise((resolved, rejected) => ([resolve, reject] = [resolved, rejected]));
-    // Whoever does not want the result need not hear of a failure.
-    result.catch(() => {});
-    this.#tasks.set(id, { result, resolve: (value) => resolve?.(value), reject: (error) => reject?.(error) });
-    this.#keep(lease);
-    return result;
+  /** Before the board is asked; `confirm`, `forget` or `fail` is to follow. */
+  add(id: string): Follower {
+    const follower = new Follower(id);
+    const others = this.#followers.get(id);
+    this.#followers.set(id, others === undefined ? [follower] : [...others, follower]);
+    return follower;
   }
 
-  /** Has the board tell, or hears at once that it has ended. */
-  async follow(id: string, lease: UsedLease): Promise<void> {
-    const { end } = await proposeTask<"task.followed">(lease, { type: "task.follow", id });
-    if (end !== null) this.ended(end);
+  /** The board will tell this line's lease, which is kept as long as something is followed. */
+  confirm(follower: Follower, line: BoardLine, round: number): void {
+    follower.round = round;
+    this.#settle(follower);
+    if (this.#followers.size > 0) this.#keep(line);
+  }
+
+  /** Has the board tell, or hears at once that it has ended. It never rejects: the follower's result does. */
+  async follow(follower: Follower): Promise<void> {
+    const ask = async (line: BoardLine): Promise<void> => {
+      const { round, end } = await line.propose<"task.followed">({ type: "task.follow", id: follower.id });
+      follower.end = end ?? follower.end;
+      this.confirm(follower, line, round);
+    };
+    follower.round = null;
+    await this.#board.withLine(ask).catch((error: unknown) => this.fail(follower, error));
   }
 
   ended(end: TaskEnd): void {
-    const followed = this.#take(end.id);
-    if (followed === undefined) return;
-    if (end.state !== "completed") followed.reject(new TaskFailedError(end));
-    else if (end.isLarge) readValue(this.#client, end.id, "result").then(followed.resolve, followed.reject);
-    else followed.resolve(end.result);
+    for (const follower of this.#followers.get(end.id) ?? []) {
+      follower.end = end;
+      this.#settle(follower);
+    }
   }
 
-  /** It was not created, or nobody can tell how it ends. */
-  fail(id: string, error: unknown): void {
-    this.#take(id)?.reject(error);
+  fail(follower: Follower, error: unknown): void {
+    this.forget(follower);
+    // Whoever does not want the result need not hear of a failure.
+    follower.result.catch(nothing);
+    follower.reject(error);
   }
 
-  /** Nobody waits for it. */
-  forget(id: string): void {
-    this.#take(id);
+  forget(follower: Follower): void {
+    const others = this.#followers.get(follower.id)?.filter((each) => each !== follower) ?? [];
+    if (others.length > 0) this.#followers.set(follower.id, others);
+    else this.#followers.delete(follower.id);
+    if (this.#followers.size === 0) this.#letGo();
   }
 
-  #take(id: string): Followed | undefined {
-    const followed = this.#tasks.get(id);
-    this.#tasks.delete(id);
-    if (this.#tasks.size === 0) this.#letGo();
-    return followed;
+  #settle(follower: Follower): void {
+    const { end, round } = follower;
+    if (end === null || round === null || end.round < round) return; // TF1
+    if (end.state !== "completed") return this.fail(follower, new TaskFailedError(end));
+    this.forget(follower);
+    if (end.isLarge !== true) return follower.resolve(unpackValue(end.result));
+    this.#board.read(end.id, "result").then(follower.resolve, (error: unknown) => this.fail(follower, error));
   }
 
-  #keep(lease: UsedLease): void {
-    if (lease === this.#lease) return;
-    this.#letGo();
-    this.#lease = lease;
-    const unkeep = lease.keep();
-    const forget = onAbort(lease.signal, () => void this.#followAnew(lease));
-    this.#unkeep = () => {
-      forget();
-      unkeep();
-    };
+  #keep(line: BoardLine): void {
+    if (line === this.#line) return;
+    const { lease } = line;
+    if (lease.signal.aborted) return this.#followAnew(line);
+    this.#line = line;
+    const forgets = [lease.keep(), onAbort(lease.signal, () => this.#followAnew(line))];
+    this.#unkeep = () => forgets.forEach((forget) => forget());
   }
 
   #letGo(): void {
     this.#unkeep();
-    this.#unkeep = () => {};
-    this.#lease = null;
+    this.#unkeep = nothing;
+    this.#line = null;
   }
 
-  /** Nobody tells a lease that is lost. */
-  async #followAnew(lost: UsedLease): Promise<void> {
-    if (this.#lease === lost) this.#letGo();
-    for (const id of Array.from(this.#tasks.keys())) {
-      try {
-        const lease = await this.#client.lease();
-        this.#keep(lease);
-        await this.follow(id, lease);
-      } catch (error) {
-        // The next lease follows them all again.
-        if (codeOf(error) === "LEASE_LOST") return;
-        this.fail(id, error);
-      }
+  /** Nobody tells a lease that is over. Those without a round are being asked for anyway. */
+  #followAnew({ lease }: BoardLine): void {
+    this.#letGo();
+    const reason: unknown = lease.signal.reason;
+    for (const follower of [...this.#followers.values()].flat()) {
+      if (codeOf(reason) !== "LEASE_LOST") this.fail(follower, reason);
+      else if (follower.round !== null) void this.follow(follower);
     }
   }
 }

@@ -1,12 +1,12 @@
 /** What stops a worker in the middle of a task, and whom it asks to remove that. */
-import type { ClaimName } from "../../../machines/tasks/requests.js";
+import type { Assignment } from "../../../machines/tasks/requests.js";
 import type { Needs } from "../../../machines/tasks/fitting.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { text } from "../client/request-checks.js";
-import { proposeTask } from "./task-board.js";
-import { toWish } from "./task-options.js";
-import type { UsedLease } from "../client/used-lease.js";
+import type { BoardLine } from "./board-line.js";
+import { taskName, toWish } from "./task-options.js";
+import { shortText } from "./task-values.js";
 
 /** The type of the tasks that helpers run. */
 const HELP = "help";
@@ -36,9 +36,9 @@ export interface Blocker {
   readonly worker: string;
 }
 
-export interface BlockedClaim extends ClaimName {
-  readonly task: string;
-  readonly lease: UsedLease;
+export interface BlockedClaim {
+  readonly line: BoardLine;
+  readonly assignment: Assignment;
   /** Counts what has blocked this claim. */
   readonly place: number;
 }
@@ -46,22 +46,27 @@ export interface BlockedClaim extends ClaimName {
 /** Resolves with what the helper returned. @throws TaskFailedError, InvalidOptionError, … */
 export async function askForHelp(
   followed: FollowedTasks,
-  { task, lease, place, worker, token }: BlockedClaim,
+  { line, place, assignment: { id: task, worker, token } }: BlockedClaim,
   options: BlockerOptions,
 ): Promise<unknown> {
   known("options", record("options", options), ["message", "kind", "severity", "needs"]);
   const { kind = "blocked", severity = "medium", needs = {} } = options;
   const message = text("message", options.message);
   const priority = PRIORITIES[oneOf("severity", severity, ["low", "medium", "high", "critical"])];
-  const input: Blocker = { message, kind: text("kind", kind), severity, task, worker };
+  const input: Blocker = { message, kind: taskName("kind", kind), severity, task, worker };
   const id = `${HELP}-${token}-${place}`;
-  const wish = toWish({ type: HELP, input, needs, priority }, id, null);
-  const result = followed.add(id, lease);
-  const about = `${kind} (${severity}): ${message}`;
+  const wish = { ...toWish({ type: HELP, input, needs, priority }), id };
+  const follower = followed.add(id);
   try {
-    await proposeTask(lease, { type: "task.block", worker, token, task: wish, message: about });
+    await line.propose({
+      type: "task.block",
+      token,
+      task: wish,
+      message: shortText(`${kind} (${severity}): ${message}`),
+    });
+    followed.confirm(follower, line, 0);
   } catch (error) {
-    followed.fail(id, error);
+    followed.fail(follower, error);
   }
-  return result;
+  return follower.result;
 }

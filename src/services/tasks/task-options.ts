@@ -1,9 +1,27 @@
-/** What users say of tasks and workers, made complete. */
-import type { Capabilities, Needs } from "../../../machines/tasks/fitting.js";
-import type { TaskLimit, TaskWish } from "../../../machines/tasks/requests.js";
+/** What users say of tasks and workers, checked. */
+import type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../../../machines/tasks/fitting.js";
+import {
+  TASK_NAME_LENGTH_MAX,
+  type TaskLimit,
+  type TaskWish,
+  type WorkerWish,
+} from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../errors.js";
-import { delay, delayOrNone, known, positiveInteger, record } from "../../option-checks.js";
-import { text } from "../client/request-checks.js";
+import { callable, delay, delayOrNone, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { packValue } from "./task-values.js";
+
+export interface WorkOptions {
+  /** Names it in the tree; a later one of the same node with this id replaces it. @default the node's path; `path#2` for its second worker */
+  readonly id?: string;
+  /** What it has: labels, or values by label: `{ gpu: true, memory: 16 }`. @default nothing */
+  readonly capabilities?: Capabilities | readonly string[];
+  /** How much it does at a time. @default 1 */
+  readonly slots?: number;
+  /** What it takes by hand, if it has no handlers. @default none */
+  readonly types?: readonly string[];
+  /** For people: seen by `workers`. */
+  readonly metadata?: unknown;
+}
 
 export interface TaskOptions {
   /** Selects the worker's handler. */
@@ -34,58 +52,134 @@ export interface TaskOptions {
   readonly attempts?: number;
   /** Until the second attempt, milliseconds; doubles from then on. @default 1_000 */
   readonly backoffMs?: number;
+  /** If no worker in the tree can run it: `wait` for one and tell `obstacle`, or `refuse` it with an error. @default "wait" */
+  readonly ifUnrunnable?: "wait" | "refuse";
 }
 
-const NAMES =
-  "type input id idempotencyKey needs prefers cost priority limit delayMs waitMs runMs attempts backoffMs".split(" ");
+type Checks = {
+  readonly [Name in keyof TaskOptions]-?: (option: string, value: Required<TaskOptions>[Name]) => unknown;
+};
 
+const TASK_CHECKS: Checks = {
+  type: taskName,
+  input: packValue,
+  id: taskName,
+  idempotencyKey: taskName,
+  needs: toNeeds,
+  prefers: toNeeds,
+  cost: positiveInteger,
+  priority: toPriority,
+  limit: toLimit,
+  delayMs: delayOrNone,
+  waitMs: delay,
+  runMs: delay,
+  attempts: positiveInteger,
+  backoffMs: delayOrNone,
+  ifUnrunnable: (option, value) => oneOf(option, value, ["wait", "refuse"]),
+};
+
+const TASK_OPTIONS = Object.keys(TASK_CHECKS);
 const PRIORITY_MAX = 9;
+/** Labels of one worker or task, values of one need, types of one worker. */
+const LABELS_MAX = 256;
+
+/** Only what was given: the board knows the defaults. Its id is empty unless one was given. @throws InvalidOptionError */
+export function toWish(options: TaskOptions): TaskWish {
+  known("options", record("options", options), TASK_OPTIONS);
+  const wish: TaskWish & Record<string, unknown> = { id: "", type: taskName("type", options.type) };
+  for (const name of Object.keys(options) as readonly (keyof TaskOptions)[]) {
+    const field: string = name === "attempts" ? "attemptsMax" : name;
+    if (options[name] !== undefined) wish[field] = TASK_CHECKS[name](name, options[name] as never);
+  }
+  return wish;
+}
 
 /** @throws InvalidOptionError */
-export function toWish(options: TaskOptions, id: string, worker: string | null): TaskWish {
-  known("options", record("options", options), NAMES);
-  const { priority = 0, limit = null, waitMs = null, runMs = null, input } = options;
-  if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-    throw new InvalidOptionError("priority", priority, `an integer from 0 to ${PRIORITY_MAX}`);
-  }
-  if (limit !== null) positiveInteger("limit.max", record("limit", limit).max);
+export function toWorkerWish(handlers: object, options: WorkOptions, freeId: string): WorkerWish {
+  known("options", record("options", options), ["id", "capabilities", "slots", "types", "metadata"]);
+  for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
+  const handled = Object.keys(handlers);
+  const types = few("types", list("types", options.types ?? handled));
+  const isPulling = handled.length === 0;
+  if (types.length === 0)
+    throw new InvalidOptionError("handlers", handlers, "at least one, or `types` to take by hand");
+  if (!isPulling && options.types !== undefined)
+    throw new InvalidOptionError("types", types, "for workers without handlers");
   return {
-    id: text("id", options.id ?? id),
-    type: text("type", options.type),
-    ...(input !== undefined && { input }),
-    needs: toNeeds("needs", options.needs),
-    prefers: toNeeds("prefers", options.prefers),
-    cost: positiveInteger("cost", options.cost ?? 1),
-    priority,
-    limit: limit === null ? null : { key: text("limit.key", limit.key), max: limit.max },
-    delayMs: delayOrNone("delayMs", options.delayMs ?? 0),
-    waitMs: waitMs === null ? null : delay("waitMs", waitMs),
-    runMs: runMs === null ? null : delay("runMs", runMs),
-    attemptsMax: positiveInteger("attempts", options.attempts ?? 3),
-    backoffMs: delayOrNone("backoffMs", options.backoffMs ?? 1_000),
-    worker,
-    idempotencyKey: options.idempotencyKey === undefined ? null : text("idempotencyKey", options.idempotencyKey),
+    worker: taskName("id", options.id ?? freeId),
+    types: types.map((type) => taskName("type", type)),
+    isPulling,
+    capabilities: toCapabilities(options.capabilities ?? {}),
+    slots: positiveInteger("slots", options.slots ?? 1),
+    metadata: packValue("metadata", options.metadata),
   };
 }
 
-/** Labels alone are those that are true. */
+/** An id, a type, a key or a label. @throws InvalidOptionError */
+export function taskName(option: string, name: string): string {
+  const isText = typeof name === "string" && name !== "" && name.length <= TASK_NAME_LENGTH_MAX;
+  if (isText && !name.includes("\n") && name.isWellFormed()) return name;
+  throw new InvalidOptionError(option, name, `a text of 1 to ${TASK_NAME_LENGTH_MAX} characters without a line break`);
+}
+
+function toPriority(option: string, priority: number): number {
+  if (Number.isInteger(priority) && priority >= 0 && priority <= PRIORITY_MAX) return priority;
+  throw new InvalidOptionError(option, priority, `an integer from 0 to ${PRIORITY_MAX}`);
+}
+
+function toLimit(option: string, limit: TaskLimit): TaskLimit {
+  known(option, record(option, limit), ["key", "max"]);
+  return { key: taskName(`${option}.key`, limit.key), max: positiveInteger(`${option}.max`, limit.max) };
+}
+
 export function toNeeds(option: string, needs: Needs | readonly string[] = {}): Needs {
-  return isList(needs) ? labelsOf(option, needs) : record(option, needs);
+  return toLabels(option, needs, toNeed);
 }
 
-export function toCapabilities(capabilities: Capabilities | readonly string[] = {}): Capabilities {
-  if (isList(capabilities)) return labelsOf("capabilities", capabilities);
-  for (const [label, value] of Object.entries(record("capabilities", capabilities))) {
-    const isValue = typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
-    if (!isValue) throw new InvalidOptionError(`capabilities.${label}`, value, "text, a finite number, true or false");
-  }
-  return capabilities;
+export function toCapabilities(capabilities: Capabilities | readonly string[]): Capabilities {
+  return toLabels("capabilities", capabilities, toLabelValue);
 }
 
-function labelsOf(option: string, labels: readonly string[]): Readonly<Record<string, true>> {
-  return Object.fromEntries(labels.map((label, place) => [text(`${option}[${place}]`, label), true]));
+/** Labels alone are those that are true. */
+function toLabels<Value>(
+  option: string,
+  given: Readonly<Record<string, Value>> | readonly string[],
+  check: (option: string, value: Value) => Value,
+): Readonly<Record<string, Value>> {
+  const entries = isList(given)
+    ? given.map((label) => [label, true as Value] as const)
+    : Object.entries(record(option, given));
+  return Object.fromEntries(
+    few(option, entries).map(([label, value]) => [taskName(option, label), check(`${option}.${label}`, value)]),
+  );
 }
 
-function isList(value: object): value is readonly string[] {
+function toNeed(option: string, need: Need): Need {
+  if (typeof need !== "object" || need === null) return toLabelValue(option, need);
+  if (Object.keys(need).length === 0)
+    throw new InvalidOptionError(option, need, "at least one value, or min, max or not");
+  return isList(need) ? few(option, need).map((value) => toLabelValue(option, value)) : toRange(option, need);
+}
+
+function toRange(option: string, range: NeedRange): NeedRange {
+  known(option, range, ["min", "max", "not"]);
+  const { min = -Number.MAX_VALUE, max = Number.MAX_VALUE, not = true } = range;
+  toLabelValue(`${option}.not`, not);
+  if (Number.isFinite(min) && Number.isFinite(max) && min <= max) return { ...range };
+  throw new InvalidOptionError(option, range, "a range of finite numbers with min <= max");
+}
+
+function toLabelValue(option: string, value: LabelValue): LabelValue {
+  if (typeof value === "string") return value === "" ? value : taskName(option, value);
+  if (typeof value === "boolean" || Number.isFinite(value)) return value;
+  throw new InvalidOptionError(option, value, "text, a finite number, true or false");
+}
+
+function few<Item>(option: string, items: readonly Item[]): readonly Item[] {
+  if (items.length > LABELS_MAX) throw new InvalidOptionError(option, items.length, `at most ${LABELS_MAX} entries`);
+  return items;
+}
+
+function isList(value: object): value is readonly unknown[] {
   return Array.isArray(value);
 }

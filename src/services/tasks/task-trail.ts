@@ -3,14 +3,15 @@
  *
  * TT1. Each operation comes once, in order, also over a lost lease and with another host.
  */
-import type { RequestOf, TaskAnswer, TrailEntry } from "../../../machines/tasks/requests.js";
+import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
+import type { RequestOf, TaskNotice, TrailPage } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
-import { abortSignal, flag, known } from "../../option-checks.js";
+import { abortSignal, flag, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
-import type { ServiceClient } from "../client/client.js";
 import { Patience } from "../client/patience.js";
-import { askBoard, proposeTask } from "./task-board.js";
+import type { BoardLine } from "./board-line.js";
+import type { RemoteBoard } from "./task-board.js";
 
 export interface TrailOptions {
   /** The number of the last entry that is known. @default 0, the beginning */
@@ -23,68 +24,79 @@ export interface TrailOptions {
 }
 
 type TrailRequest = RequestOf<"trail.read">;
-type TrailPage = Extract<TaskAnswer, { readonly type: "trail.entries" }>;
+type Growth = Extract<TaskNotice, { readonly type: "trail.grown" }>;
 
 const PAGE = 500;
 
 export class TaskTrail {
-  readonly #client: ServiceClient;
-  readonly #readers = new Set<() => void>();
+  readonly #board: RemoteBoard;
+  readonly #readers = new Set<(growth: Growth) => void>();
 
-  constructor(client: ServiceClient) {
-    this.#client = client;
+  constructor(board: RemoteBoard) {
+    this.#board = board;
   }
 
-  /** There is more. */
-  grown(): void {
-    for (const wake of this.#readers) wake();
+  grown(growth: Growth): void {
+    for (const wake of this.#readers) wake(growth);
   }
 
-  async *read({ after = 0, what = "", isLive = false, signal }: TrailOptions): AsyncGenerator<TrailEntry, undefined> {
-    const { clock } = this.#client.node;
-    const patience = new Patience({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
-    const ask = (request: TrailRequest): Promise<TrailPage> =>
-      request.isWaiting ? this.#follow(request, signal) : askBoard<"trail.entries">(this.#client, request);
-    let last = after;
+  async *read<Item>(options: TrailOptions, toItem: (entry: TrailEntry) => Item): AsyncGenerator<Item, undefined> {
+    for await (const { entries } of this.pages(options)) yield* entries.map(toItem);
+  }
+
+  /** Without `isLive` it ends where the trail ended when it began: a busy board would keep it going for ever. */
+  async *pages({ after = 0, what = "", isLive = false, signal }: TrailOptions): AsyncGenerator<TrailPage, undefined> {
+    const patience = new Patience({ clock: this.#board.clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    const pageAfter = (last: number): Promise<TrailPage> =>
+      patience.for(this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, signal));
     try {
-      for (;;) {
-        const page = await patience.for(ask({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }));
-        yield* page.entries;
-        if (page.last === last && !isLive) return;
+      const end = isLive ? Infinity : (await pageAfter(Number.MAX_SAFE_INTEGER)).last;
+      for (let last = after; last < end;) {
+        const page = await pageAfter(last);
+        yield page;
+        if (!isLive && page.entries.length === 0) return;
         last = page.last; // TT1
       }
     } catch (error) {
-      if (signal?.aborted !== true && codeOf(error) !== "NODE_ENDED") throw error;
+      if (signal?.aborted !== true && !(isLive && codeOf(error) === "NODE_ENDED")) throw error;
     } finally {
       patience.close();
     }
   }
 
+  #page(request: TrailRequest, signal: AbortSignal | undefined): Promise<TrailPage> {
+    if (!request.isWaiting) return this.#board.ask<"trail.entries">(request);
+    return this.#board.withLine((line) => this.#follow(line, request, signal));
+  }
+
   /** The next page; an empty one when it is worth asking again. */
-  async #follow(request: TrailRequest, signal: AbortSignal | undefined): Promise<TrailPage> {
-    const lease = await this.#client.lease();
-    const forgets: (() => void)[] = [lease.keep()];
-    const news = new Promise<void>((resolve) => {
-      this.#readers.add(resolve);
-      forgets.push(onAbort(lease.signal, resolve), () => this.#readers.delete(resolve));
-      if (signal !== undefined) forgets.push(onAbort(signal, resolve));
+  async #follow(line: BoardLine, request: TrailRequest, signal: AbortSignal | undefined): Promise<TrailPage> {
+    const signals = signal === undefined ? [line.lease.signal] : [line.lease.signal, signal];
+    const forgets = [line.lease.keep()];
+    const news = new Promise<Growth | null>((resolve) => {
+      const wake = (growth: Growth): void => (growth.what === request.what ? resolve(growth) : undefined);
+      this.#readers.add(wake);
+      forgets.push(...signals.map((each) => onAbort(each, () => resolve(null))), () => this.#readers.delete(wake));
     });
     try {
-      const page = await proposeTask<"trail.entries">(lease, request);
-      if (page.last === request.after && !lease.signal.aborted && signal?.aborted !== true) await news;
-      return page;
-    } catch (error) {
-      if (codeOf(error) !== "LEASE_LOST") throw error;
-      return { type: "trail.entries", entries: [], last: request.after };
+      const page = await line.propose<"trail.entries">(request);
+      if (page.entries.length > 0 || signals.some(({ aborted }) => aborted)) return page;
+      const growth = await news;
+      return growth !== null && isNext(growth, page.last) ? growth : page;
     } finally {
       for (const forget of forgets) forget();
     }
   }
 }
 
+/** A notice may be that for another reader of this node, or for an earlier wait (TT1). */
+function isNext({ after, entries }: Growth, last: number): boolean {
+  return after <= last && entries.every(({ number }) => number > last);
+}
+
 /** @throws InvalidOptionError */
 export function checkTrail(options: TrailOptions): TrailOptions {
-  known("options", options, ["after", "what", "isLive", "signal"]);
+  known("options", record("options", options), ["after", "what", "isLive", "signal"]);
   const { after = 0, what = "", isLive = false, signal } = options;
   if (!Number.isSafeInteger(after) || after < 0) throw new InvalidOptionError("after", after, "the number of an entry");
   if (typeof what !== "string") throw new InvalidOptionError("what", what, "how operations begin, as `task.`");

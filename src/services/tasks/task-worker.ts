@@ -5,19 +5,18 @@
  * TW2. What reaches it and nobody wants is given back.
  */
 import type { Capabilities } from "../../../machines/tasks/fitting.js";
-import type { Assignment, TaskNotice, WorkerWish } from "../../../machines/tasks/requests.js";
-import { WaitTimeoutError } from "../../errors.js";
+import type { Assignment, WorkerWish } from "../../../machines/tasks/requests.js";
+import { WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { codeOf, surface } from "../../mishaps.js";
-import { delay, known } from "../../option-checks.js";
+import { delay, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
-import { Claim, type ClaimedTask, type RunningTask } from "./claimed-task.js";
-import type { ServiceClient } from "../client/client.js";
-import type { FollowedTasks } from "./followed-tasks.js";
+import type { Timer } from "../../time/clock.js";
 import { Patience } from "../client/patience.js";
-import { text } from "../client/request-checks.js";
-import { proposeTask, readValue } from "./task-board.js";
-import { toCapabilities } from "./task-options.js";
-import type { UsedLease } from "../client/used-lease.js";
+import type { BoardLine } from "./board-line.js";
+import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
+import { unlessOver } from "./task-board.js";
+import type { Crew, CrewMember } from "./task-crew.js";
+import { taskName, toCapabilities } from "./task-options.js";
 
 /** Runs one attempt: what it returns is the result, what it throws fails the attempt. */
 export type TaskHandler = { run(task: RunningTask): unknown }["run"];
@@ -34,202 +33,231 @@ export interface TaskWorker extends AsyncDisposable {
   readonly running: number;
   /** Changes what it has from now on; what it runs it keeps. */
   update(options: { readonly capabilities: Capabilities | readonly string[] }): Promise<void>;
-  /** Waits for the most urgent task that it can run. For workers without handlers. @throws WaitTimeoutError, the signal's reason */
+  /** Waits for the most urgent task that it can run. For workers without handlers. @throws WaitTimeoutError, the signal's reason, WrongStateError once it is closed, NodeEndedError */
   next(options?: NextTaskOptions): Promise<ClaimedTask>;
   /**
    * Takes a certain task; null if it is not waiting: somebody else has it, or it has ended.
    *
    * @throws RequestRefusedError (`reason`: `UNKNOWN_TASK`, `NOT_ABLE`, `NO_ROOM`), WaitTimeoutError if the board has not answered within `timeoutMs`,
-   * @default 5_000
+   * by default the host's `claimTimeoutMs`
    */
   claim(id: string, options?: { readonly timeoutMs?: number }): Promise<ClaimedTask | null>;
   /** Takes nothing new; resolves when what it has is ended. Idempotent. */
   close(): Promise<void>;
 }
 
-export interface WorkerOptions {
-  readonly client: ServiceClient;
-  readonly followed: FollowedTasks;
-  readonly wish: WorkerWish;
-  readonly handlers: Readonly<Record<string, TaskHandler>>;
-}
-
-const CLAIM_MS = 5_000;
+/** Until a worker that was refused or replaced registers again, milliseconds. */
+const REGISTER_PAUSE_MS = 2_000;
 
 interface Waiter {
-  readonly resolve: (claim: Claim) => void;
+  resolve(claim: Claim): void;
+  reject(error: unknown): void;
 }
 
-export class WorkerOfNode implements TaskWorker {
-  readonly #client: ServiceClient;
-  readonly #followed: FollowedTasks;
-  readonly #wish: WorkerWish;
+export class WorkerOfNode implements TaskWorker, CrewMember {
+  readonly id: string;
+  running = 0;
+  readonly #crew: Crew;
   readonly #handlers: Readonly<Record<string, TaskHandler>>;
-  readonly #claims = new Map<number, Claim>();
   readonly #waiters = new Set<Waiter>();
-  #capabilities: Capabilities;
-  #lease: UsedLease | null = null;
+  #wish: WorkerWish;
+  /** Under which it is registered. */
+  #line: BoardLine | null = null;
+  #claimTimeoutMs = 0;
   #unkeep = (): void => {};
-  #close: Promise<void> | null = null;
+  #pause: Timer | null = null;
+  #end: { readonly reason: Error; readonly done: Promise<void> } | null = null;
   #idle = (): void => {};
 
-  constructor({ client, followed, wish, handlers }: WorkerOptions) {
-    this.#client = client;
-    this.#followed = followed;
+  constructor(crew: Crew, wish: WorkerWish, handlers: Readonly<Record<string, TaskHandler>>) {
+    this.id = wish.worker;
+    this.#crew = crew;
     this.#wish = wish;
-    this.#capabilities = wish.capabilities;
     this.#handlers = handlers;
   }
 
-  get id(): string {
-    return this.#wish.worker;
-  }
-
-  get running(): number {
-    return this.#claims.size;
-  }
-
   /** @throws RequestRefusedError (`FOREIGN_WORKER`, `TOO_MANY_WORKERS`), NotHostedError, NodeEndedError */
-  async register(): Promise<void> {
-    const lease = await this.#client.lease();
-    this.#lease = lease;
-    const unkeep = lease.keep();
-    const forget = onAbort(lease.signal, () => this.#lost(lease));
-    this.#unkeep = () => {
-      forget();
-      unkeep();
-    };
-    await proposeTask(lease, { type: "worker.register", ...this.#wish, capabilities: this.#capabilities });
-    const count = this.#waiters.size;
-    if (count > 0) await proposeTask(lease, { type: "worker.ask", worker: this.id, count });
+  async begin(): Promise<void> {
+    const { members, board } = this.#crew;
+    void members.get(this.id)?.close();
+    members.set(this.id, this);
+    await board
+      .withLine((line) => this.#register(line))
+      .catch((error: unknown) => {
+        void this.close();
+        throw error;
+      });
   }
 
-  async update({ capabilities }: { readonly capabilities: Capabilities | readonly string[] }): Promise<void> {
-    this.#capabilities = toCapabilities(capabilities);
-    const request = { type: "worker.update", worker: this.id, capabilities: this.#capabilities } as const;
-    await proposeTask(await this.#client.lease(), request);
+  async update(options: { readonly capabilities: Capabilities | readonly string[] }): Promise<void> {
+    known("options", record("options", options), ["capabilities"]);
+    const capabilities = toCapabilities(options.capabilities);
+    this.#assertOpen();
+    this.#wish = { ...this.#wish, capabilities };
+    await this.#crew.board.insist({ type: "worker.update", worker: this.id, capabilities });
   }
 
   async next(options: NextTaskOptions = {}): Promise<ClaimedTask> {
-    known("options", options, ["timeoutMs", "signal"]);
-    const { timeoutMs = null, signal } = options;
-    if (timeoutMs !== null) delay("timeoutMs", timeoutMs);
-    const timedOut = (): Error => new WaitTimeoutError(`a task for ${this.id}`, timeoutMs ?? 0, "none is waiting");
-    const patience = new Patience({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
-    let waiter: Waiter | null = null;
-    const claimed = new Promise<Claim>((resolve) => this.#waiters.add((waiter = { resolve })));
+    known("options", record("options", options), ["timeoutMs", "signal"]);
+    if (!this.#wish.isPulling) throw new WrongStateError(`worker ${this.id} has handlers: next() is for one without`);
+    const patience = this.#patience(options, `a task for ${this.id}`, "none is waiting");
+    const waiter: Waiter = { resolve: () => {}, reject: () => {} };
+    const claimed = new Promise<Claim>((resolve, reject) =>
+      this.#waiters.add(Object.assign(waiter, { resolve, reject })),
+    );
+    this.#ask(1);
     try {
-      await patience.for(this.#ask(1));
-      return await patience.for(claimed);
-    } catch (error) {
-      if (waiter !== null && this.#waiters.delete(waiter)) void this.#ask(-1).catch(() => {});
-      else void claimed.then((claim) => claim.release()).catch(() => {}); // TW2
-      throw error;
+      return await within(patience, claimed);
     } finally {
-      patience.close();
+      if (this.#waiters.delete(waiter)) this.#ask(-1);
     }
   }
 
-  async claim(id: string, { timeoutMs = CLAIM_MS }: { readonly timeoutMs?: number } = {}): Promise<ClaimedTask | null> {
-    delay("timeoutMs", timeoutMs);
-    const timedOut = (): Error => new WaitTimeoutError(`the claim of ${id}`, timeoutMs, "the board has not answered");
-    const patience = new Patience({ clock: this.#client.node.clock, timeoutMs, signal: undefined, timedOut });
-    const claimed = this.#claim(text("id", id));
-    try {
-      return await patience.for(claimed);
-    } catch (error) {
-      void claimed.then((claim) => claim?.release()).catch(() => {}); // TW2
-      throw error;
-    } finally {
-      patience.close();
-    }
-  }
-
-  async #claim(id: string): Promise<ClaimedTask | null> {
-    const lease = await this.#client.lease();
-    const answer = await proposeTask<"task.claimed" | "task.taken">(lease, { type: "task.claim", worker: this.id, id });
-    return answer.type === "task.taken" ? null : this.#open(lease, answer.assignment);
+  async claim(id: string, options: { readonly timeoutMs?: number } = {}): Promise<ClaimedTask | null> {
+    known("options", record("options", options), ["timeoutMs"]);
+    const { timeoutMs = this.#claimTimeoutMs } = options;
+    const patience = this.#patience({ timeoutMs }, `the claim of ${taskName("id", id)}`, "the board has not answered");
+    return await within(
+      patience,
+      this.#crew.board.withLine((line) => this.#claim(line, id)),
+    );
   }
 
   close(): Promise<void> {
-    return (this.#close ??= this.#leave());
+    return this.#stop(new WrongStateError(`worker ${this.id} is closed: make another one by work()`));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  notified(notice: Extract<TaskNotice, { readonly type: "task.assigned" | "task.revoked" }>): void {
-    if (notice.type === "task.revoked") this.#claims.get(notice.token)?.revoke(notice.message);
-    else if (this.#lease !== null) void this.#take(this.#lease, notice.assignment).catch(unlessOver);
+  assigned(line: BoardLine, assignment: Assignment): void {
+    const claim = this.#open(line, assignment);
+    (this.#wish.isPulling ? this.#handOver(claim) : this.#run(claim)).catch(unlessOver);
   }
 
-  async #take(lease: UsedLease, assignment: Assignment): Promise<void> {
-    const claim = await this.#open(lease, assignment);
-    const handler = this.#handlers[assignment.type];
+  /** Of two processes at a path the older one ends soon. If this one is still there then, it was the newer. */
+  replaced(): void {
+    if (this.#end !== null) return;
+    this.#pause ??= this.#crew.board.clock.setTimeout(() => {
+      this.#pause = null;
+      this.#line = null;
+      this.#registerAnew();
+    }, REGISTER_PAUSE_MS);
+  }
+
+  closed(): void {
+    if ((this.running -= 1) === 0) this.#idle();
+  }
+
+  async #register(line: BoardLine): Promise<void> {
+    if (this.#end !== null || line === this.#line) return;
+    const { lease } = line;
+    lease.signal.throwIfAborted();
+    this.#unkeep();
+    this.#line = line;
+    const forgets = [lease.keep(), onAbort(lease.signal, () => this.#lost(lease.signal.reason as Error))];
+    this.#unkeep = () => forgets.forEach((forget) => forget());
+    const registered = line.propose<"worker.registered">({ type: "worker.register", ...this.#wish });
+    if (this.#waiters.size > 0) this.#ask(this.#waiters.size);
+    this.#claimTimeoutMs = (await registered).claimTimeoutMs;
+  }
+
+  /** Its node ends, or others may have what it had. `begin` sees to the first registration itself. */
+  #lost(reason: Error): void {
+    if (codeOf(reason) !== "LEASE_LOST") void this.#stop(reason);
+    else if (this.#claimTimeoutMs > 0) this.#registerAnew(); // TW1
+  }
+
+  #registerAnew(): void {
+    this.#crew.board
+      .withLine((line) => this.#register(line))
+      .catch((error: unknown) => {
+        if (codeOf(error) === "NODE_ENDED") return this.#lost(error as Error);
+        surface(error, `worker ${this.id} could not register anew, and will try again`);
+        this.replaced();
+      });
+  }
+
+  #assertOpen(): void {
+    if (this.#end !== null) throw this.#end.reason;
+  }
+
+  #patience({ timeoutMs, signal }: NextTaskOptions, what: string, why: string): Patience {
+    this.#assertOpen();
+    const ms = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
+    const timedOut = (): Error => new WaitTimeoutError(what, ms ?? 0, why);
+    return new Patience({ clock: this.#crew.board.clock, timeoutMs: ms, signal, timedOut });
+  }
+
+  /** Each registration asks anew for all who wait. */
+  #ask(count: number): void {
+    if (this.#end === null) this.#line?.propose({ type: "worker.ask", worker: this.id, count }).catch(unlessOver);
+  }
+
+  #open(line: BoardLine, assignment: Assignment): Claim {
+    this.running += 1;
+    return this.#crew.open(this, line, assignment);
+  }
+
+  async #claim(line: BoardLine, id: string): Promise<Claim | null> {
+    const answer = await line.propose<"task.claimed" | "task.taken">({ type: "task.claim", worker: this.id, id });
+    if (answer.type === "task.taken") return null;
+    const claim = this.#open(line, answer.assignment);
+    if (await claim.prepare()) return claim;
+    line.lease.signal.throwIfAborted();
+    return null;
+  }
+
+  async #handOver(claim: Claim): Promise<void> {
+    const isReady = await claim.prepare();
     const [waiter] = this.#waiters;
-    if (this.#close !== null || claim.signal.aborted) await claim.release(); // TW2
-    else if (handler !== undefined) await this.#run(claim, handler);
-    else if (waiter === undefined) await claim.release();
-    else {
-      this.#waiters.delete(waiter);
-      waiter.resolve(claim);
-    }
+    if (waiter === undefined) return claim.giveBack(); // TW2
+    if (!isReady) return this.#ask(1);
+    this.#waiters.delete(waiter);
+    waiter.resolve(claim);
   }
 
-  async #open(lease: UsedLease, assignment: Assignment): Promise<Claim> {
-    const { id, token, isLarge } = assignment;
-    const closed = (): void => {
-      this.#claims.delete(token);
-      if (this.#claims.size === 0) this.#idle();
-    };
-    const input = isLarge ? await readValue(this.#client, id, "input") : assignment.input;
-    const claim = new Claim({ lease, followed: this.#followed, assignment, input, closed });
-    this.#claims.set(token, claim);
-    return claim;
-  }
-
-  async #run(claim: Claim, handler: TaskHandler): Promise<void> {
+  async #run(claim: Claim): Promise<void> {
+    const handler = this.#handlers[claim.type];
+    // It was for the worker that had this id before.
+    if (handler === undefined) return claim.giveBack();
+    if (!(await claim.prepare())) return;
+    let how = {};
     try {
-      const result = await handler(claim);
-      await claim.complete(result).catch((error: unknown) => this.#failed(claim, error, true));
+      const result: unknown = await handler(claim);
+      // A result that cannot travel would be the same next time.
+      how = { isFinal: true };
+      await claim.complete(result);
     } catch (error) {
-      await this.#failed(claim, error);
+      // An attempt that ends with its node has not failed.
+      await (claim.isAborted || !claim.isOpen ? claim.giveBack() : claim.fail(error, how));
     }
   }
 
-  /** An attempt that ends with its node has not failed. */
-  async #failed(claim: Claim, error: unknown, isFinal?: boolean): Promise<void> {
-    if (codeOf(error) === "LEASE_LOST" || codeOf(error) === "TASK_REVOKED") return claim.release();
-    if (claim.signal.aborted) return claim.release();
-    await claim.fail(error, isFinal === undefined ? {} : { isFinal });
+  #stop(reason: Error): Promise<void> {
+    return (this.#end ??= { reason, done: this.#leave(reason) }).done;
   }
 
-  async #ask(count: number): Promise<void> {
-    await proposeTask(await this.#client.lease(), { type: "worker.ask", worker: this.id, count });
-  }
-
-  async #leave(): Promise<void> {
-    const lease = this.#lease;
-    if (lease !== null && lease.state !== "lost") {
-      await proposeTask(lease, { type: "worker.unregister", worker: this.id }).catch(unlessOver);
-    }
-    if (this.#claims.size > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
+  async #leave(reason: Error): Promise<void> {
+    this.#crew.members.delete(this.id);
+    if (this.#pause !== null) this.#crew.board.clock.clearTimeout(this.#pause);
+    for (const waiter of this.#waiters) waiter.reject(reason);
+    this.#waiters.clear();
+    await this.#line?.propose({ type: "worker.unregister", worker: this.id }).catch(unlessOver);
+    if (this.running > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
     this.#unkeep();
-  }
-
-  /** Its node ends, or others may have what it had. */
-  #lost(lease: UsedLease): void {
-    this.#unkeep();
-    if (this.#close !== null) return;
-    if (lease.state !== "lost") void this.close();
-    else this.register().catch(unlessOver); // TW1
   }
 }
 
-/** The next lease, or nobody, goes on with it. */
-function unlessOver(error: unknown): void {
-  const code = codeOf(error);
-  const isRefused = code === "REQUEST_REFUSED" && (error as { readonly reason?: unknown }).reason === "STALE_TOKEN";
-  if (!isRefused && code !== "LEASE_LOST" && code !== "NODE_ENDED") surface(error, "a worker of the board failed");
+/** A claim that comes too late is given back (TW2). */
+async function within<Claimed extends Claim | null>(patience: Patience, claimed: Promise<Claimed>): Promise<Claimed> {
+  try {
+    return await patience.for(claimed);
+  } catch (error) {
+    claimed.then((claim) => claim?.giveBack()).catch(() => {});
+    throw error;
+  } finally {
+    patience.close();
+  }
 }

@@ -1,39 +1,26 @@
 /** Tasks for whoever is in the tree: the board at its root finds the workers. */
-import type { Capabilities } from "../../../machines/tasks/fitting.js";
 import type {
   TaskDescription,
-  TaskNotice,
   TasksStats,
   TaskSummary,
   TrailEntry,
   WorkerDescription,
-} from "../../../machines/tasks/requests.js";
-import type { TaskState } from "../../../machines/tasks/task.js";
-import { InvalidOptionError } from "../../errors.js";
-import { callable, known, list, positiveInteger, record } from "../../option-checks.js";
+} from "../../../machines/tasks/descriptions.js";
+import type { Page, PageWish, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import type { Node } from "../../node/node.js";
-import { codeOf } from "../../mishaps.js";
+import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { clientOf, type ServiceClient } from "../client/client.js";
-import { FollowedTasks } from "./followed-tasks.js";
 import { text } from "../client/request-checks.js";
-import { askBoard, proposeTask, TASKS } from "./task-board.js";
-import { type TaskOptions, toCapabilities, toWish } from "./task-options.js";
+import type { BoardLine } from "./board-line.js";
+import { FollowedTasks } from "./followed-tasks.js";
+import { RemoteBoard } from "./task-board.js";
+import { Crew } from "./task-crew.js";
+import { taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
+import { packValue, shortText, unpackValue } from "./task-values.js";
+import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
 import { type TaskHandler, type TaskWorker, WorkerOfNode } from "./task-worker.js";
-import type { UsedLease } from "../client/used-lease.js";
-
-export interface WorkOptions {
-  /** Names it in the tree; a later one of the same node with this id replaces it. @default the node's path */
-  readonly id?: string;
-  /** What it has: labels, or values by label: `{ gpu: true, memory: 16 }`. @default nothing */
-  readonly capabilities?: Capabilities | readonly string[];
-  /** How much it does at a time. @default 1 */
-  readonly slots?: number;
-  /** What it takes by hand, if it has no handlers. @default none */
-  readonly types?: readonly string[];
-  /** For people: seen by `workers`. */
-  readonly metadata?: unknown;
-}
 
 /** A task as whoever created it sees it. */
 export interface Task<Result = unknown> {
@@ -61,7 +48,7 @@ export interface Tasks {
   /**
    * Has something done by whichever worker can, and resolves once the board has it: from then on it is never lost.
    *
-   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`), NotHostedError, InvalidOptionError
+   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`; by `ifUnrunnable` also `NO_HANDLER`, `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
    * @example
    * ```ts
    * const { result } = await tasks(node).create({ type: "resize", input: "https://example.org/cat.png", needs: ["gpu"] });
@@ -69,7 +56,7 @@ export interface Tasks {
    * ```
    */
   create<Result = unknown>(options: TaskOptions): Promise<Task<Result>>;
-  /** As `create`, for one worker alone, who is to have room within `waitMs`, @default 10_000. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`) */
+  /** As `create`, for one worker alone, who is to have room within `waitMs`, by default the host's `pushTimeoutMs`. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`) */
   push<Result = unknown>(worker: string, options: TaskOptions): Promise<Task<Result>>;
   /** Ends it, wherever it is; a handler that runs it hears it by its signal. Gives the state in which the task is then: it may have ended before. */
   cancel(id: string, reason?: string): Promise<TaskState>;
@@ -81,10 +68,14 @@ export interface Tasks {
   redrive(id: string): Promise<void>;
   /** How it stands, and why it does not go on. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   explain(id: string): Promise<TaskDescription>;
+  /** The worker that has it now; null if none has. @throws RequestRefusedError (`UNKNOWN_TASK`) */
+  owner(id: string): Promise<string | null>;
   /** The oldest tasks that the board knows, at most `limit`. @default in any state, 100 */
   list(options?: { readonly state?: TaskState; readonly limit?: number }): Promise<readonly TaskSummary[]>;
   /** Who works, with what and how much. @default 100 */
   workers(options?: { readonly limit?: number }): Promise<readonly WorkerDescription[]>;
+  /** One worker's statistics and health; null if it is not registered. */
+  worker(id: string): Promise<WorkerDescription | null>;
   /** How many tasks wait, run and have ended, and how much the workers have to do. */
   stats(): Promise<TasksStats>;
   /**
@@ -97,12 +88,22 @@ export interface Tasks {
    * ```
    */
   trail(options?: TrailOptions): AsyncIterable<TrailEntry>;
+  /** The trail as JSON Lines, each with its line break: `writeFile` and `pipeline` take it as it is. */
+  exportTrail(options?: TrailOptions): AsyncIterable<string>;
+  /**
+   * Hands every entry of the trail to a sink, at least once and in order, until it is closed or the node ends. The next witness of
+   * the same name goes on where this one has got to, in whichever process.
+   *
+   * @throws InvalidOptionError, NotHostedError
+   * @example
+   * ```ts
+   * await using audit = await tasks(node).witness((entries) => console.table(entries), { name: "audit" });
+   * ```
+   */
+  witness(sink: WitnessSink, options?: WitnessOptions): Promise<Witness>;
 }
 
 const services = new WeakMap<ServiceClient, TasksOfNode>();
-
-/** How long what is pushed waits for its worker. */
-const PUSH_MS = 10_000;
 
 /**
  * The tasks of the tree that a node is in; its root hosts them, see `hosting`.
@@ -122,131 +123,159 @@ export function tasks(node: Node): Tasks {
 }
 
 class TasksOfNode implements Tasks {
-  readonly #client: ServiceClient;
+  readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
-  readonly #workers = new Map<string, WorkerOfNode>();
+  readonly #crew: Crew;
   readonly #trail: TaskTrail;
   #created = 0;
 
   constructor(client: ServiceClient) {
-    this.#client = client;
-    this.#trail = new TaskTrail(client);
-    this.#followed = new FollowedTasks(client);
-    client.listen(TASKS, (content) => this.#told(content as TaskNotice));
+    this.#board = new RemoteBoard(client, (line, notice) => this.#told(line, notice));
+    this.#trail = new TaskTrail(this.#board);
+    this.#followed = new FollowedTasks(this.#board);
+    this.#crew = new Crew(this.#board, this.#followed);
   }
 
   async work(handlers: Readonly<Record<string, TaskHandler>>, options: WorkOptions = {}): Promise<TaskWorker> {
-    known("options", options, ["id", "capabilities", "slots", "types", "metadata"]);
-    for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
-    const handled = Object.keys(handlers);
-    const types = list("types", options.types ?? handled);
-    const isPulling = handled.length === 0;
-    if (types.length === 0)
-      throw new InvalidOptionError("handlers", handlers, "at least one, or `types` to take by hand");
-    if (!isPulling && options.types !== undefined)
-      throw new InvalidOptionError("types", types, "for workers without handlers");
-    const { metadata } = options;
-    const id = text("id", options.id ?? this.#client.node.path);
-    const wish = {
-      worker: id,
-      types,
-      isPulling,
-      capabilities: toCapabilities(options.capabilities),
-      slots: positiveInteger("slots", options.slots ?? 1),
-      ...(metadata !== undefined && { metadata }),
-    };
-    const worker = new WorkerOfNode({ client: this.#client, followed: this.#followed, wish, handlers });
-    this.#workers.set(id, worker);
-    await worker.register();
+    const worker = new WorkerOfNode(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
+    await worker.begin();
     return worker;
   }
 
-  create<Result>(options: TaskOptions): Promise<Task<Result>> {
-    return this.#create(options, null);
+  async create<Result>(options: TaskOptions): Promise<Task<Result>> {
+    return (await this.#create(toWish(options))) as Task<Result>;
   }
 
-  push<Result>(worker: string, options: TaskOptions): Promise<Task<Result>> {
-    return this.#create({ waitMs: PUSH_MS, ...options }, text("worker", worker));
+  async push<Result>(worker: string, options: TaskOptions): Promise<Task<Result>> {
+    return (await this.#create({ ...toWish(options), worker: taskName("worker", worker) })) as Task<Result>;
   }
 
-  async cancel(id: string, reason = ""): Promise<TaskState> {
-    const lease = await this.#client.lease();
-    return (await proposeTask<"task.cancelled">(lease, { type: "task.cancel", id, reason })).state;
+  async cancel(id: string, why = ""): Promise<TaskState> {
+    const reason = why === "" ? why : shortText(text("reason", why));
+    return (await this.#board.insist<"task.cancelled">({ type: "task.cancel", id: taskName("id", id), reason })).state;
   }
 
-  async resolve(id: string, result?: unknown): Promise<TaskState> {
-    const value = result === undefined ? {} : { result };
-    const lease = await this.#client.lease();
-    return (await proposeTask<"task.resolved">(lease, { type: "task.resolve", id, ...value })).state;
+  async resolve(id: string, value?: unknown): Promise<TaskState> {
+    const result = packValue("result", value);
+    return (await this.#board.insist<"task.resolved">({ type: "task.resolve", id: taskName("id", id), result })).state;
   }
 
   async result<Result>(id: string): Promise<Result> {
-    const lease = await this.#client.lease();
-    const result = this.#followed.add(id, lease);
-    await this.#followed.follow(id, lease).catch((error: unknown) => {
-      // With its next lease this node follows it again.
-      if (codeOf(error) !== "LEASE_LOST") this.#followed.fail(id, error);
-    });
-    return result as Promise<Result>;
+    return (await this.#follow(taskName("id", id))).result as Promise<Result>;
   }
 
   async redrive(id: string): Promise<void> {
-    await proposeTask(await this.#client.lease(), { type: "task.redrive", id });
+    await (await this.#board.line()).propose({ type: "task.redrive", id: taskName("id", id) });
   }
 
   async explain(id: string): Promise<TaskDescription> {
-    return (await askBoard<"task.described">(this.#client, { type: "task.describe", id })).task;
+    const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id: taskName("id", id) });
+    return task.progress === undefined ? task : { ...task, progress: unpackValue(task.progress) };
   }
 
-  async list({ state = null, limit = 100 }: { state?: TaskState | null; limit?: number } = {}) {
-    return (await askBoard<"task.listed">(this.#client, { type: "task.list", state, limit })).tasks;
+  async owner(id: string): Promise<string | null> {
+    const { state, worker } = await this.explain(id);
+    return state === "running" ? worker : null;
   }
 
-  async workers({ limit = 100 } = {}): Promise<readonly WorkerDescription[]> {
-    return (await askBoard<"worker.listed">(this.#client, { type: "worker.list", limit })).workers;
+  async list(options: { readonly state?: TaskState; readonly limit?: number } = {}): Promise<readonly TaskSummary[]> {
+    known("options", record("options", options), ["state", "limit"]);
+    const state = options.state === undefined ? null : oneOf("state", options.state, TASK_STATES);
+    return collect(options, (page) => this.#board.ask<"task.listed">({ type: "task.list", state, ...page }));
+  }
+
+  async workers(options: { readonly limit?: number } = {}): Promise<readonly WorkerDescription[]> {
+    known("options", record("options", options), ["limit"]);
+    const workers = await collect(options, (page) =>
+      this.#board.ask<"worker.listed">({ type: "worker.list", ...page }),
+    );
+    return workers.map(withMetadata);
+  }
+
+  async worker(id: string): Promise<WorkerDescription | null> {
+    const { worker } = await this.#board.ask<"worker.described">({
+      type: "worker.describe",
+      worker: taskName("id", id),
+    });
+    return worker === null ? null : withMetadata(worker);
   }
 
   async stats(): Promise<TasksStats> {
-    return (await askBoard<"task.counted">(this.#client, { type: "task.stats" })).stats;
+    return (await this.#board.ask<"task.counted">({ type: "task.stats" })).stats;
   }
 
   trail(options: TrailOptions = {}): AsyncIterable<TrailEntry> {
-    return this.#trail.read(checkTrail(options));
+    return this.#trail.read(checkTrail(options), (entry) => entry);
   }
 
-  /** There was one already, by this id or another. */
-  async #follow(id: string, present: string, lease: UsedLease): Promise<{ readonly result: Promise<unknown> }> {
-    if (id !== present) this.#followed.forget(id);
-    const result = this.#followed.add(present, lease);
-    await this.#followed.follow(present, lease);
-    return { result };
+  exportTrail(options: TrailOptions = {}): AsyncIterable<string> {
+    return this.#trail.read(checkTrail(options), (entry) => `${JSON.stringify(entry)}\n`);
   }
 
-  #told(notice: TaskNotice): void {
+  async witness(sink: WitnessSink, options: WitnessOptions = {}): Promise<Witness> {
+    known("options", record("options", options), ["name", "what"]);
+    const { name = this.#board.path, what = "" } = options;
+    checkTrail({ what });
+    const port = {
+      board: this.#board,
+      trail: this.#trail,
+      sink: callable("sink", sink),
+      name: taskName("name", name),
+      what,
+    };
+    const { last } = await this.#board.insist<"trail.confirmed">({ type: "trail.confirm", name, last: 0 });
+    return new TrailWitness(port, last);
+  }
+
+  #told(line: BoardLine, notice: TaskNotice): void {
     if (notice.type === "task.ended") this.#followed.ended(notice);
-    else if (notice.type === "trail.grown") this.#trail.grown();
-    else
-      this.#workers.get(notice.type === "task.assigned" ? notice.assignment.worker : notice.worker)?.notified(notice);
+    else if (notice.type === "task.assigned") this.#crew.assigned(line, notice.assignment);
+    else if (notice.type === "task.revoked") this.#crew.revoked(notice.token, notice.message);
+    else if (notice.type === "trail.grown") this.#trail.grown(notice);
+    else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
+    else for (const each of notice.notices) this.#told(line, each);
   }
 
   /** Named by the client, the same task is created once, whatever becomes of its lease. */
-  async #create<Result>(options: TaskOptions, worker: string | null): Promise<Task<Result>> {
-    let wish = toWish(options, "-", worker);
-    for (;;) {
-      const lease = await this.#client.lease();
-      if (wish.id === "-") wish = { ...wish, id: `${lease.name}.${++this.#created}` };
-      const { id } = wish;
-      const result = this.#followed.add(id, lease);
-      try {
-        const created = await proposeTask<"task.created">(lease, { type: "task.create", task: wish });
-        const { isNew, obstacle } = created;
-        const followed = isNew ? { result } : await this.#follow(id, created.id, lease);
-        return { id: created.id, isNew, obstacle, result: followed.result as Promise<Result> };
-      } catch (error) {
-        if (codeOf(error) === "LEASE_LOST") continue;
-        this.#followed.fail(id, error);
-        throw error;
+  #create(wish: TaskWish): Promise<Task> {
+    let task = wish;
+    return this.#board.withLine(async (line) => {
+      if (task.id === "") task = { ...wish, id: `${line.lease.name}.${++this.#created}` };
+      const follower = this.#followed.add(task.id);
+      const answer = await line
+        .propose<"task.created" | "task.known">({ type: "task.create", task })
+        .catch((error: unknown) => {
+          this.#followed.forget(follower);
+          throw error;
+        });
+      if (answer.type === "task.known") {
+        this.#followed.forget(follower);
+        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle: null };
       }
-    }
+      this.#followed.confirm(follower, line, 0);
+      return { id: task.id, isNew: true, obstacle: answer.obstacle ?? null, result: follower.result };
+    });
   }
+
+  async #follow(id: string): Promise<Pick<Task, "id" | "result">> {
+    const follower = this.#followed.add(id);
+    await this.#followed.follow(follower);
+    return { id, result: follower.result };
+  }
+}
+
+async function collect<Item>(
+  { limit = 100 }: { readonly limit?: number },
+  read: (page: PageWish) => Promise<Page<Item>>,
+): Promise<readonly Item[]> {
+  positiveInteger("limit", limit);
+  const all: Item[] = [];
+  for (;;) {
+    const { items, hasMore } = await read({ offset: all.length, limit: limit - all.length });
+    if (all.push(...items) >= limit || !hasMore) return all;
+  }
+}
+
+function withMetadata(worker: WorkerDescription): WorkerDescription {
+  return worker.metadata === undefined ? worker : { ...worker, metadata: unpackValue(worker.metadata) };
 }

@@ -91,7 +91,7 @@ describe("the trail", () => {
     expect(board.told("c")).toEqual([]);
     board.register("a");
     board.register("b");
-    expect(board.told("c")).toEqual([{ type: "trail.grown" }]);
+    expect(board.told("c")).toMatchObject([{ type: "trail.grown", entries: [{ worker: "a" }] }]);
     expect(follow(0)).toMatchObject({ entries: [{ worker: "a" }, { worker: "b" }] });
   });
 });

@@ -1,6 +1,7 @@
 /** What must hold of the board after every step, found by looking at everything: as the machine itself never does. */
-import type { Stand, Task, Worker } from "../../../machines/tasks/board.js";
+import type { Worker } from "../../../machines/tasks/board.js";
 import { missingLabel } from "../../../machines/tasks/fitting.js";
+import type { Stand, Task } from "../../../machines/tasks/rows.js";
 import type { TaskBoard } from "./kit.js";
 
 export function judge(board: TaskBoard): void {
@@ -10,9 +11,9 @@ export function judge(board: TaskBoard): void {
 
 /** TK1 */
 function* oneToken(board: TaskBoard): Iterable<string> {
-  const living = board.claims.filter(({ claim }) => !claim.isVoid);
+  const living = board.claims.filter((claim) => !claim.isVoid);
   for (const [id, { state, token, worker }] of board.stands) {
-    const own = living.filter(({ claim }) => claim.task === id);
+    const own = living.filter((claim) => claim.task === id);
     const isRight = state === "running" ? own.length === 1 && own[0]?.token === token : own.length === 0;
     if (!isRight) yield `${id} is ${state} at ${worker} with ${token}, and has the claims ${JSON.stringify(own)}`;
   }
@@ -50,7 +51,7 @@ function* limits(board: TaskBoard): Iterable<string> {
     if (key === "") continue;
     const own = board.stands.filter(([id]) => board.task(id).limit?.key === key);
     const max = Math.max(...own.map(([id]) => board.task(id).limit?.max ?? 0));
-    const running = board.claims.filter(({ claim }) => claim.key === key).length;
+    const running = board.claims.filter((claim) => claim.key === key).length;
     const next = own.filter(([, { state }]) => state === "waiting").length;
     const permits = Number(board.tables.get("permits", key) ?? 0);
     if (running > max) yield `${running} with the key ${key} run, and ${max} may`;
@@ -62,8 +63,8 @@ function* limits(board: TaskBoard): Iterable<string> {
 
 function* loads(board: TaskBoard): Iterable<string> {
   for (const { id, worker, load } of board.workers) {
-    const own = board.claims.filter((each) => each.worker === id && each.claim.lease === worker.lease);
-    const used = own.reduce((sum, { claim }) => sum + claim.cost, 0);
+    const own = board.claims.filter((each) => each.worker === id && each.lease === worker.lease);
+    const used = own.reduce((sum, claim) => sum + claim.cost, 0);
     if (used !== load.used) yield `${id} counts ${load.used} slots in use, and it is ${used}`;
     if (used > worker.slots) yield `${id} runs ${used} in ${worker.slots} slots`;
   }

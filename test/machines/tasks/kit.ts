@@ -1,33 +1,28 @@
 /** Short ways to say what workers and tasks do. A worker `a` belongs to the client `a`, `a2` too. */
-import type { Claim, Load, Stand, Task, Worker } from "../../../machines/tasks/board.js";
+import type { Load, Worker } from "../../../machines/tasks/board.js";
+import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
 import type {
   Assignment,
   TaskAnswer,
-  TaskDescription,
   TaskNotice,
   TaskRequest,
   TasksOptions,
   TaskWish,
   WorkerWish,
 } from "../../../machines/tasks/requests.js";
+import {
+  type ClaimRow,
+  type StandRow,
+  type Task,
+  type TaskRow,
+  toClaim,
+  toStand,
+  toTask,
+} from "../../../machines/tasks/rows.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
 import { LogHost } from "../log-host.js";
 
-const TASK: Omit<TaskWish, "id"> = {
-  type: "t",
-  needs: {},
-  prefers: {},
-  cost: 1,
-  priority: 0,
-  limit: null,
-  delayMs: 0,
-  waitMs: null,
-  runMs: null,
-  attemptsMax: 2,
-  backoffMs: 10,
-  worker: null,
-  idempotencyKey: null,
-};
+const TASK = { type: "t", attemptsMax: 2, backoffMs: 10 };
 
 export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
   constructor(options: TasksOptions = {}) {
@@ -43,6 +38,10 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
     return this.ask(lease, { type: "task.create", task: { ...TASK, id, ...wish } });
   }
 
+  override told(lease: string): readonly TaskNotice[] {
+    return super.told(lease).flatMap((notice) => (notice.type === "batch" ? notice.notices : notice));
+  }
+
   /** What the worker has just been given. */
   given(worker: string): readonly Assignment[] {
     const told = this.told(clientOf(worker));
@@ -51,19 +50,19 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
 
   complete(worker: string, token: number, result?: unknown): TaskAnswer | string {
     const value = result === undefined ? {} : { result };
-    return this.ask(clientOf(worker), { type: "task.complete", worker, token, ...value });
+    return this.ask(clientOf(worker), { type: "task.complete", token, ...value });
   }
 
   fail(worker: string, token: number, isFinal = false): TaskAnswer | string {
     const error = { message: "no paper" };
-    return this.ask(clientOf(worker), { type: "task.fail", worker, token, error, isFinal });
+    return this.ask(clientOf(worker), { type: "task.fail", token, error, isFinal });
   }
 
   /** Has something stop whoever has the claim; `id` is the task that is to remove it. */
   block(worker: string, token: number, id: string, wish: Partial<TaskWish> = {}): TaskAnswer | string {
     const message = "no compiler";
     const task = { ...TASK, id, ...wish };
-    return this.ask(clientOf(worker), { type: "task.block", worker, token, task, message });
+    return this.ask(clientOf(worker), { type: "task.block", token, task, message });
   }
 
   /** What was done, as `task.created one`. */
@@ -90,7 +89,7 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
   }
 
   get stands() {
-    return this.rows("stands").map(([id, stand]) => [id, stand as Stand] as const);
+    return this.rows("stands").map(([id, stand]) => [id, toStand(stand as StandRow)] as const);
   }
 
   get workers() {
@@ -100,14 +99,14 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
   }
 
   get claims() {
-    const workers = this.tables.names.filter((name) => name.startsWith("claims ")).map((name) => name.slice(7));
-    return workers.flatMap((worker) =>
-      this.rows(`claims ${worker}`).map(([token, claim]) => ({ worker, token: Number(token), claim: claim as Claim })),
+    const leases = this.tables.names.filter((name) => name.startsWith("claims ")).map((name) => name.slice(7));
+    return leases.flatMap((lease) =>
+      this.rows(`claims ${lease}`).map(([token, row]) => toClaim(lease, Number(token), row as ClaimRow)),
     );
   }
 
   task(id: string): Task {
-    return this.tables.get("tasks", id) as Task;
+    return toTask(this.tables.get("tasks", id) as TaskRow);
   }
 }
 

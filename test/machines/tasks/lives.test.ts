@@ -22,7 +22,7 @@ describe("limits by key", () => {
     const [first = 0] = tokens(board);
     board.ask("boss", { type: "task.cancel", id: "1", reason: "" });
     expect(board.see("3")).toBe("limited");
-    expect(board.complete("a", first)).toEqual({ type: "claim.closed", isVoid: true });
+    expect(board.complete("a", first)).toEqual({ type: "claim.void" });
     expect(see()).toEqual(["cancelled", "running a", "running a", "limited", "running a"]);
   });
 });
@@ -62,7 +62,7 @@ describe("times", () => {
     expect(board.told("a")).toMatchObject([{ type: "task.revoked", token }]);
     board.pass(10);
     expect(board.see("1")).toBe("running b");
-    expect(board.complete("a", token, "late")).toEqual({ type: "claim.closed", isVoid: true });
+    expect(board.complete("a", token, "late")).toEqual({ type: "claim.void" });
     expect(board.see("1")).toBe("running b");
   });
 });
@@ -108,8 +108,8 @@ describe("failures", () => {
     const board = new TaskBoard();
     board.register("a");
     const health = () => {
-      const answer = board.ask("", { type: "worker.list", limit: 1 });
-      return typeof answer === "string" || answer.type !== "worker.listed" ? "" : answer.workers[0]?.health;
+      const answer = board.ask("", { type: "worker.list", offset: 0, limit: 1 });
+      return typeof answer === "string" || answer.type !== "worker.listed" ? "" : answer.items[0]?.health;
     };
     for (const id of ["1", "2", "3"]) {
       board.create(id, { attemptsMax: 1 });
@@ -130,6 +130,7 @@ describe("interruptions", () => {
     for (const worker of ["a", "b", "c"]) {
       board.register(worker);
       expect(board.describe("1")).toMatchObject({ state: "running", worker, attempts: 0 });
+      board.ask(worker, { type: "task.begin", token: tokens(board, worker)[0] ?? 0 });
       board.leave(worker);
     }
     expect(board.describe("1")).toMatchObject({
@@ -155,14 +156,14 @@ describe("what is remembered", () => {
   it("the same id or idempotency key is the same task, as long as it is kept", () => {
     const board = new TaskBoard({ endedMs: 100 });
     board.register("a");
-    expect(board.create("1", { idempotencyKey: "order 7" })).toMatchObject({ id: "1", isNew: true });
-    expect(board.create("1")).toMatchObject({ id: "1", isNew: false });
-    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ id: "1", isNew: false });
+    expect(board.create("1", { idempotencyKey: "order 7" })).toMatchObject({ type: "task.created" });
+    expect(board.create("1")).toMatchObject({ id: "1", type: "task.known" });
+    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ id: "1", type: "task.known" });
     board.complete("a", tokens(board)[0] ?? 0, "done");
     board.pass(99);
-    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ id: "1", isNew: false });
+    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ id: "1", type: "task.known" });
     board.pass(1);
-    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ id: "2", isNew: true });
+    expect(board.create("2", { idempotencyKey: "order 7" })).toMatchObject({ type: "task.created" });
   });
 
   it("ended tasks are kept up to a number, the latest ones", () => {
@@ -188,11 +189,14 @@ describe("what is remembered", () => {
   });
 
   it("a full board refuses tasks until some have ended, and workers beyond its limit", () => {
-    const board = new TaskBoard({ tasksMax: 2, workersMax: 1 });
+    const board = new TaskBoard({ tasksMax: 2, maxWorkers: 1 });
     for (const id of ["1", "2"]) board.create(id);
     expect(board.create("3")).toBe("TOO_MANY_TASKS");
     board.ask("boss", { type: "task.cancel", id: "1", reason: "" });
-    expect(board.create("3")).toMatchObject({ isNew: true });
-    expect([board.register("a"), board.register("b")]).toEqual([{ type: "worker.registered" }, "TOO_MANY_WORKERS"]);
+    expect(board.create("3")).toMatchObject({ type: "task.created" });
+    expect([board.register("a"), board.register("b")]).toMatchObject([
+      { type: "worker.registered" },
+      "TOO_MANY_WORKERS",
+    ]);
   });
 });

@@ -126,6 +126,7 @@ describe("by hand", () => {
     board.create("1");
     board.create("2");
     board.create("gpu", { needs: { gpu: true } });
+    board.register("b");
     board.create("b's", { worker: "b" });
     claim("1");
     expect([claim("2"), claim("gpu"), claim("b's"), claim("none")]).toEqual([

@@ -1,7 +1,7 @@
 /** What may happen to a board, at random. */
 import * as fc from "fast-check";
-import type { Stand } from "../../../machines/tasks/board.js";
 import type { Capabilities, Needs } from "../../../machines/tasks/fitting.js";
+import { type StandRow, toStand } from "../../../machines/tasks/rows.js";
 import { same } from "../log-host.js";
 import { judge } from "./judge.js";
 import { clientOf, TaskBoard } from "./kit.js";
@@ -21,6 +21,7 @@ const wish = fc.record({
   cost: fc.integer({ min: 1, max: 2 }),
   priority: fc.integer({ min: 0, max: 2 }),
   limit: fc.constantFrom(null, null, { key: "k", max: 1 }, { key: "l", max: 2 }),
+  worker: fc.constantFrom(null, null, null, null, "b"),
   delayMs: fc.constantFrom(0, 0, 5),
   waitMs: fc.constantFrom(null, null, 20),
   runMs: fc.constantFrom(null, null, 15),
@@ -59,7 +60,7 @@ export type Happening = typeof happening extends fc.Arbitrary<infer T> ? T : nev
 
 /** Takes what happens one by one, and looks at everything after each. */
 export class RandomRun {
-  readonly board = new TaskBoard({ interruptionsMax: 2, endedMs: 1_000, endedMax: 5, trailMax: 3 });
+  readonly board = new TaskBoard({ interruptionsMax: 2, endedMs: 1_000, endedMax: 5, trailMax: 3, trailMs: 500 });
   #created = 0;
   /** Tasks that were completed. */
   completed = 0;
@@ -79,8 +80,8 @@ export class RandomRun {
   }
 
   #hasTried(id: string, attempts: number): void {
-    const stand = this.board.tables.get("stands", id) as Stand | undefined;
-    same(stand?.attempts ?? attempts, attempts);
+    const stand = this.board.tables.get("stands", id) as StandRow | undefined;
+    if (stand !== undefined) same(toStand(stand).attempts, attempts);
   }
 
   #take(happened: Happening): void {
@@ -134,17 +135,17 @@ export class RandomRun {
     const { board } = this;
     const found = this.#pick(board.claims, place);
     if (found === undefined) return;
-    const { worker: owner, token, claim } = found;
+    const { worker: owner, token, isVoid, lease } = found;
     if (what === "complete") {
-      same(board.complete(owner, token), { type: "claim.closed", isVoid: claim.isVoid });
-      this.completed += Number(!claim.isVoid);
-    } else if (what === "release") board.ask(claim.lease, { type: "task.release", worker: owner, token });
+      same(board.complete(owner, token), { type: isVoid ? "claim.void" : "claim.noted" });
+      this.completed += Number(!isVoid);
+    } else if (what === "release") board.ask(lease, { type: "task.release", token, isDeclined: place % 2 === 0 });
     else board.fail(owner, token);
     // A claim is closed once.
     same(board.complete(owner, token), "STALE_TOKEN");
   }
 
-  /** Everything ends, and nothing is left but the trail. */
+  /** Everything ends, and nothing is left but the trail's next number. */
   end(): void {
     const { board } = this;
     for (const [id] of board.stands) board.ask("boss", { type: "task.cancel", id, reason: "" });
@@ -152,6 +153,6 @@ export class RandomRun {
     board.pass(0);
     judge(board);
     board.pass(5_000);
-    same([board.tables.names.filter((name) => !name.startsWith("trail")), board.alarms], [[], []]);
+    same([board.tables.names.filter((name) => name !== "trail span"), board.alarms], [[], []]);
   }
 }

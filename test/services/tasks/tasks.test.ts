@@ -1,11 +1,12 @@
 /** Tasks from any node of a tree, in virtual time. */
 import { expect, test } from "vitest";
-import { tasks } from "../../src/services.js";
-import { gate } from "../node/kit.js";
-import { hostedTree } from "./kit.js";
+import { tasks } from "../../../src/services.js";
+import { gate } from "../../node/kit.js";
+import { ENGINES } from "../engines.js";
+import { hostedTree } from "../kit.js";
 
-test("a task goes to a worker that has its handler, and its result comes back", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: a task goes to a worker that has its handler, and its result comes back", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   await world.settle(tasks(a).work({ add: ({ input }) => (input as number[]).reduce((sum, each) => sum + each, 0) }));
   const { result, obstacle } = await world.settle(tasks(b).create({ type: "add", input: [1, 2] }));
   expect([await world.settle(result), obstacle]).toEqual([3, null]);
@@ -15,8 +16,8 @@ test("a task goes to a worker that has its handler, and its result comes back", 
   await world.end(shop);
 });
 
-test("a killed worker's task goes to another one, and no attempt is counted", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: a killed worker's task goes to another one, and no attempt is counted", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   const begun: string[] = [];
   const work = (name: string, result: Promise<string>) =>
     tasks(name === "a" ? a : b).work({
@@ -41,37 +42,40 @@ test("a killed worker's task goes to another one, and no attempt is counted", as
   await world.end(shop);
 });
 
-test("a failed attempt is followed by another worker's; a last one leaves the task dead, until it is redriven", async () => {
-  const { world, shop, a, b } = await hostedTree();
-  const tried: string[] = [];
-  let isBroken = true;
-  for (const node of [a, b]) {
-    const handler = (): string => {
-      tried.push(node.path);
-      if (isBroken) throw new Error("no disk");
-      return "resized";
-    };
-    await world.settle(tasks(node).work({ resize: handler }));
-  }
-  const { id, result } = await world.settle(tasks(shop).create({ type: "resize", attempts: 2 }));
-  expect(await world.failure(result)).toMatchObject({
-    code: "TASK_FAILED",
-    state: "dead",
-    message: expect.stringContaining("attempt 2 failed: no disk"),
-  });
-  expect(tried.toSorted()).toEqual(["shop.a", "shop.b"]);
-  const { failures } = await world.settle(tasks(shop).explain(id));
-  expect(failures.map(({ worker, message }) => [worker, message])).toEqual(tried.map((path) => [path, "no disk"]));
-  isBroken = false;
-  await world.settle(tasks(b).redrive(id));
-  const again = await world.settle(tasks(shop).create({ type: "resize", id }));
-  expect([again.isNew, await world.settle(again.result)]).toEqual([false, "resized"]);
-  await world.end(a, b);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: a failed attempt is followed by another worker's; a last one leaves the task dead, until it is redriven",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine });
+    const tried: string[] = [];
+    let isBroken = true;
+    for (const node of [a, b]) {
+      const handler = (): string => {
+        tried.push(node.path);
+        if (isBroken) throw new Error("no disk");
+        return "resized";
+      };
+      await world.settle(tasks(node).work({ resize: handler }));
+    }
+    const { id, result } = await world.settle(tasks(shop).create({ type: "resize", attempts: 2 }));
+    expect(await world.failure(result)).toMatchObject({
+      code: "TASK_FAILED",
+      state: "dead",
+      message: expect.stringContaining("attempt 2 failed: no disk"),
+    });
+    expect(tried.toSorted()).toEqual(["shop.a", "shop.b"]);
+    const { failures } = await world.settle(tasks(shop).explain(id));
+    expect(failures.map(({ worker, message }) => [worker, message])).toEqual(tried.map((path) => [path, "no disk"]));
+    isBroken = false;
+    await world.settle(tasks(b).redrive(id));
+    const again = await world.settle(tasks(shop).create({ type: "resize", id }));
+    expect([again.isNew, await world.settle(again.result)]).toEqual([false, "resized"]);
+    await world.end(a, b);
+    await world.end(shop);
+  },
+);
 
-test("whoever cancels a task ends its handler by the signal, from any node", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: whoever cancels a task ends its handler by the signal, from any node", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   const begun = gate();
   const ended = gate<unknown>();
   const handler = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
@@ -94,8 +98,8 @@ test("whoever cancels a task ends its handler by the signal, from any node", asy
   await world.end(shop);
 });
 
-test("of several that claim a task one has it; what it does not end goes back", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: of several that claim a task one has it; what it does not end goes back", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   const workers = [];
   for (const node of [a, b]) workers.push(await world.settle(tasks(node).work({}, { types: ["review"] })));
   const { id, result } = await world.settle(tasks(shop).create({ type: "review", input: "#1" }));
@@ -113,8 +117,8 @@ test("of several that claim a task one has it; what it does not end goes back", 
   await world.end(shop);
 });
 
-test("a task that is pushed goes to the named worker alone", async () => {
-  const { world, shop, a, b } = await hostedTree();
+test.for(ENGINES)("$name: a task that is pushed goes to the named worker alone", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
   for (const node of [a, b]) await world.settle(tasks(node).work({ who: () => node.path }, { slots: 2 }));
   for (const path of ["shop.b", "shop.b", "shop.a"]) {
     const { result } = await world.settle(tasks(shop).push(path, { type: "who" }));
@@ -126,27 +130,30 @@ test("a task that is pushed goes to the named worker alone", async () => {
   await world.end(shop);
 });
 
-test("a worker that stood still for longer than its lease ends what it had, and works again", async () => {
-  const { world, shop, a, b } = await hostedTree({ leaseMs: 5_000 });
-  const ran: string[] = [];
-  const work = (node: typeof a) =>
-    tasks(node).work({
-      wait: async ({ signal }) => {
-        ran.push(node.path);
-        if (ran.length > 1) return node.path;
-        return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
-      },
-    });
-  await world.settle(work(a));
-  const { result } = await world.settle(tasks(shop).create({ type: "wait" }));
-  await world.until(() => ran.length === 1);
-  await world.settle(work(b));
-  world.processOf(a).stop();
-  expect(await world.settle(result)).toBe("shop.b");
-  world.processOf(a).continue();
-  await world.end(b);
-  const later = await world.settle(tasks(shop).create({ type: "wait" }));
-  expect(await world.settle(later.result)).toBe("shop.a");
-  await world.end(a);
-  await world.end(shop);
-});
+test.for(ENGINES)(
+  "$name: a worker that stood still for longer than its lease ends what it had, and works again",
+  async (engine) => {
+    const { world, shop, a, b } = await hostedTree({ engine, leaseMs: 5_000 });
+    const ran: string[] = [];
+    const work = (node: typeof a) =>
+      tasks(node).work({
+        wait: async ({ signal }) => {
+          ran.push(node.path);
+          if (ran.length > 1) return node.path;
+          return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
+        },
+      });
+    await world.settle(work(a));
+    const { result } = await world.settle(tasks(shop).create({ type: "wait" }));
+    await world.until(() => ran.length === 1);
+    await world.settle(work(b));
+    world.processOf(a).stop();
+    expect(await world.settle(result)).toBe("shop.b");
+    world.processOf(a).continue();
+    await world.end(b);
+    const later = await world.settle(tasks(shop).create({ type: "wait" }));
+    expect(await world.settle(later.result)).toBe("shop.a");
+    await world.end(a);
+    await world.end(shop);
+  },
+);

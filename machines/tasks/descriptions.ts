@@ -1,0 +1,95 @@
+/** What the board tells of itself. */
+import type { Capabilities, Needs } from "./fitting.js";
+import type { TaskState } from "./task.js";
+
+export interface TaskError {
+  readonly message: string;
+  /** Of the error, if it had one. */
+  readonly code?: string;
+  /** Where it was thrown: the first lines. */
+  readonly stack?: string;
+}
+
+export interface TaskSummary {
+  readonly id: string;
+  readonly type: string;
+  readonly state: TaskState;
+  /** When it came into this state, milliseconds since 1970. */
+  readonly sinceMs: number;
+  /** Who runs it, or ran it last. */
+  readonly worker: string | null;
+}
+
+export interface TaskDescription extends TaskSummary {
+  /** One sentence: why it is in this state, and what would change that. */
+  readonly explanation: string;
+  readonly createdMs: number;
+  /** The node that created it, if known. */
+  readonly by: string | null;
+  readonly priority: number;
+  readonly cost: number;
+  readonly needs: Needs;
+  /** Failed ones. */
+  readonly attempts: number;
+  readonly attemptsMax: number;
+  /** Attempts that ended with their worker. */
+  readonly interruptions: number;
+  readonly progress?: unknown;
+  /** The latest failures, oldest first. */
+  readonly failures: readonly TaskFailure[];
+}
+
+export interface TaskFailure extends TaskError {
+  readonly atMs: number;
+  readonly worker: string;
+}
+
+export interface WorkerDescription {
+  readonly id: string;
+  /** Of its node, if known. */
+  readonly path: string | null;
+  readonly types: readonly string[];
+  readonly capabilities: Capabilities;
+  readonly metadata?: unknown;
+  readonly slots: number;
+  /** Slots in use. */
+  readonly used: number;
+  /** When it registered, milliseconds since 1970, and how long ago that is. It does so anew after a lost lease. */
+  readonly sinceMs: number;
+  readonly uptimeMs: number;
+  readonly completed: number;
+  readonly failed: number;
+  /** `failing`: nothing but failures, three or more, since it completed something; `full`: no slot is free. */
+  readonly health: "ready" | "full" | "failing";
+}
+
+/** The board in numbers. */
+export interface TasksStats {
+  /** How many are in each state. */
+  readonly tasks: Readonly<Record<TaskState, number>>;
+  /** Those that wait for a worker that is not there: no worker can run them. */
+  readonly unrunnable: number;
+  /** How long the oldest one has waited for a worker, milliseconds. */
+  readonly longestWaitMs: number;
+  readonly workers: number;
+  /** Of all workers. */
+  readonly slots: number;
+  /** Slots in use. */
+  readonly used: number;
+}
+
+/** One operation of the board's: who did what, and when. */
+export interface TrailEntry {
+  /** Grows by 1 from one to the next. */
+  readonly number: number;
+  readonly atMs: number;
+  /** As `task.created`. `trail.lost` stands for entries that were forgotten before this reader came to them. */
+  readonly what: string;
+  /** The path of the node that asked for it; null for the board itself. */
+  readonly by: string | null;
+  readonly task?: string;
+  readonly worker?: string;
+  /** The task that is to remove what blocks `task`. */
+  readonly blocker?: string;
+  readonly message?: string;
+}

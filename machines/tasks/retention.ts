@@ -1,0 +1,28 @@
+/** How long ended tasks are kept: `ends` has them in the order in which they ended. */
+import type { Board } from "./board.js";
+import type { EndRow } from "./rows.js";
+
+export function keepEnd(board: Board, id: string, end: EndRow): void {
+  const { endedMax, endedMs } = board.limits;
+  board.set("ends", id, end);
+  if (board.size("ends") === 1) board.wakeAt("forget", board.nowMs + endedMs);
+  // Two for one: the limit may have been lowered.
+  for (let rest = 2; rest > 0 && board.size("ends") > endedMax; rest -= 1) forget(board, board.first("ends") ?? "");
+}
+
+/** One alarm is set as long as there are ended tasks. */
+export function forgetInTime(board: Board): void {
+  for (let id = board.first("ends"); id !== undefined; id = board.first("ends")) {
+    const untilMs = board.stand(id).sinceMs + board.limits.endedMs;
+    if (untilMs > board.nowMs || board.isFull) return board.wakeAt("forget", untilMs);
+    forget(board, id);
+  }
+}
+
+const TABLES_BY_TASK = ["tasks", "stands", "ends", "failures", "progress"];
+
+function forget(board: Board, id: string): void {
+  const { idempotencyKey } = board.task(id);
+  if (idempotencyKey !== null) board.delete("keys", idempotencyKey);
+  for (const table of TABLES_BY_TASK) board.drop(table, id);
+}

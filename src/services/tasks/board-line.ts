@@ -1,0 +1,100 @@
+/**
+ * What one process says to the board under one lease.
+ *
+ * TB1. Requests are decided in the order in which they were made: one batch is under way, and the next has all that came meanwhile.
+ * TB2. A request fails for its own fault only, or with the lease.
+ */
+import { weigh } from "../../../machines/tasks/board.js";
+import type { Assignment, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
+import { RequestRefusedError } from "../../errors.js";
+import type { Clock } from "../../time/clock.js";
+import { answerOf } from "../client/answers.js";
+import type { UsedLease } from "../client/used-lease.js";
+
+export const TASKS = "tasks";
+
+export type AnswerTo<Type extends TaskAnswer["type"]> = Extract<TaskAnswer, { readonly type: Type }>;
+
+export interface BoardLinePort {
+  readonly clock: Clock;
+  assigned(line: BoardLine, assignment: Assignment): void;
+}
+
+interface Pending {
+  readonly request: TaskRequest;
+  resolve(answer: TaskAnswer): void;
+  reject(error: unknown): void;
+}
+
+const BATCH_REQUESTS_MAX = 200;
+const BATCH_VALUE_BYTES = 65_536;
+
+export class BoardLine {
+  readonly lease: UsedLease;
+  readonly #port: BoardLinePort;
+  readonly #pending: Pending[] = [];
+
+  constructor(port: BoardLinePort, lease: UsedLease) {
+    this.#port = port;
+    this.lease = lease;
+  }
+
+  /** @throws RequestRefusedError, LeaseLostError, … */
+  propose<Type extends TaskAnswer["type"]>(request: TaskRequest): Promise<AnswerTo<Type>> {
+    return new Promise((resolve: (answer: AnswerTo<Type>) => void, reject) => {
+      if (this.#pending.push({ request, resolve, reject }) === 1) this.#sendSoon(BATCH_REQUESTS_MAX); // TB1
+    });
+  }
+
+  #sendSoon(countMax: number): void {
+    this.#port.clock.defer(() => void this.#send(this.#nextBatch(countMax)));
+  }
+
+  #nextBatch(countMax: number): readonly TaskRequest[] {
+    const requests: TaskRequest[] = [];
+    let bytes = 0;
+    for (const { request } of this.#pending) {
+      bytes += bytesOf(request);
+      if (requests.push(request) === countMax || bytes > BATCH_VALUE_BYTES) break;
+    }
+    return requests;
+  }
+
+  async #send(requests: readonly TaskRequest[]): Promise<void> {
+    let answer: AnswerTo<"batch">;
+    try {
+      answer = answerOf(
+        await this.lease.propose({ service: TASKS, request: { type: "batch", requests } }),
+      ) as typeof answer;
+    } catch (error) {
+      return this.#failed(requests.length, error);
+    }
+    const { outcomes, assignments } = answer;
+    this.#take(outcomes.length).forEach((pending, place) => settle(pending, outcomes[place] as TaskOutcome));
+    for (const assignment of assignments) this.#port.assigned(this, assignment);
+  }
+
+  /** While the lease lasts, a batch that fails was not decided: it was too large for a message or a record (TB2). */
+  #failed(count: number, error: unknown): void {
+    const isLost = this.lease.state === "lost";
+    if (!isLost && count > 1) return this.#sendSoon(Math.floor(count / 2));
+    for (const pending of this.#take(isLost ? this.#pending.length : 1)) pending.reject(error);
+  }
+
+  #take(count: number): readonly Pending[] {
+    if (this.#pending.length > count) this.#sendSoon(BATCH_REQUESTS_MAX);
+    return this.#pending.splice(0, count);
+  }
+}
+
+function settle(pending: Pending, outcome: TaskOutcome): void {
+  if ("refusal" in outcome) pending.reject(new RequestRefusedError(outcome.refusal));
+  else pending.resolve(outcome);
+}
+
+/** Of the frequent ones only what users put in. */
+function bytesOf(request: TaskRequest): number {
+  if (request.type === "task.create") return weigh(request.task.input);
+  if (request.type === "task.claim" || request.type === "worker.ask") return 0;
+  return weigh(request.type === "task.complete" ? request.result : request);
+}

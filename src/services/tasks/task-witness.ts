@@ -1,0 +1,96 @@
+/**
+ * Hands the trail to a sink of the user's.
+ *
+ * TN1. The board hears how far a sink has got only after the sink has taken it: after a crash entries come again, and none is left out.
+ */
+import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
+import { codeOf, surface } from "../../mishaps.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { RemoteBoard } from "./task-board.js";
+import type { TaskTrail } from "./task-trail.js";
+
+/** Takes entries, oldest first. If it throws it gets the same again, a little later. */
+export type WitnessSink = (entries: readonly TrailEntry[]) => unknown;
+
+export interface WitnessOptions {
+  /** Under this name the board remembers how far the sink has got; each sink needs its own. @default the node's path */
+  readonly name?: string;
+  /** How the operations begin: `task.`, `worker.`, `blocker.reported`. @default all */
+  readonly what?: string;
+}
+
+export interface Witness extends AsyncDisposable {
+  /** Hands over what has happened until now, unless the sink fails, and ends. Idempotent. */
+  close(): Promise<void>;
+}
+
+interface WitnessPort extends Required<WitnessOptions> {
+  readonly board: RemoteBoard;
+  readonly trail: TaskTrail;
+  readonly sink: WitnessSink;
+}
+
+const SINK_PAUSE_MIN_MS = 250;
+const SINK_PAUSE_MAX_MS = 30_000;
+
+export class TrailWitness implements Witness {
+  readonly #port: WitnessPort;
+  readonly #closing = new AbortController();
+  readonly #done: Promise<void>;
+  #after: number;
+  #pauseMs = SINK_PAUSE_MIN_MS;
+
+  constructor(port: WitnessPort, after: number) {
+    this.#port = port;
+    this.#after = after;
+    this.#done = this.#run().catch((error: unknown) => this.#complain(error));
+  }
+
+  close(): Promise<void> {
+    this.#closing.abort();
+    return this.#done;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      await this.#hand({ isLive: true, signal }).catch((error: unknown) => this.#complain(error));
+      if (!signal.aborted) await this.#pause();
+    }
+    await this.#hand({});
+  }
+
+  async #hand(options: { readonly isLive?: boolean; readonly signal?: AbortSignal }): Promise<void> {
+    const { board, trail, sink, name, what } = this.#port;
+    for await (const { entries, last } of trail.pages({ ...options, what, after: this.#after })) {
+      if (entries.length > 0) await sink(entries);
+      this.#after = last;
+      this.#pauseMs = SINK_PAUSE_MIN_MS;
+      await board.insist({ type: "trail.confirm", name, last }); // TN1
+    }
+  }
+
+  /** @throws NodeEndedError */
+  async #pause(): Promise<void> {
+    const { board } = this.#port;
+    const { lease } = await board.line();
+    const forgets = [lease.keep()];
+    await new Promise<void>((resolve) => {
+      const timer = board.clock.setTimeout(resolve, this.#closing.signal.aborted ? 0 : this.#pauseMs);
+      forgets.push(onAbort(lease.signal, resolve), onAbort(this.#closing.signal, resolve), () =>
+        board.clock.clearTimeout(timer),
+      );
+    });
+    for (const forget of forgets) forget();
+    this.#pauseMs = Math.min(2 * this.#pauseMs, SINK_PAUSE_MAX_MS);
+  }
+
+  #complain(error: unknown): void {
+    if (codeOf(error) !== "NODE_ENDED")
+      surface(error, `the witness ${this.#port.name} failed; its entries stay in the trail`);
+  }
+}
