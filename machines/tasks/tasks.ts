@@ -10,7 +10,7 @@
  * TK6. Every task ends, or the board says what it waits for.
  * TK7. A decision fits into a record, however many tasks it concerns: the rest follows by an alarm, or is asked for again.
  */
-import type { Decision, Effects, LogMachine } from "../log-machine.js";
+import type { Decision, LogMachine } from "../log-machine.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, settle } from "./attempts.js";
 import { reportBlocker } from "./blockers.js";
@@ -48,26 +48,26 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
     decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {
       const board = new Board(tables, { facts, limits, asker: proposal });
       const outcome = answer(board, proposal.request);
-      return "refusal" in outcome ? outcome : { ...effectsOf(board), answer: outcome };
+      return "refusal" in outcome ? outcome : concluded(board).answering(outcome);
     },
     left: (tables, lease, facts) => {
       const board = new Board(tables, { facts, limits, asker: HOST });
       endLease(board, lease);
-      return effectsOf(board);
+      return concluded(board).effects;
     },
     rang: (tables, key, facts) => {
       const board = new Board(tables, { facts, limits, asker: HOST });
       ring(board, key);
-      return effectsOf(board);
+      return concluded(board).effects;
     },
   };
 }
 
 /** Each client gets one notice for all that concerns it. */
-function effectsOf(board: Board): Effects<TaskNotice> {
+function concluded(board: Board): Board {
   keepTrail(board);
   for (const [lease, notices] of board.news) if (notices.length > 0) board.tell(lease, { type: "batch", notices });
-  return board.effects;
+  return board;
 }
 
 function answer(board: Board, request: TaskRequest): TaskOutcome {

@@ -4,13 +4,14 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseOptions, UsageError } from "./usage.js";
 
-const USAGE = "usage: fractal-tree demo | agreement | workflow [options] | --help | --version";
+const USAGE = "usage: fractal-tree demo | agreement | tasks | workflow [options] | --help | --version";
 
 const HELP = `${USAGE}
 
 Commands
   demo          shows a tree at work that loses a node: see fractal-tree demo --help
   agreement     shows a lock that protects a counter while processes are killed: see fractal-tree agreement --help
+  tasks         shows tasks that are all done once while workers are killed: see fractal-tree tasks --help
   workflow      shows a workflow whose orchestrator is killed: see fractal-tree workflow --help
 
 Options
@@ -24,6 +25,7 @@ type Command = (args: readonly string[]) => Promise<number>;
 const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ["demo", async () => (await import("./demo/command.js")).demo],
   ["agreement", async () => (await import("./agreement/command.js")).agreement],
+  ["tasks", async () => (await import("./tasks/command.js")).tasksDemo],
   ["workflow", async () => (await import("./workflow/command.js")).workflow],
 ]);
 

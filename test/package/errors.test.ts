@@ -65,7 +65,14 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   DeadlockError: () => new errors.DeadlockError("to wait would never end", []),
   StaleTokenError: () => new errors.StaleTokenError("stock/A1", 7),
   TaskFailedError: () =>
-    new errors.TaskFailedError({ id: "t1", state: "dead", message: "attempt 3 failed", by: null, type: "task.ended", round: 0 }),
+    new errors.TaskFailedError({
+      id: "t1",
+      state: "dead",
+      message: "attempt 3 failed",
+      by: null,
+      type: "task.ended",
+      round: 0,
+    }),
   TaskRevokedError: () => new errors.TaskRevokedError("t1", "shop.a cancelled it"),
   BarrierBrokenError: () => new errors.BarrierBrokenError(BROKEN),
   OrchestrationError: () => new errors.OrchestrationError("WORKFLOW_NOT_FOUND", "there is no run r1"),

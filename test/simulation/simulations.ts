@@ -2,6 +2,7 @@
 import { shrink } from "fractal-tree/testing";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
+import { BOARDS } from "../services/tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
 import { explain } from "./explain.js";
@@ -37,6 +38,7 @@ export const TREES: Simulation = {
 
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
+  tasks: BOARDS,
   workstreams: WORKSTREAMS,
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",

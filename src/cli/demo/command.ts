@@ -1,8 +1,7 @@
 /** `fractal-tree demo`: its arguments, its output and its exit code. */
-import { existsSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { folderOf } from "../folder.js";
 import { interruptible } from "../interruption.js";
-import { parseOptions, UsageError } from "../usage.js";
+import { parseOptions } from "../usage.js";
 import { play } from "./play.js";
 import { Progress } from "./progress.js";
 import { isOk, toJson, toText } from "./summary.js";
@@ -38,7 +37,7 @@ export async function demo(args: readonly string[]): Promise<number> {
     console.log(HELP);
     return 0;
   }
-  const folder = dir === undefined ? defaultFolder() : requireFolder(dir);
+  const folder = folderOf(dir, USAGE);
   const interruption = interruptible();
   const progress = new Progress(process.stderr);
   try {
@@ -53,19 +52,4 @@ export async function demo(args: readonly string[]): Promise<number> {
   } finally {
     interruption.end();
   }
-}
-
-function requireFolder(dir: string): string {
-  if (dir === "") throw new UsageError("--dir: the folder is missing", USAGE);
-  const folder = resolve(dir);
-  if (!existsSync(folder)) throw new UsageError(`--dir: there is no folder ${folder}`, USAGE);
-  if (!statSync(folder).isDirectory()) throw new UsageError(`--dir: ${folder} is not a folder`, USAGE);
-  return folder;
-}
-
-function defaultFolder(): string {
-  const own = join(import.meta.dirname, "..", "..", "..", "..", "node_modules");
-  const found = [resolve("node_modules"), own].find((folder) => existsSync(folder));
-  if (found === undefined) throw new UsageError("there is no node_modules here; give --dir", USAGE);
-  return found;
 }

@@ -12,7 +12,7 @@ import type { Node } from "../../node/node.js";
 import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { clientOf, type ServiceClient } from "../client/client.js";
 import { text } from "../client/request-checks.js";
-import type { BoardLine } from "./board-line.js";
+import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { RemoteBoard } from "./task-board.js";
 import { Crew } from "./task-crew.js";
@@ -242,12 +242,13 @@ class TasksOfNode implements Tasks {
     return this.#board.withLine(async (line) => {
       if (task.id === "") task = { ...wish, id: `${line.lease.name}.${++this.#created}` };
       const follower = this.#followed.add(task.id);
-      const answer = await line
-        .propose<"task.created" | "task.known">({ type: "task.create", task })
-        .catch((error: unknown) => {
-          this.#followed.forget(follower);
-          throw error;
-        });
+      let answer: AnswerTo<"task.created" | "task.known">;
+      try {
+        answer = await line.propose<"task.created" | "task.known">({ type: "task.create", task });
+      } catch (error) {
+        this.#followed.forget(follower);
+        throw error;
+      }
       if (answer.type === "task.known") {
         this.#followed.forget(follower);
         return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle: null };

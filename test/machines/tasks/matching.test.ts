@@ -128,7 +128,8 @@ describe("by hand", () => {
     board.create("gpu", { needs: { gpu: true } });
     board.register("b");
     board.create("b's", { worker: "b" });
-    claim("1");
+    board.create("3");
+    claim("3");
     expect([claim("2"), claim("gpu"), claim("b's"), claim("none")]).toEqual([
       "NO_ROOM",
       "NOT_ABLE",

@@ -1,6 +1,6 @@
 /** Processes that stand for the root of a simulated tree, and host its services when it is their turn. */
 import { createNode, elect, type Log, type Term } from "../../../src/index.js";
-import { hosting } from "../../../src/services.js";
+import { hosting, type HostingOptions } from "../../../src/services.js";
 import type { SimulatedHost } from "../../../src/testing/index.js";
 import type { Truth } from "../../log/simulation/truth.js";
 import { countingMachine } from "./counter-users.js";
@@ -23,8 +23,10 @@ export class Candidates {
   readonly #stage: Stage;
   readonly #truth: Truth;
   readonly #reigns = new Set<Reign>();
+  readonly #options: HostingOptions;
 
-  constructor(stage: Stage, truth: Truth) {
+  constructor(stage: Stage, truth: Truth, options: HostingOptions = {}) {
+    this.#options = options;
     this.#stage = stage;
     this.#truth = truth;
   }
@@ -41,7 +43,7 @@ export class Candidates {
       const reign = { host, term };
       this.#reigns.add(reign);
       this.#stage.note(`${host.name} leads by ${term.number}`);
-      const options = { leaseMs: 10_000, store: { historyMax: 500 }, machines: [countingMachine] };
+      const options = { leaseMs: 10_000, store: { historyMax: 500 }, machines: [countingMachine], ...this.#options };
       const shop = createNode({ path: "shop", transport, clock, random, ...hosting(term, options) });
       shop.on("node.fenced", () => {});
       let deposedMs = Infinity;

@@ -39,7 +39,8 @@ test("wrong options are refused at the call, by name", async () => {
     "input.seen is an instance of Set",
   );
   expect(await world.settle(board.list())).toEqual([]);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });
 
 test.for(ENGINES)("$name: the board says why it refuses, and keeps what it had accepted", async (engine) => {
@@ -68,7 +69,8 @@ test.for(ENGINES)("$name: the board says why it refuses, and keeps what it had a
   await refuses(task.complete("x".repeat(70_000)), "TOO_LARGE", "result has");
   await world.settle(task.complete({ file: "report.txt" }));
   expect([same.isNew, await world.settle(same.result)]).toEqual([false, { file: "report.txt" }]);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });
 
 test.for<readonly [string, () => unknown, string]>([
@@ -85,5 +87,6 @@ test.for<readonly [string, () => unknown, string]>([
   await world.settle(tasks(a).work({ odd }));
   const { result } = await world.settle(tasks(b).create({ type: "odd" }));
   expect(String(await world.failure(result))).toContain(text);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });

@@ -71,7 +71,8 @@ test.for(ENGINES)("$name: a sink gets again what it failed at, and its successor
   );
   expect(got).toEqual(["1", "1", "2", "2", "3"]);
   expect(String(warning.mock.calls[0]?.[0])).toMatch(/the witness audit failed.*disk full/);
-  await world.end(b, shop);
+  await world.end(b);
+  await world.end(shop);
 });
 
 test("the trail is kept by count and by age, and a reader hears what it has missed", async () => {
@@ -84,5 +85,6 @@ test("the trail is kept by count and by age, and a reader hears what it has miss
   expect(await read(first?.number)).toMatchObject([lost, { task: "4" }, { task: "5" }]);
   await world.run(5_001);
   expect(await read()).toEqual([]);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });

@@ -34,7 +34,8 @@ test.for(ENGINES)(
     expect(stats?.uptimeMs).toBeGreaterThanOrEqual(1_000);
     await world.settle(worker.close());
     expect(await world.settle(board.worker("finance"))).toBeNull();
-    await world.end(a, b, shop);
+    await world.end(a, b);
+    await world.end(shop);
   },
 );
 
@@ -59,7 +60,8 @@ test.for(ENGINES)("$name: maxWorkers, pushTimeoutMs and claimTimeoutMs hold", as
   const again = await world.settle(puller.next());
   expect(again).toMatchObject({ id, attempt: 2 });
   await world.settle(again.complete());
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });
 
 test.for(ENGINES)(
@@ -79,7 +81,8 @@ test.for(ENGINES)(
     expect(listed.map(({ id }) => id)).toEqual(created.map(({ id }) => id));
     await world.settle(tasks(a).work({ echo }, { slots: 600 }));
     expect(await world.settle(Promise.all(created.map(({ result }) => result)))).toEqual(inputs);
-    await world.end(a, b, shop);
+    await world.end(a, b);
+    await world.end(shop);
   },
 );
 
@@ -95,7 +98,8 @@ test.for(ENGINES)(
     const next = world.node({ path: "shop", ...hosting(log) });
     await world.settle(next.start());
     expect((await world.settle(result)) - createdMs).toBeCloseTo(20_000, -3);
-    await world.end(a, b, next);
+    await world.end(a, b);
+    await world.end(next);
   },
 );
 
@@ -114,7 +118,8 @@ test("a deploy gave the new process what the old one still ran", async () => {
   expect(await world.settle(first.result)).toBe("old");
   await world.settle(a.ended);
   expect(await world.settle(tasks(b).worker("shop.a"))).toMatchObject({ used: 0, completed: 1 });
-  await world.end(newer, b, shop);
+  await world.end(newer, b);
+  await world.end(shop);
 });
 
 test("a node that stops gives its task back, at no cost", async () => {
@@ -124,7 +129,8 @@ test("a node that stops gives its task back, at no cost", async () => {
   await world.until(() => worker.running === 1);
   await world.end(a);
   expect(await world.settle(tasks(b).explain(id))).toMatchObject({ state: "waiting", attempts: 0, interruptions: 0 });
-  await world.end(b, shop);
+  await world.end(b);
+  await world.end(shop);
 });
 
 test("a node's second worker replaced its first without a word", async () => {
@@ -136,7 +142,8 @@ test("a node's second worker replaced its first without a word", async () => {
     { id: "shop.a", types: ["three"] },
     { id: "shop.a#2", types: ["two"] },
   ]);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });
 
 test("next() waited for ever when its worker or its node had ended", async () => {
@@ -148,7 +155,8 @@ test("next() waited for ever when its worker or its node had ended", async () =>
   await world.settle(one.close());
   await world.end(a);
   expect(await world.settle(errors)).toMatchObject([{ code: "WRONG_STATE" }, { code: "NODE_ENDED" }]);
-  await world.end(b, shop);
+  await world.end(b);
+  await world.end(shop);
 });
 
 test("results that came while their creator stood still were too much for one message", async () => {
@@ -161,7 +169,8 @@ test("results that came while their creator stood still were too much for one me
   await world.run(500);
   world.processOf(b).continue();
   expect(await world.settle(Promise.all(created.map(({ result }) => result)), 2_000)).toHaveLength(1_500);
-  await world.end(a, b, shop);
+  await world.end(a, b);
+  await world.end(shop);
 });
 
 test("a batch that is too large for the server's messages is sent in halves", async () => {
@@ -171,5 +180,6 @@ test("a batch that is too large for the server's messages is sent in halves", as
   const create = (length: number) => tasks(narrow).create({ type: "any", input: "x".repeat(length) });
   const outcomes = await world.settle(Promise.allSettled([9_000, 9_000, 20_000, 9_000].map(create)));
   expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected", "fulfilled"]);
-  await world.end(narrow, a, b, shop);
+  await world.end(narrow, a, b);
+  await world.end(shop);
 });

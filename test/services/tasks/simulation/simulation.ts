@@ -1,0 +1,24 @@
+/** Boards, for `npm run simulate -- --tasks`. */
+import { hunt, type Simulator } from "../../../simulation/mutations/hunt.js";
+import type { Simulation } from "../../../simulation/simulations.js";
+import { BoardRun } from "./board-run.js";
+import { BOARD_MUTATIONS } from "./mutations.js";
+
+const simulator: Simulator = {
+  copied: ["test/log/simulation", "test/linearizability", "test/services"],
+  program: "test/services/tasks/simulation/seed-worker.ts",
+  isGood: async (seed) => (await BOARDS.tell(seed, 0)).isGood,
+};
+
+export const BOARDS: Simulation = {
+  what: "boards whose tasks are created, claimed, failed and cancelled",
+  program: new URL("seed-worker.ts", import.meta.url),
+  mutations: BOARD_MUTATIONS,
+  runMutation: (mutation, options) => hunt(simulator, mutation, options),
+  tell: async (seed) => {
+    const run = new BoardRun(seed);
+    const { broken, calls } = await run.run();
+    const verdict = `seed ${seed}, ${calls} operations: ${broken[0]?.what ?? "broke nothing"}`;
+    return { isGood: broken.length === 0, text: [...run.journal, verdict].join("\n") };
+  },
+};
