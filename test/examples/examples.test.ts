@@ -30,6 +30,7 @@ const TESTED = [
   "supervised-process",
   "supervised-remote",
   "supervised-worker",
+  "tasks",
   "workflow-approval", // in test/postgres
   "workflow-patterns",
   "workstream-patterns",
@@ -155,6 +156,14 @@ describe("a supervised child", () => {
 describe("locks", () => {
   it("keep a stock right, and tell who has them", async () => {
     expect(await run("locks")).toBe("100 left after 50 changes at once\nshop.orders has it, shop.returns waits\n");
+  });
+});
+
+describe("a task", () => {
+  it("says why it waits, finds its worker and gets help", async () => {
+    expect(await run("tasks")).toMatch(
+      /^no worker for review has rust.*\n#123 is approved, built by rustc\n.*\nblocker.resolved by team.admin\n$/,
+    );
   });
 });
 

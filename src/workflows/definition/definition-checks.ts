@@ -159,7 +159,7 @@ function checkDepth(
 /** By the board's own rules. */
 function checkNeeds(option: string, needs: NonNullable<StepDefinition["needs"]>): void {
   try {
-    toWish({ type: "step", needs }, "step", null);
+    toWish({ type: "step", needs });
   } catch (error) {
     if (!(error instanceof InvalidOptionError)) throw error;
     throw new InvalidOptionError(option + error.option.slice("needs".length), error.value, error.rule);

@@ -1,0 +1,39 @@
+/** The demo of tasks as users run it. */
+import { readdirSync } from "node:fs";
+import { expect, it } from "vitest";
+import { processesOf, runCli } from "./run-cli.js";
+
+const FOLDER = "test/scenarios";
+const DEMO = ["tasks", "--dir", FOLDER];
+/** Beside the files: a greeting for each of four workers, and the comparison. */
+const TASKS = readdirSync(FOLDER).length + 5;
+
+it("accounts for every task although two threads are killed", async () => {
+  const { stdout, stderr } = await runCli(DEMO);
+  expect(stdout).toContain(`${TASKS} completed, 0 lost, 0 doubled`);
+  expect(stdout).toMatch(/is killed in the middle of ("file \d+")[^]*has completed \1 instead[^]*result +ok\n$/);
+  expect(stderr).toBe("");
+});
+
+it("does the same with processes and JetStream, as one line of JSON, and leaves no process", async () => {
+  const { stdout, pid } = await runCli([...DEMO, "--processes", "--json"]);
+  const account = {
+    ok: true,
+    tasks: TASKS,
+    completed: TASKS,
+    lost: 0,
+    doubled: 0,
+    interrupted: 2,
+    failed: 0,
+    killed: 2,
+  };
+  expect(JSON.parse(stdout)).toMatchObject(account);
+  expect(await processesOf(pid)).toEqual([]);
+});
+
+it("takes the board's limits from the environment, and refuses what is no number", async () => {
+  const few = await runCli(DEMO, { code: 1, env: { FRACTAL_TREE_MAX_WORKERS: "1" } });
+  expect(few.stderr).toContain("as many as may (maxWorkers)");
+  const wrong = await runCli(DEMO, { code: 2, env: { FRACTAL_TREE_PUSH_TIMEOUT_MS: "soon" } });
+  expect(wrong.stderr).toContain("FRACTAL_TREE_PUSH_TIMEOUT_MS must be an integer");
+});
