@@ -147,7 +147,7 @@ function toLabels<Value>(
   check: (option: string, value: Value) => Value,
 ): Readonly<Record<string, Value>> {
   const entries = isList(given)
-    ? given.map((label) => [label, true as Value] as const)
+    ? given.map((label, place) => [taskName(`${option}[${place}]`, label), true as Value] as const)
     : Object.entries(record(option, given));
   return Object.fromEntries(
     few(option, entries).map(([label, value]) => [taskName(option, label), check(`${option}.${label}`, value)]),
