@@ -14,6 +14,7 @@ const PACKAGES = {
   msgpackr: "node_modules",
   xstate: "node_modules",
   moleculer: "benchmarks/peers/node_modules",
+  bullmq: "benchmarks/peers/node_modules",
 } as const;
 
 export interface Environment {

@@ -21,6 +21,7 @@ import { missing, toRows } from "./rows.js";
 import { services } from "./services.js";
 import { soak } from "./soak.js";
 import { toTable } from "./table.js";
+import { tasks } from "./tasks/tasks.js";
 import { workstreams } from "./workstreams/workstreams.js";
 
 const BENCHES: readonly Bench[] = [
@@ -37,6 +38,7 @@ const BENCHES: readonly Bench[] = [
   recovery,
   services,
   soak,
+  tasks,
   workstreams,
 ];
 

@@ -60,7 +60,7 @@ export async function snapshots(setting: Setting): Promise<Run> {
 }
 
 /** Tells of each part of a snapshot that is appended. */
-function withParts(log: Log, tell: (step: string) => void): Log {
+export function withParts(log: Log, tell: (step: string) => void): Log {
   const open: Log["open"] = (name, reader) => {
     const opened = log.open(name, reader);
     const append = opened.append.bind(opened);

@@ -66,6 +66,8 @@ export interface BoardContext {
   readonly asker: Pick<Proposal<unknown>, "lease" | "caller">;
 }
 
+type TableSort = "claims" | "queue" | "idle";
+
 /** Where `first` has got to in a table. */
 interface Cursor {
   readonly entries: Iterator<readonly [string, unknown], unknown>;
@@ -97,6 +99,14 @@ export class Board extends Draft<TaskNotice> {
   readonly news = new Map<string, TaskNotice[]>();
   readonly #cursors = new Map<string, Cursor>();
   #bytes = 0;
+  /** Fast because: one request reads the same stand many times, and a name that was just put together must be hashed anew. */
+  #standId = "";
+  #stand: Stand | null = null;
+  readonly #names: Readonly<Record<TableSort, Map<string, string>>> = {
+    claims: new Map(),
+    queue: new Map(),
+    idle: new Map(),
+  };
 
   constructor(tables: Tables, { facts, limits, asker }: BoardContext) {
     super(tables);
@@ -120,6 +130,13 @@ export class Board extends Draft<TaskNotice> {
     super.set(table, key, value);
   }
 
+  /** The name of one of the tables that are used all the time. */
+  tableOf(sort: TableSort, id: string): string {
+    let name = this.#names[sort].get(id);
+    if (name === undefined) this.#names[sort].set(id, (name = `${sort} ${id}`));
+    return name;
+  }
+
   /** Deletes what may not be there. */
   drop(table: string, key: string): void {
     if (this.get(table, key) !== undefined) this.delete(table, key);
@@ -135,10 +152,14 @@ export class Board extends Draft<TaskNotice> {
   }
 
   stand(id: string): Stand {
-    return toStand(this.get("stands", id) as StandRow);
+    if (id === this.#standId && this.#stand !== null) return this.#stand;
+    this.#standId = id;
+    return (this.#stand = toStand(this.get("stands", id) as StandRow));
   }
 
   setStand(id: string, stand: Stand): void {
+    this.#standId = id;
+    this.#stand = stand;
     this.set("stands", id, toStandRow(stand));
   }
 
@@ -152,20 +173,21 @@ export class Board extends Draft<TaskNotice> {
   }
 
   claim(lease: string, token: number): Claim | undefined {
-    const row = this.get(`claims ${lease}`, String(token)) as ClaimRow | undefined;
+    const row = this.get(this.tableOf("claims", lease), String(token)) as ClaimRow | undefined;
     return row === undefined ? undefined : toClaim(lease, token, row);
   }
 
   *claims(lease: string): Iterable<Claim> {
-    for (const [token, row] of this.entries(`claims ${lease}`)) yield toClaim(lease, Number(token), row as ClaimRow);
+    for (const [token, row] of this.entries(this.tableOf("claims", lease)))
+      yield toClaim(lease, Number(token), row as ClaimRow);
   }
 
   setClaim(claim: Claim): void {
-    this.set(`claims ${claim.lease}`, String(claim.token), toClaimRow(claim));
+    this.set(this.tableOf("claims", claim.lease), String(claim.token), toClaimRow(claim));
   }
 
   deleteClaim({ lease, token }: Claim): void {
-    this.delete(`claims ${lease}`, String(token));
+    this.delete(this.tableOf("claims", lease), String(token));
   }
 
   end(id: string): TaskEnd | undefined {

@@ -1,5 +1,5 @@
 /** Who gets which task: claims, from the moment a task is due until its handler has ended. */
-import { type Board, weigh, type Worker } from "./board.js";
+import { type Board, type Load, weigh, type Worker } from "./board.js";
 import { findIdle, roomOf, setLoad } from "./crew.js";
 import {
   dequeue,
@@ -96,15 +96,18 @@ export function closeClaim(board: Board, claim: Claim, how: "completed" | "faile
   if (worker?.lease !== claim.lease) return;
   const { used, asked, place: before, completed, failed, failedInRow } = board.load(claim.worker);
   const failure = Number(how === "failed");
-  setLoad(board, worker, {
+  board.set("loads", claim.worker, {
     used: used - claim.cost,
     asked,
     place: before,
     completed: completed + Number(how === "completed"),
     failed: failed + failure,
     failedInRow: how === "completed" ? 0 : failedInRow + failure,
-  });
+  } satisfies Load);
   fill(board, claim.worker);
+  // Only now: mostly it has its next task, and was never idle.
+  const load = board.load(claim.worker);
+  if (load.place === null && roomOf(worker, load) > 0) setLoad(board, worker, load);
 }
 
 /** A task with this key has ended, or waits no more: the next ones may run. */

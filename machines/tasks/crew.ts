@@ -6,6 +6,7 @@
  */
 import type { Board, Kind, Load, Worker } from "./board.js";
 import { countMet, exactLabel, exactNeed, missingLabel, type Needs } from "./fitting.js";
+import { NO_NEEDS } from "./rows.js";
 
 /** What a worker must be like. */
 export interface Demand {
@@ -69,7 +70,7 @@ interface Places {
 }
 
 function moveIdle(board: Board, { worker: id, kind, types }: Worker, { before, next }: Places): void {
-  const table = `idle ${kind}`;
+  const table = board.tableOf("idle", kind);
   const wasReady = board.size(table) > 0;
   if (before !== null) board.delete(table, before);
   if (next !== null) board.set(table, next, id);
@@ -95,6 +96,7 @@ export function* ableKinds(
 
 /** Whether anybody could run it, with room or without; `except` one. */
 export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids">, except: string | null): boolean {
+  if (except === null && demand.needs === NO_NEEDS && demand.cost === 1) return board.size(`able ${demand.type}`) > 0;
   for (const kind of ableKinds(board, demand, false)) {
     const members = `members ${kind}`;
     if (except === null || board.size(members) > 1 || board.first(members) !== except) return true;
@@ -122,7 +124,7 @@ export function findIdle(board: Board, demand: Demand, prefers: Needs): Worker |
 }
 
 function firstWithRoom(board: Board, kind: string, demand: Demand): Worker | null {
-  const table = `idle ${kind}`;
+  const table = board.tableOf("idle", kind);
   const place = board.first(table);
   const first = place === undefined ? null : withRoom(board, board.get(table, place) as string, demand);
   if (first !== null) return first;

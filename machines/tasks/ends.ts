@@ -31,8 +31,9 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   const end = shortEnd(board, { type: "task.ended", id, state, round: stand.round, message, by, result });
   endBlocking(board, end);
   board.notify(task.creator, end);
-  for (const lease of board.followers(id)) board.notify(lease, shortEnd(board, end));
-  board.drop("follows", id);
+  const followers = board.followers(id);
+  for (const lease of followers) board.notify(lease, shortEnd(board, end));
+  if (followers.length > 0) board.delete("follows", id);
   keepEnd(board, id, result === undefined ? [message, by] : [message, by, result]);
 }
 

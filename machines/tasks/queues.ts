@@ -47,14 +47,14 @@ export function openQueue(board: Board, queue: Queue): string {
 }
 
 export function enqueue(board: Board, id: string, queueId: string): void {
-  board.set(`queue ${queueId}`, id, true);
+  board.set(board.tableOf("queue", queueId), id, true);
   board.move(id, "task.queued", { queue: queueId });
 }
 
 export function dequeue(board: Board, id: string, queueId: string): void {
-  board.delete(`queue ${queueId}`, id);
-  const queue = board.get("queues", queueId) as Queue | undefined;
-  if (queue === undefined || board.size(`queue ${queueId}`) > 0) return;
+  board.delete(board.tableOf("queue", queueId), id);
+  if (board.size(board.tableOf("queue", queueId)) > 0) return;
+  const queue = board.get("queues", queueId) as Queue;
   board.delete("queueIds", textOf(queue));
   board.delete("queues", queueId);
   board.delete(tableOf(queue), queueId);
@@ -68,21 +68,32 @@ export function avoidedFor(board: Board, type: string): readonly string[] {
 
 /** The most urgent task that the worker can run in so many slots; null for none. */
 export function nextTask(board: Board, worker: Worker, room: number): string | null {
-  if (board.size("queues") === 0) return null;
+  const queues = board.size("queues");
+  if (queues === 0) return null;
+  // With one queue there is nothing to look up or to compare.
+  if (queues === 1) return headFor(board, worker, room, board.first("queues") ?? "");
   let next: string | null = null;
   let nextRank = Infinity;
   for (const table of tablesFor(worker)) {
     if (board.size(table) === 0) continue;
     for (const [queueId] of board.entries(table)) {
+      const task = headFor(board, worker, room, queueId);
+      if (task === null) continue;
       const queue = board.get("queues", queueId) as Queue;
-      if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, worker.worker, queue)) continue;
-      const task = board.first(`queue ${queueId}`) ?? "";
       // Both age alike: what is older by `ageingMs` is as urgent as what has a priority greater by 1.
       const rank = board.stand(task).dueMs - queue.priority * board.limits.ageingMs;
       if (rank < nextRank) [next, nextRank] = [task, rank];
     }
   }
   return next;
+}
+
+/** The first task of a queue, if the worker is to have it. */
+function headFor(board: Board, worker: Worker, room: number, queueId: string): string | null {
+  const queue = board.get("queues", queueId) as Queue;
+  if (queue.worker !== null && queue.worker !== worker.worker) return null;
+  if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, worker.worker, queue)) return null;
+  return board.first(board.tableOf("queue", queueId)) ?? null;
 }
 
 function tablesFor({ worker, types, capabilities }: Worker): readonly string[] {

@@ -19,10 +19,9 @@ export function forgetInTime(board: Board): void {
   }
 }
 
-const TABLES_BY_TASK = ["tasks", "stands", "ends", "failures", "progress"];
-
 function forget(board: Board, id: string): void {
   const { idempotencyKey } = board.task(id);
   if (idempotencyKey !== null) board.delete("keys", idempotencyKey);
-  for (const table of TABLES_BY_TASK) board.drop(table, id);
+  for (const table of ["tasks", "stands", "ends"]) board.delete(table, id);
+  for (const table of ["failures", "progress"]) board.drop(table, id);
 }

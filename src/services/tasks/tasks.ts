@@ -10,7 +10,8 @@ import type { Page, PageWish, TaskNotice, TaskWish } from "../../../machines/tas
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import type { Node } from "../../node/node.js";
 import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import type { ServiceClient } from "../client/client.js";
+import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
@@ -103,7 +104,7 @@ export interface Tasks {
   witness(sink: WitnessSink, options?: WitnessOptions): Promise<Witness>;
 }
 
-const services = new WeakMap<ServiceClient, TasksOfNode>();
+const serviceOf = perHost((client) => new TasksOfNode(client));
 
 /**
  * The tasks of the tree that a node is in; its root hosts them, see `hosting`.
@@ -115,11 +116,8 @@ const services = new WeakMap<ServiceClient, TasksOfNode>();
  * console.log(await result); // 3
  * ```
  */
-export function tasks(node: Node): Tasks {
-  const client = clientOf(node);
-  let service = services.get(client);
-  if (service === undefined) services.set(client, (service = new TasksOfNode(client)));
-  return service;
+export function tasks(node: Node, options?: ServiceOptions): Tasks {
+  return serviceOf(node, options);
 }
 
 class TasksOfNode implements Tasks {

@@ -1,5 +1,5 @@
 /**
- * One seed: two candidates for a root with a board, and processes below it that create and run tasks. They are killed, stopped, cut off
+ * One seed: candidates for a root with a board, and processes below it that create and run tasks. They are killed, stopped, cut off
  * and deployed anew; messages are lost, doubled and late.
  */
 import { createNode, type Random } from "../../../../src/index.js";
@@ -13,8 +13,23 @@ import { Harm, type Place } from "../../simulation/harm.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 import { BoardUsers } from "./board-users.js";
 
-const LEAVES = ["shop.l0", "shop.l1", "shop.l2"] as const;
-const FAULTS_MS = 9_000;
+interface Size {
+  readonly roots: readonly string[];
+  readonly leaves: readonly [string, ...string[]];
+  readonly faultsMs: number;
+  /** Between two faults, at most. */
+  readonly calmMs: number;
+}
+
+/** Every tenth seed is large. */
+const LARGE: Size = {
+  roots: ["shop", "shop"],
+  leaves: ["shop.l0", "shop.l1", "shop.l2"],
+  faultsMs: 9_000,
+  calmMs: 2_000,
+};
+const SMALL: Size = { roots: ["shop"], leaves: ["shop.l0", "shop.l1"], faultsMs: 3_000, calmMs: 1_500 };
+
 /** From the end of the faults until every task has ended. */
 const REST_MS = 90_000;
 
@@ -23,9 +38,10 @@ export class BoardRun implements Stage {
   readonly journal: string[] = [];
   readonly hasLost = false;
   readonly #seed: number;
+  readonly #size: Size;
   readonly #clock = new SimulatedClock();
   readonly #truth = new Truth(this);
-  readonly #candidates = new Candidates(this, this.#truth, { leaseMs: 2_500 });
+  readonly #candidates = new Candidates(this, this.#truth, { leaseMs: 2_000 });
   readonly #network: SimulatedNetwork;
   readonly #server: SimulatedServer;
   readonly #users: BoardUsers;
@@ -36,6 +52,7 @@ export class BoardRun implements Stage {
 
   constructor(seed: number) {
     this.#seed = seed;
+    this.#size = seed % 10 === 1 ? LARGE : SMALL;
     this.random = seededRandom(2 * seed);
     this.#network = new SimulatedNetwork({ clock: this.#clock, random: seededRandom(2 * seed + 1) });
     this.#server = new SimulatedServer(this.#clock, this.random, this.#truth);
@@ -56,20 +73,21 @@ export class BoardRun implements Stage {
   }
 
   async run(): Promise<SeedReport> {
+    const { roots, leaves, faultsMs, calmMs } = this.#size;
     const world = { stage: this, clock: this.#clock, network: this.#network, server: this.#server, truth: this.#truth };
     const harm = new Harm({
       ...world,
-      paths: ["shop", "shop", ...LEAVES],
+      paths: [...roots, ...leaves],
       start: (path) => this.#start(path),
       isLogSafe: true,
     });
     harm.begin();
     await this.#pass(REST_MS, () => this.#users.operations > 0);
-    const healedMs = this.nowMs + FAULTS_MS;
+    const healedMs = this.nowMs + faultsMs;
     while (this.nowMs < healedMs && this.#broken.length === 0) {
-      await this.#pass(this.random() * 2_000);
-      if (this.random() < 0.15) harm.replace(pick(this.random, ...LEAVES));
+      if (this.random() < 0.15) harm.replace(pick(this.random, ...leaves));
       else harm.do();
+      await this.#pass(this.random() * calmMs);
     }
     harm.end();
     this.#users.isClosing = true;
@@ -78,7 +96,7 @@ export class BoardRun implements Stage {
       steps: this.#clock.steps,
       nodes: this.#processes,
       calls: this.#users.operations,
-      handovers: this.#processes - LEAVES.length - 2,
+      handovers: this.#processes - leaves.length - roots.length,
     };
     return { seed: this.#seed, broken: this.#broken, ...counts, recoveryMs: this.nowMs - healedMs };
   }
@@ -98,7 +116,7 @@ export class BoardRun implements Stage {
   async #faults(): Promise<readonly string[]> {
     const unanswered: readonly string[] = ["the board does not answer"];
     let faults = unanswered;
-    const asked = this.#users.faults(this.#leaves.get(LEAVES[0]) as Leaf, LEAVES.length);
+    const asked = this.#users.faults(this.#leaves.get("shop.l0") as Leaf, this.#leaves.size);
     void asked.catch((error: unknown) => [String(error)]).then((found) => (faults = found));
     await this.#pass(10_000, () => faults !== unanswered);
     return faults;

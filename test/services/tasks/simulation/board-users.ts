@@ -42,7 +42,7 @@ export class BoardUsers {
     const { random } = this.#stage;
     while (!this.isClosing) {
       const pulled = random() < 0.3 ? [tasks(leaf.node).create({ type: "pulled" })] : [];
-      const acts = [this.#jobs.create(leaf), this.#races.race(leaf, racer), ...pulled];
+      const acts = [this.#jobs.create(leaf), this.#jobs.create(leaf), this.#races.race(leaf, racer), ...pulled];
       await Promise.all(acts.map((act) => this.#try(act)));
       await leaf.pause(random() * 3_000);
     }

@@ -1,18 +1,26 @@
 /** Boards, for `npm run simulate -- --tasks`. */
-import { hunt, type Simulator } from "../../../simulation/mutations/hunt.js";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { hunt, ROOT, type Simulator } from "../../../simulation/mutations/hunt.js";
 import type { Simulation } from "../../../simulation/simulations.js";
 import { BoardRun } from "./board-run.js";
 import { BOARD_MUTATIONS } from "./mutations.js";
 
+const WORKER = "test/services/tasks/simulation/seed-worker";
+const COMPILING = "--ignoreConfig --noCheck --module nodenext --target es2023".split(" ");
+
 const simulator: Simulator = {
   copied: ["test/log/simulation", "test/linearizability", "test/services"],
-  program: "test/services/tasks/simulation/seed-worker.ts",
+  program: `${WORKER}.js`,
+  prepare: async (cwd) =>
+    void (await promisify(execFile)(`${ROOT}/node_modules/.bin/tsc`, [...COMPILING, `${WORKER}.ts`], { cwd })),
   isGood: async (seed) => (await BOARDS.tell(seed, 0)).isGood,
 };
 
 export const BOARDS: Simulation = {
   what: "boards whose tasks are created, claimed, failed and cancelled",
   program: new URL("seed-worker.ts", import.meta.url),
+  compiled: `${WORKER}.js`,
   mutations: BOARD_MUTATIONS,
   runMutation: (mutation, options) => hunt(simulator, mutation, options),
   tell: async (seed) => {

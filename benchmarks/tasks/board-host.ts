@@ -1,0 +1,51 @@
+/** The root with the board: by itself, and with 100,000 tasks that wait. */
+import { createNode, type Log, type Node } from "fractal-tree";
+import { jetStreamLog } from "fractal-tree/nats";
+import { hosting, stores, tasks } from "fractal-tree/services";
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { withParts } from "../agreement/logging.js";
+import { child, connected, type Run, type Setting, several } from "../agreement/setting.js";
+import { heapBytes } from "../heap.js";
+import { INPUT } from "./loads.js";
+
+async function root(setting: Setting, watched = (log: Log): Log => log): Promise<Node> {
+  const transport = await connected(setting);
+  const node = createNode({ path: "bench", transport, ...hosting(watched(jetStreamLog(transport))) });
+  await node.start();
+  return node;
+}
+
+export async function host(setting: Setting): Promise<Run> {
+  await root(setting);
+  return async () => [];
+}
+
+export async function backlog(setting: Setting): Promise<Run> {
+  const turns = monitorEventLoopDelay({ resolution: 1 });
+  const snapshot = { isWritten: false };
+  const watch = (step: string): void => {
+    if (step === "first") turns.enable();
+    else if (step === "last") snapshot.isWritten = turns.disable();
+  };
+  const node = await root(setting, (log) => withParts(log, watch));
+  const emptyBytes = heldBytes();
+  await fill(setting);
+  const memory = { case: "100,000 waiting, memory", unit: "MB", value: (heldBytes() - emptyBytes) / 1e6 };
+  return async () => {
+    turns.disable();
+    turns.reset();
+    for (snapshot.isWritten = false; !snapshot.isWritten;) await stores(node).put("filler", new Uint8Array(16_384));
+    return [memory, { case: "100,000 waiting, longest turn of a snapshot", unit: "ms", value: turns.max / 1e6 }];
+  };
+}
+
+function heldBytes(): number {
+  return heapBytes() + process.memoryUsage().arrayBuffers;
+}
+
+async function fill(setting: Setting): Promise<void> {
+  await using creator = await child("creator", await connected(setting));
+  for (let rest = setting.operations ?? 100_000; rest > 0; rest -= 1_000) {
+    await several(1_000, () => tasks(creator).create({ type: "later", input: INPUT }));
+  }
+}

@@ -1,0 +1,28 @@
+/** A process of the benchmark `tasks`. */
+import { answering, records, requests } from "../agreement/logging.js";
+import type { Setting } from "../agreement/setting.js";
+import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { backlog, host } from "./board-host.js";
+import { claiming, contending, flowing, telling, working } from "./board-users.js";
+import { bullMq, kvClaiming } from "./rivals.js";
+
+const ROLES = {
+  answering,
+  requests,
+  records,
+  host,
+  backlog,
+  claiming,
+  contending,
+  flowing,
+  telling,
+  working,
+  bullMq,
+  kvClaiming,
+};
+
+export type Role = keyof typeof ROLES;
+
+const { role, ...setting } = programInput() as Setting & { readonly role: Role };
+answerParent(await ROLES[role](setting));
+reportToParent({ ready: true });

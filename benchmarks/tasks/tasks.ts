@@ -1,0 +1,94 @@
+/** The board on a JetStream log, in a process of its own: beside `request()`, BullMQ on Redis, and compare-and-set on JetStream KV. */
+import { installed, onPath } from "../../test/support/debian-package.js";
+import { candidatePort, signalChild, spawnServer, startNatsServer } from "../../test/support/nats-server.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
+import { forkProgram, type Program, together } from "../child-process.js";
+import { installPeers } from "../peers/moleculer.js";
+import type { Role } from "./tasks-process.js";
+
+const REQUEST = "request()";
+const CLAIM = "claim among 100 workers";
+const CROWD = "claim among 10,000 workers";
+const BOARD = "board";
+const BULL = "BullMQ on Redis";
+const KV = "compare-and-set on JetStream KV";
+
+const SUBJECTS: readonly (readonly [variant: string, role: Role, tree: string])[] = [
+  [REQUEST, "requests", "none"],
+  ["one record of JetStream", "records", "records"],
+  [CLAIM, "claiming", "few"],
+  [CROWD, "claiming", "many"],
+  [BOARD, "flowing", "work"],
+  [BULL, "bullMq", "none"],
+  [BOARD, "contending", "work"],
+  [KV, "kvClaiming", "none"],
+  [BOARD, "telling", "work"],
+  [BOARD, "working", "work"],
+  [BOARD, "backlog", "backlog"],
+];
+
+const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+
+export const tasks: Bench = {
+  name: "tasks",
+  question: "How fast does the board hand out work, and what does it take?",
+  runs: 5,
+  warmUps: 2,
+  baseline: REQUEST,
+  comparedWith: { [CROWD]: CLAIM },
+  goals: {
+    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 2.2 },
+    [`${CLAIM}, 1 in flight, p99`]: atMost(5_000),
+    [`${CLAIM}, 100 in flight, p99`]: atMost(5_000),
+    [`${CROWD}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.3 },
+    [`${BOARD}, create + claim + complete, rate`]: [
+      { of: "value", is: ">=", limit: 20_000 },
+      { of: "ratio", is: ">=", limit: 2, against: BULL },
+    ],
+    [`${BOARD}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 10, against: KV },
+    [`${BOARD}, 8 contend, top client`]: atMost(1.5),
+    [`${BOARD}, 8 contend, doubled`]: atMost(0),
+    [`${BOARD}, push to handler, p95`]: atMost(3_000),
+    [`${BOARD}, blocker to orchestrator, p95`]: atMost(3_000),
+    [`${BOARD}, 10 ms tasks on 16 workers, overhead`]: atMost(8),
+    [`${BOARD}, 100,000 waiting, memory`]: atMost(100),
+    [`${BOARD}, 100,000 waiting, longest turn of a snapshot`]: atMost(20),
+  },
+  chart: ["create + claim + complete, rate", "8 contend, rate"],
+  notes: [
+    "A claim is a request to the root and a record of JetStream, one after the other: the sum of those two rows is its floor.",
+    "The workers of a row share one node and have one slot each; the 8 that contend have a node and a connection each. The board has its default options, with the trail.",
+    "BullMQ has one worker with a concurrency of 100, gets its jobs by `addBulk`, and keeps 10,000 completed ones, as the board does. Its creator is told no results; the board's is. Redis writes nothing to disk; JetStream writes to a file.",
+    "`memory` is what heap and buffers of the root's process have gained after a collection; it is measured once.",
+  ],
+  stage,
+};
+
+async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+  if (peers) await installPeers();
+  await using redis = peers ? await startRedis() : null;
+  await using server = await startNatsServer({ jetstream: true });
+  const programs: Program[] = [];
+  await using _ = { [Symbol.asyncDispose]: () => together(...programs)[Symbol.asyncDispose]() };
+  const begin = async (role: Role, tree: string): Promise<Subject["measure"]> => {
+    const servers = role === "bullMq" ? redis?.port : server.url;
+    const program = forkProgram(new URL("tasks-process.ts", import.meta.url), { role, servers, tree, operations });
+    programs.push(program);
+    await program.message();
+    return async () => (await program.ask({})) as readonly Reading[];
+  };
+  await Promise.all([begin("answering", "none"), ...["few", "many", "work"].map((tree) => begin("host", tree))]);
+  const wanted = SUBJECTS.filter(([variant]) => peers || variant !== BULL);
+  await measure(
+    await Promise.all(wanted.map(async ([variant, role, tree]) => ({ variant, measure: await begin(role, tree) }))),
+  );
+}
+
+/** Its client tries until it is there. */
+async function startRedis(): Promise<AsyncDisposable & { readonly port: string }> {
+  const howTo = "redis-server was not found: install it, or give --no-peers";
+  const program = onPath("redis-server") ?? (await installed("redis-server", () => onPath("redis-server"), howTo));
+  const port = String(candidatePort());
+  const redis = spawnServer(program, ["--bind", "127.0.0.1", "--port", port, "--save", ""]);
+  return { port, [Symbol.asyncDispose]: () => signalChild(redis, "SIGKILL", true) };
+}
