@@ -25,7 +25,7 @@ async function main(args: readonly string[]): Promise<void> {
   const tell = (line: string): void => console.error(`chaos: ${line}`);
   await using programs = await compilePrograms();
   const forMs = minutes * 60_000;
-  if (agreement) return agree({ programs: programs.folder, seed, forMs, tell }, json);
+  if (agreement) return await agree({ programs: programs.folder, seed, forMs, tell }, json);
   const result = await runChaos({ programs: programs.folder, seed, forMs, pace, middles: 3, leaves: 4, keeps, tell });
   const report = toReport(result);
   console.log(json ? JSON.stringify(report) : toText(report));

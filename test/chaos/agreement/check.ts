@@ -54,6 +54,7 @@ function checkCounter(records: readonly OfGrant[], counter: Counter, count: numb
   const grants = records.filter(({ type }) => type === "granted");
   const tokens = new Set(grants.map(({ token }) => token));
   return [
+    ...(added.length > 0 ? [] : [`nobody has added to ${counter}: the run proves nothing`]),
     ...(tokens.size === grants.length ? [] : [`${grants.length - tokens.size} tokens of ${counter} were given twice`]),
     ...(new Set(added.map((each) => each.count)).size === added.length ? [] : [`an update of ${counter} was lost`]),
     ...(count >= added.length && count <= adding.length

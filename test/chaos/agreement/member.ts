@@ -14,8 +14,8 @@ import {
   stores,
   writeGuarded,
 } from "fractal-tree/services";
+import { Client } from "pg";
 import type { KeyOperation } from "../../linearizability/models.js";
-import { PsqlClient } from "../../support/postgres.js";
 import { sharedNowMs } from "../records.js";
 import { AgreementJournal, type Counter } from "./records.js";
 
@@ -35,8 +35,11 @@ export interface MemberSettings {
 const LEASE_MS = 8_000;
 const PAUSE_MAX_MS = 100;
 
+/** PostgreSQL has ended the session. */
+const IDLE_IN_TRANSACTION = "25P03";
+
 /** What may become of an operation while there are faults. */
-const EXPECTED: ReadonlySet<unknown> = new Set(["LEASE_LOST", "WAIT_TIMED_OUT", "STALE_TOKEN"]);
+const EXPECTED: ReadonlySet<unknown> = new Set(["LEASE_LOST", "WAIT_TIMED_OUT", "STALE_TOKEN", IDLE_IN_TRANSACTION]);
 
 process.on("disconnect", () => process.exit());
 
@@ -49,7 +52,7 @@ async function lead(): Promise<void> {
   const { servers, id } = settings;
   const transport = await connectNats({ servers, tree: "agreement", name: `${id}-root` });
   const log = jetStreamLog(transport, { replicas: 3 });
-  for await (const term of elect("shop", { log, id, signal: ended.signal })) {
+  for await (const term of elect("shop", { log, id })) {
     journal.write({ type: "leads", term: term.number });
     await using shop = createNode({ path: "shop", transport, ...hosting(term, { leaseMs: LEASE_MS }) });
     shop.on("node.fenced", () => {});
@@ -99,21 +102,27 @@ async function addToFile({ token }: HeldLock): Promise<void> {
 }
 
 async function addToTable({ token }: HeldLock): Promise<void> {
-  const client = new PsqlClient(settings.database);
+  const client = new Client({ host: settings.database, user: "test", database: "postgres" });
+  const breaks: Error[] = [];
+  client.on("error", (error) => breaks.push(error));
   try {
+    await client.connect();
     // Who stands still within a transaction keeps all others waiting.
     await client.query("set idle_in_transaction_session_timeout = '2s'");
     await client.query("begin");
     await guardTransaction(client, "sql", token);
-    const count = Number((await client.query("select count from counter")).rows[0]) + 1;
+    const count = Number((await client.query<{ count: number }>("select count from counter")).rows[0]?.count) + 1;
     journal.write({ type: "adding", counter: "sql", token, count });
     await client.query("update counter set count = $1", [count]);
     await client.query("insert into added values ($1)", [token]);
     await client.query("commit");
     const { rows } = await client.query("select token from added where token = $1", [token]);
     if (rows.length > 0) journal.write({ type: "added", counter: "sql", token, count });
+  } catch (error) {
+    // Who stood still until its session was ended may find no more than a closed socket.
+    if (breaks.length === 0) throw error;
   } finally {
-    client.close();
+    await client.end();
   }
 }
 

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "fractal-tree";
-import { readGuarded } from "fractal-tree/services";
+import { GUARD_TABLE, readGuarded } from "fractal-tree/services";
 import { seededRandom } from "fractal-tree/testing";
 import { type NatsCluster, startNatsCluster } from "../../support/nats-cluster.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
@@ -33,6 +33,8 @@ export interface AgreementResult extends AgreementFacts {
 }
 
 const MEMBERS = 6;
+/** JetStream needs up to so long for a new leader: with a server away all the time, nothing would be decided. */
+const ELECTION_MS = 10_000;
 const CALM_MS = 20_000;
 /** All have ended in order by then. */
 const END_MS = 60_000;
@@ -75,6 +77,8 @@ class Run {
   readonly #members: ChildProcess[] = [];
   /** Ends of faults that are under way. */
   readonly #ends = new Set<Promise<void>>();
+  /** Places whose next process is yet to be started. */
+  readonly #killed = new Set<number>();
   #isServerAway = false;
   #names = 0;
 
@@ -116,19 +120,24 @@ class Run {
     const own = { id: `m${place}-${++this.#names}`, place: `m${place}` };
     const settings: MemberSettings = { ...own, servers: cluster.urls, folder, database: database.folder };
     const program = join(this.#options.programs, "test/chaos/agreement/member.js");
-    this.#members[place] = fork(program, [JSON.stringify(settings)]);
+    this.#killed.delete(place);
+    this.#members[place] = fork(program, [JSON.stringify(settings)], { execArgv: [] }).on("exit", (code) => {
+      if (code !== null) this.violations.push(`${own.id} ended by itself with ${code}`);
+    });
   }
 
   #fault(): string {
     const place = Math.floor(this.#random() * MEMBERS);
     const kind = this.#random();
     const forMs = 100 + this.#random() ** 2 * 15_000;
+    if (this.#killed.has(place)) return "nothing";
     if (kind < 0.3) return this.#killMember(place, forMs / 4);
     if (kind < 0.7 || this.#isServerAway) return this.#stopMember(place, forMs);
     return this.#harmServer(Math.floor(this.#random() * 3), forMs / 3);
   }
 
   #killMember(place: number, forMs: number): string {
+    this.#killed.add(place);
     this.#members[place]?.kill("SIGKILL");
     this.#later(forMs, async () => this.#start(place));
     return "a process is killed";
@@ -150,6 +159,7 @@ class Run {
     this.#later(forMs, async () => {
       await (isKilled ? server?.restart() : server?.kill("SIGCONT"));
       await this.#world.cluster.whole();
+      await sleep(ELECTION_MS);
       this.#isServerAway = false;
     });
     return isKilled ? "a server is killed" : "a server stands still";
@@ -163,6 +173,7 @@ class Run {
 }
 
 const TABLES = [
+  GUARD_TABLE,
   "create table counter (count int)",
   "insert into counter values (0)",
   "create table added (token bigint primary key)",
