@@ -1,7 +1,8 @@
 /** Elections among nodes of a tree, in virtual time. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Node } from "../../src/index.js";
 import { elections } from "../../src/services.js";
+import { clientOf } from "../../src/services/client/client.js";
 import { World } from "../node/kit.js";
 import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
@@ -102,6 +103,33 @@ test("a watch outlives a lease that is lost while it begins, and throws where th
   const shop = bare.node({ path: "shop" });
   await bare.up(shop);
   expect(await bare.failure(elections(shop).watch("reports").next())).toMatchObject({ code: "NOT_HOSTED" });
+});
+
+// It took the late notice for that of its new candidacy, and led beside the real leader.
+test("who won, gave up before it heard of that, and stands again does not lead by the old notice", async () => {
+  const { world, shop, a, b } = await hostedTree();
+  const first = (await world.settle(elections(b).elect("reports").next())).value;
+  const impatience = new AbortController();
+  const givenUp = elections(a).elect("reports", { signal: impatience.signal }).next();
+  await world.run(100);
+  const telling = vi.spyOn(clientOf(a), "told").mockReturnValue(false);
+  await world.settle(first?.resign() ?? Promise.resolve());
+  impatience.abort();
+  await world.settle(givenUp);
+  const second = (await world.settle(elections(shop).elect("reports").next())).value;
+  const again = elections(a).elect("reports").next();
+  telling.mockRestore();
+  await world.run(2_000);
+  await world.settle(second?.resign() ?? Promise.resolve());
+  expect((await world.settle(again)).value?.token).toBeGreaterThan(second?.token ?? Infinity);
+});
+
+test("a candidacy whose signal aborts while its lease is opened never leads", async () => {
+  const { world, a } = await hostedTree();
+  const impatience = new AbortController();
+  const next = elections(a).elect("reports", { signal: impatience.signal }).next();
+  impatience.abort();
+  expect(await world.settle(next)).toEqual({ done: true, value: undefined });
 });
 
 async function close(iterator: AsyncIterator<unknown>): Promise<void> {

@@ -36,6 +36,10 @@ export class Candidacy {
   readonly #unuse: () => void;
   /** Null if it is over before that. */
   readonly #outcome: Promise<ElectionLeader | null>;
+  /** The token of who led when it began to stand: a notice with a smaller one is a late one, to an earlier candidacy. */
+  #tokenMin = Infinity;
+  /** Of the latest notice, which may come before the answer. */
+  #noticed: ElectionLeader | null = null;
   #isRefused = false;
   #settle!: (leader: ElectionLeader | null) => void;
 
@@ -45,6 +49,7 @@ export class Candidacy {
     this.#unuse = lease.use();
     this.#outcome = new Promise((resolve) => (this.#settle = resolve));
     this.#forget = [lease.signal, signal].map((each) => onAbort(each, () => this.#end(each.reason)));
+    for (const each of [lease.signal, signal]) if (each.aborted) this.#end(each.reason);
   }
 
   /** Aborts when it does not lead any more, or is to end. */
@@ -58,7 +63,9 @@ export class Candidacy {
     try {
       const stand = { type: "election.stand", name, candidate, priority } as const;
       const { leader } = await proposeElection<"election.standing">(lease, stand);
+      this.#tokenMin = leader.token;
       this.#see(leader);
+      if (this.#noticed !== null) this.#see(this.#noticed);
       return await this.#outcome;
     } catch (error) {
       // The one that stands by this name is another one.
@@ -87,7 +94,9 @@ export class Candidacy {
 
   #see(leader: ElectionLeader): void {
     const { lease, candidate } = this.#options;
-    if (leader.lease === lease.name && leader.candidate === candidate) this.#settle(leader);
+    if (leader.lease !== lease.name || leader.candidate !== candidate) return;
+    if (leader.token >= this.#tokenMin) this.#settle(leader);
+    else this.#noticed = leader;
   }
 
   #end(reason: unknown): void {

@@ -22,7 +22,13 @@ export class ElectionUsers implements Users {
     const { random } = this.#stage;
     const name = pick(random, "reports", "billing");
     const priority = Math.floor(random() * 3);
-    for await (const leadership of elections(leaf.node).elect(name, { priority, id: leaf.name })) {
+    const impatience = new AbortController();
+    if (random() < 0.3) void leaf.pause(random() * 3_000).then(() => impatience.abort());
+    for await (const leadership of elections(leaf.node).elect(name, {
+      priority,
+      id: leaf.name,
+      signal: impatience.signal,
+    })) {
       this.#won({ name, leaf, leadership });
       await leaf.pause(random() ** 2 * 5_000);
       if (random() < 0.3) await leadership.resign({ to: leaf.name });
@@ -66,8 +72,9 @@ export class ElectionUsers implements Users {
   async conclude(leaf: Leaf): Promise<void> {
     if (this.#stage.hasLost) return;
     for (const name of ["reports", "billing"]) {
-      const { leader } = await elections(leaf.node).describe(name);
+      // Before the question: another one may win while the answer is on its way.
       const latest = this.#tokens.get(name) ?? 0;
+      const { leader } = await elections(leaf.node).describe(name);
       if (leader !== null && leader.token < latest)
         this.#stage.breaks(`${name} is led by ${leader.token} after ${latest}`);
     }

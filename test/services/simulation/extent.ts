@@ -2,7 +2,7 @@
  * How much a seed runs. Everything at once costs ten times as much as one service for a short while, so most seeds are small.
  */
 export interface Extent {
-  /** How long the log alone, and the services, are harmed, milliseconds. */
+  /** How long the log alone, and the services, are harmed, milliseconds; 0 for no such run. */
   readonly logFaultsMs: number;
   readonly faultsMs: number;
   readonly candidates: number;
@@ -12,9 +12,11 @@ export interface Extent {
 }
 
 const LARGE: Extent = { logFaultsMs: 120_000, faultsMs: 60_000, candidates: 3, leaves: 4, hasAllServices: true };
-const SMALL: Extent = { logFaultsMs: 30_000, faultsMs: 25_000, candidates: 2, leaves: 2, hasAllServices: false };
+const SMALL: Extent = { logFaultsMs: 0, faultsMs: 20_000, candidates: 2, leaves: 2, hasAllServices: false };
+const LOG_ALONE: Extent = { ...SMALL, logFaultsMs: 40_000, faultsMs: 0 };
 
 /** Large are the first 300, in which known bugs are hunted, and each hundredth. */
 export function extentOf(seed: number): Extent {
-  return seed <= 300 || seed % 100 === 0 ? LARGE : SMALL;
+  if (seed <= 300 || seed % 100 === 0) return LARGE;
+  return seed % 3 === 0 ? LOG_ALONE : SMALL;
 }

@@ -8,12 +8,13 @@ import { ServicesRun } from "./services-run.js";
 let complaint: string | null = null;
 process.on("warning", ({ message }) => (complaint ??= message));
 
-const NOT_RUN = { broken: null, steps: 0, operations: 0, terms: 0, recoveryMs: 0 };
+const NOT_RUN = { broken: null, steps: 0, decisions: 0, operations: 0, terms: 0, recoveryMs: 0 };
 
 async function run({ seed }: SeedOrder): Promise<SeedReport> {
   complaint = null;
-  const log = await new LogRun(seed).run(extentOf(seed).logFaultsMs);
-  const services = log.broken === null ? await new ServicesRun(seed).run() : NOT_RUN;
+  const { logFaultsMs, faultsMs } = extentOf(seed);
+  const log = logFaultsMs > 0 ? await new LogRun(seed).run(logFaultsMs) : NOT_RUN;
+  const services = log.broken === null && faultsMs > 0 ? await new ServicesRun(seed).run() : NOT_RUN;
   const broken = [log.broken, services.broken, complaint].flatMap((what) =>
     what === null ? [] : [{ invariant: "agreement", what, atMs: 0 }],
   );

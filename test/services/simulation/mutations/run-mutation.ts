@@ -1,15 +1,30 @@
 /** Known bugs of the log and its services, and what has to notice them. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
 import { LOG_MUTATIONS } from "../../../log/simulation/mutations.js";
-import { hunt, type MutationResult, type MutationRun, type Simulator } from "../../../simulation/mutations/hunt.js";
+import {
+  hunt,
+  type MutationResult,
+  type MutationRun,
+  ROOT,
+  type Simulator,
+} from "../../../simulation/mutations/hunt.js";
 import type { Mutation } from "../../../simulation/mutations/mutation.js";
 import { tellServices } from "../tell.js";
 import { SERVICES_MUTATIONS } from "./mutations.js";
 
 export const AGREEMENT_MUTATIONS: readonly Mutation[] = [...LOG_MUTATIONS, ...SERVICES_MUTATIONS];
 
+const WORKER = "test/services/simulation/seed-worker";
+
 const services: Simulator = {
   copied: ["test/log/simulation", "test/linearizability", "test/services/simulation"],
-  program: "test/services/simulation/seed-worker.ts",
+  program: `${WORKER}.js`,
+  prepare: async (folder) => {
+    const options = ["--ignoreConfig", "--noCheck", "--target", "es2023", "--module", "nodenext"];
+    await promisify(execFile)(join(ROOT, "node_modules/.bin/tsc"), [...options, `${WORKER}.ts`], { cwd: folder });
+  },
   isGood: async (seed) => (await tellServices(seed)).isGood,
 };
 
