@@ -3,10 +3,10 @@ import type { SimulationResult } from "../../src/testing/index.js";
 
 const TRACE_MAX = 60;
 
-export function explain({ seed, broken, faults, events }: SimulationResult): string {
+export function explain({ seed, broken, faults, events }: SimulationResult, nodesMax = 60): string {
   const what = broken.slice(0, 5).map((each) => `${each.invariant} at ${Math.round(each.atMs)} ms: ${each.what}`);
   return [
-    `seed ${seed} broke ${broken.length} times. Replay: npm run simulate -- --seed ${seed}`,
+    `seed ${seed} broke ${broken.length} times. Replay: npm run simulate -- --seed ${seed} --nodes ${nodesMax}`,
     ...what,
     `faults:\n${faults.join("\n")}`,
     `the last events of the paths concerned:\n${trace(broken[0], events).join("\n")}`,

@@ -31,7 +31,9 @@ export const TREES: Simulation = {
   tell: async (seed, nodes) => {
     const result = await shrink({ seed, nodes });
     const isGood = result.broken.length === 0;
-    const text = isGood ? `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps` : explain(result);
+    const text = isGood
+      ? `seed ${seed} broke nothing: ${result.nodes} nodes, ${result.steps} steps`
+      : explain(result, nodes);
     return { text, isGood };
   },
 };

@@ -72,6 +72,8 @@ export class Watch {
   readonly #holders = new Map<string, number>();
   readonly #epochs = new Map<number, string>();
   readonly #seen = new Map<number, Document>();
+  /** Times that two roots read from their clocks when they started. */
+  readonly #readTwiceMs = new Set<number>();
 
   constructor(tree: SimulatedTree) {
     this.#tree = tree;
@@ -101,13 +103,24 @@ export class Watch {
     const key = `${path} ${epoch}`;
     const holder = this.#holders.get(key) ?? number;
     this.#holders.set(key, holder);
-    if (holder !== number) journal.violated("one-live-epoch", `${name} has the epoch ${epoch} of process ${holder}`);
+    if (holder !== number && !this.#isOfEqualClocks(node)) {
+      journal.violated("one-live-epoch", `${name} has the epoch ${epoch} of process ${holder}`);
+    }
     const before = this.#epochs.get(number) ?? epoch;
     this.#epochs.set(number, epoch);
     // A root raises its own above what it meets.
     if (before !== epoch && path !== "t") {
       journal.violated("one-live-epoch", `${name} went from ${before} to ${epoch}`);
     }
+  }
+
+  /** The limit of roots without a store: one whose clock is behind may start in the very millisecond of an earlier one. */
+  #isOfEqualClocks({ path, epoch, clock }: SimulatedProcess["node"]): boolean {
+    const { hasEpochStore, wallSkewMs } = this.#tree.plan;
+    const [rootMs = 0] = parseEpoch(epoch);
+    if (hasEpochStore || wallSkewMs === 0) return false;
+    if (path === "t" && rootMs === Math.floor(clock.wallNow())) this.#readTwiceMs.add(rootMs);
+    return this.#readTwiceMs.has(rootMs);
   }
 
   #checkDocument({ number, name, node }: SimulatedProcess): void {
