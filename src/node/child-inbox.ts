@@ -148,8 +148,10 @@ export class ChildInbox implements ChildrenPort {
     return this.#port.rivalry.seen(epoch, isCertain);
   }
 
-  /** A parent that other children obey is not turned away by one. */
+  /** A parent that other children obey is not turned away by one, nor is an elected root, to which the former gives way. */
   refusedAsDuplicate(): void {
+    const { path, options } = this.#port.core;
+    if (options.epochStore?.isElected === true && !path.includes(".")) return;
     if (!this.#port.children.isEstablished) this.#port.ending.duplicate();
   }
 

@@ -3,7 +3,8 @@
  * probes its children, and now and then.
  *
  * Z1. Of two, the one with the higher epoch stays; with equal epochs, the one with the higher boot id. So one ends, never both.
- * Z2. Who has children leaves it to them, whom the other calls: they may refuse it, where several fight.
+ * Z2. Who has children leaves it to them, whom the other calls: they may refuse it, where several fight. Not so an
+ *     elected root: the election has decided.
  * Z3. A root that has just started raises its epoch once above that of the one that was there: its clock may be behind.
  *
  * Example: `a` (epoch 100) runs, `b` (epoch 200) starts and probes. `a` hears 200 and ends. If the clock of `b` is behind, so
@@ -83,7 +84,8 @@ export class RivalRoots {
     if (!isEpochPossible(parentEpoch)) return core.drop(core.path, "impossible epoch");
     const order = compareEpochs(parentEpoch, core.epoch);
     const isNewer = order > 0 || (order === 0 && parentBoot > core.boot); // Z1
-    if (isNewer && !children.hasOpen) return this.#outranked(parentEpoch); // Z2
+    const isLeftToChildren = children.hasOpen && core.options.epochStore?.isElected !== true;
+    if (isNewer && !isLeftToChildren) return this.#outranked(parentEpoch); // Z2
     // The other learns of us, and its children do.
     if (this.#answerLimit.allows(parentBoot)) children.voice.probe();
   }

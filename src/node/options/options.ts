@@ -25,6 +25,11 @@ export type FailurePolicy = "recover" | "end";
 export interface EpochStore {
   /** A number above every number given before for this path, and at least `atLeast`. */
   next(path: string, atLeast: number): Promise<number> | number;
+  /**
+   * Whether an election gives the numbers, as with `hosting`. Then the root with the higher one always stays: many takeovers
+   * in a short time are no fight, which children would end by keeping the older root. @default false
+   */
+  readonly isElected?: boolean;
 }
 
 /** What a logger must have; a pino logger or child fits. */

@@ -62,7 +62,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
     await host.begin().catch((error: unknown) => unlessOver(error));
   };
   return {
-    epochStore: { next: (path, atLeast) => epochOf(term, path, atLeast) },
+    epochStore: { isElected: true, next: (path, atLeast) => epochOf(term, path, atLeast) },
     extend: (node) => {
       node.onStart("host", ({ signal }) => begin(node, signal));
     },

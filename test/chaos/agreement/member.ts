@@ -57,7 +57,7 @@ async function lead(): Promise<void> {
     await using shop = createNode({ path: "shop", transport, ...hosting(term, { leaseMs: LEASE_MS }) });
     shop.on("node.fenced", () => {});
     await shop.start();
-    await shop.ended;
+    journal.write({ type: "ended", why: await shop.ended });
   }
 }
 

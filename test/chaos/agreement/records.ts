@@ -27,6 +27,7 @@ export type AgreementEvent =
   /** Of the store: `id` names a call within its process. */
   | { readonly type: "called"; readonly id: number; readonly operation: KeyOperation }
   | { readonly type: "returned"; readonly id: number; readonly operation: KeyOperation | null }
+  | { readonly type: "ended"; readonly why: string }
   | { readonly type: "leads"; readonly term: number }
   | { readonly type: "failed"; readonly what: string };
 
