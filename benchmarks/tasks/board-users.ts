@@ -40,11 +40,11 @@ export async function flowing(setting: Setting): Promise<Run> {
   await several(WORKERS, () => crew.work({ flow: () => 1 }));
   const create = async (): Promise<void> =>
     void (await creator.create({ type: "flow", input: INPUT })).result.then(flow.completed);
-  return () => flow.measure(setting.operations ?? 20_000, (count) => several(count, create));
+  return () => flow.measure(setting.operations ?? 12_000, (count) => several(count, create));
 }
 
 export async function contending(setting: Setting): Promise<Run> {
-  const total = setting.operations ?? 4_000;
+  const total = setting.operations ?? 2_400;
   const boards = await several(CONTENDERS, (place) => boardOf(`contender${place}`, setting));
   const workers = await Promise.all(boards.map((board) => board.work({}, { types: ["contended"], slots: total })));
   return async () => {
@@ -76,7 +76,7 @@ export async function telling(setting: Setting): Promise<Run> {
   void orchestrate();
   const times = (type: string) =>
     repeated(
-      setting.operations ?? 500,
+      setting.operations ?? 250,
       async () => (await boss.push<number>(id, { type, input: performance.now() })).result,
     );
   return async () => [
@@ -88,7 +88,7 @@ export async function telling(setting: Setting): Promise<Run> {
 /** From the first creation to the last result, beside the same waits in sixteen plain loops. */
 export async function working(setting: Setting): Promise<Run> {
   const [boss, crew] = [await boardOf("planner", setting), await boardOf("sleepers", setting)];
-  const rounds = Math.ceil((setting.operations ?? 1_600) / 16);
+  const rounds = Math.ceil((setting.operations ?? 800) / 16);
   await several(16, () => crew.work({ nap }));
   return async () => {
     const plainMs = await timed(() => several(16, () => repeated(rounds, nap)));

@@ -22,7 +22,7 @@ export async function bullMq({ servers, operations }: Setting): Promise<Run> {
   const options = { connection, concurrency: WORKERS, removeOnComplete: { count: 10_000 } };
   new Worker("flow", async () => 1, options).on("completed", flow.completed);
   return () =>
-    flow.measure(operations ?? 8_000, (length) =>
+    flow.measure(operations ?? 5_000, (length) =>
       queue.addBulk(Array.from({ length }, () => ({ name: "flow", data: INPUT }))),
     );
 }
@@ -33,7 +33,7 @@ export async function kvClaiming({ servers, operations }: Setting): Promise<Run>
     (await connect({ servers, noAsyncTraces: true })).jetstream().views.kv("tasks");
   await (await bucket()).put("next", "0");
   const clients = (await several(CONTENDERS, bucket)).map((own) => () => claimNext(own));
-  return () => contend(operations ?? 500, clients);
+  return () => contend(operations ?? 200, clients);
 }
 
 async function claimNext(bucket: KV): Promise<string> {

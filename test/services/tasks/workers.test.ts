@@ -133,6 +133,20 @@ test("a node that stops gives its task back, at no cost", async () => {
   await world.end(shop);
 });
 
+test("values arrive as they were at the call, also at a worker in the root, which stops without delay", async () => {
+  const { world, shop, a, b } = await hostedTree();
+  const worker = await world.settle(tasks(shop).work({ echo, wait: untilAborted }));
+  const values = [undefined, null, false, 0, "", "größe", 5n, new Date(5), new Uint8Array([1, 2]), { list: [1] }];
+  const changed = { count: 1 };
+  const results = [...values, changed].map(async (input) => (await tasks(b).create({ type: "echo", input })).result);
+  changed.count = 2;
+  expect(await world.settle(Promise.all(results))).toStrictEqual([...values, { count: 1 }]);
+  await world.settle(tasks(b).create({ type: "wait" }));
+  await world.end(a, b);
+  expect(worker.running).toBe(1);
+  await world.settle(shop.stop(), 400);
+});
+
 test("a node's second worker replaced its first without a word", async () => {
   const { world, shop, a, b } = await hostedTree();
   const [first] = await world.settle(Promise.all([tasks(a).work({ one: echo }), tasks(a).work({ two: echo })]));

@@ -69,7 +69,7 @@ export class BoardRun implements Stage {
 
   breaks(what: string): void {
     this.note(`BROKEN: ${what}`);
-    this.#broken.push({ invariant: what.slice(0, 100), what, atMs: this.nowMs });
+    this.#broken.push({ invariant: what.split("\n", 1).join(), what, atMs: this.nowMs });
   }
 
   async run(): Promise<SeedReport> {
