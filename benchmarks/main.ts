@@ -23,6 +23,7 @@ import { soak } from "./soak.js";
 import { toTable } from "./table.js";
 import { tasks } from "./tasks/tasks.js";
 import { workstreams } from "./workstreams/workstreams.js";
+import { workflows } from "./workflows/workflows.js";
 
 const BENCHES: readonly Bench[] = [
   agreement,
@@ -40,6 +41,7 @@ const BENCHES: readonly Bench[] = [
   soak,
   tasks,
   workstreams,
+  workflows,
 ];
 
 const USAGE = `Usage: npm run bench -- NAME [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers]

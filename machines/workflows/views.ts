@@ -32,15 +32,16 @@ export interface WorkflowState extends RunSummary {
 export function stateOf(run: Run): WorkflowState {
   const all = [...run.steps.byId.values()];
   const last = all.filter((step) => step.group === null && step.successors.length === 0 && step.result !== undefined);
-  return {
-    ...run.summary,
+  const steps: Record<string, StepState> = {};
+  for (const step of all) steps[step.id] = stepStateOf(step);
+  return Object.assign({}, run.summary, {
     definition: run.plan.definition,
     variables: run.plan.variables,
-    steps: Object.fromEntries(all.map((step) => [step.id, stepStateOf(step)])),
+    steps,
     failed: failuresOf(run, "error").map(({ id }) => id),
     warnings: failuresOf(run, "warning").map(({ id }) => id),
     output: Object.fromEntries(last.map(({ id, result }) => [id, result])),
-  };
+  });
 }
 
 function stepStateOf({ record, result, isPaused }: Step): StepState {

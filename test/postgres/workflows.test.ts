@@ -122,6 +122,13 @@ it("does not take a transaction for written in which a user's function has swall
   await expect(flows.run(parallel("a"))).rejects.toThrow("transaction is aborted");
 });
 
+it("fails an attempt whose write never ends: it held up its run and a connection for ever", async () => {
+  const { flows } = orchestrator({ pool, schema: "hanging", writeTimeoutMs: 50 });
+  flows.register("a", ({ write }) => [effectIn("hanging", "a"), forever].forEach(write));
+  await expect(flows.run(parallel("a"))).rejects.toThrow("writeTimeoutMs");
+  expect(await effectsIn("hanging")).toEqual([]);
+});
+
 it("takes over from an orchestrator whose lease has run out", async () => {
   const first = orchestrator({ pool, schema: "lease", leaseMs: 200 }, { executors: { a: forever } });
   const id = await first.flows.start(parallel("a"));

@@ -41,7 +41,7 @@ export async function startPostgres(programs: string): Promise<Postgres> {
   server.stderr.resume(); // a server whose log nobody reads stands still
   return {
     folder,
-    connectionString: `postgresql://test@/postgres?host=${folder}`,
+    connectionString: `postgresql://test@localhost/postgres?host=${folder}`,
     connect: () => new PsqlClient(folder),
     [Symbol.asyncDispose]: async () => {
       const exited = once(server, "exit");

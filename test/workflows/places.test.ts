@@ -1,5 +1,5 @@
 /** Steps at nodes and workers, and the loss of each process that has a part in them. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { elect, memoryLog, type Node } from "../../src/index.js";
 import { SeverableLog } from "../../src/cli/severable-log.js";
 import { hosting, stores } from "../../src/services.js";
@@ -192,6 +192,18 @@ it("a store that is full refuses new runs, and holds up begun ones until there i
   expect(errors).toMatchObject([{ name: "StateManagerError" }]);
   await world.settle(stores(a).delete("ballast"));
   await flows.result(id);
+});
+
+it("an outage interrupts no step, and a call that failed in it is not made up for later", async () => {
+  const { flows, world, a, begun } = await orchestrated({ onError: () => {}, runsMax: 2 });
+  const id = await flows.start(sequential(work("a"), work("b")));
+  const commit = vi.spyOn(storeState(a), "commit").mockRejectedValue(new Error("no route"));
+  for (const late of ["x", "y"]) await expect(flows.start([work(late)])).rejects.toThrow("no route; it may have been done");
+  await expect(flows.cancel(id)).rejects.toMatchObject({ name: "StateManagerError" });
+  commit.mockRestore();
+  await flows.result(id);
+  await world.run(3_000);
+  expect(begun).toEqual(["a", "b"]);
 });
 
 it("prunes by itself", async () => {

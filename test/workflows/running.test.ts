@@ -135,7 +135,7 @@ it("keeps the latest of many reports of progress", async () => {
   const { flows, world } = await orchestrated();
   flows.register("a", ({ progress }) => new Promise(() => [1, 2, 3].forEach(progress)));
   const id = await flows.start(parallel("a"));
-  await world.run(1_000);
+  await world.run(2_000);
   expect(await flows.get(id)).toMatchObject({ version: 2, steps: { a: { progress: 3 } } });
 });
 

@@ -47,7 +47,8 @@ export interface DriverPort extends WriterPort {
 
 /** A run that is due within so many milliseconds keeps its owner. */
 const SOON_MS = 5_000;
-const PROGRESS_MS = 200;
+/** Each report that is kept is a version in the history. */
+const PROGRESS_MS = 1_000;
 const SLEEP_MAX_MS = 60_000;
 
 export class RunDriver implements WriterListener {
@@ -120,7 +121,9 @@ export class RunDriver implements WriterListener {
   }
 
   rested(): void {
-    if (!this.isOwned) this.#port.forget(this.#id);
+    if (this.isOwned) return;
+    this.#port.busy.delete(this);
+    this.#port.forget(this.#id);
   }
 
   /** Nothing of the run goes on here. */

@@ -4,14 +4,15 @@
  * WK1. Nothing is answered, and nothing begins, before its change is written.
  * WK2. After a conflict the run is loaded anew, and the same operations are decided again. The writer reserves the run for that, or a busy
  *      owner would always be first.
- * WK3. A commit whose answer was lost is repeated, and the history tells whether it was this one that counts.
+ * WK3. A commit whose answer was lost is repeated, and the history tells whether it was this one that counts. Not after its
+ *      callers have been told that it failed; the other operations do no harm if they are decided twice.
  * WK4. An operation is refused only by a copy that was loaded after it came.
  */
 import { advance } from "../../../machines/workflows/advance.js";
 import type { RunChange } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { OrchestrationError, StateManagerError } from "../../errors.js";
-import { codeOf, textOf } from "../../mishaps.js";
+import { textOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
 import { pauseAfterMs, sleep, wallMs } from "../execution/waiting.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
@@ -40,6 +41,7 @@ export interface WriterPort {
 }
 
 export interface WriterListener {
+  readonly isOwned: boolean;
   /** Decides what follows from the operations. */
   decide(run: Run): void;
   /** This is written; null if the run is not there. `change` is null if it was loaded, so that anything may differ. */
@@ -104,7 +106,6 @@ export class RunWriter {
     this.#isWoken = false;
     try {
       await this.#round();
-      this.#failures = 0;
     } catch (error) {
       this.#forget();
       await this.#failed(error, "it was not done");
@@ -130,6 +131,7 @@ export class RunWriter {
     if (change === null) await this.#unreserve();
     else if (!(await this.#commit(run, change, writing))) return this.#forget();
     this.#isContended = false;
+    this.#failures = 0;
     for (const [place, operation] of batch.entries()) this.#answer(operation, results[place]); // WK1
     this.#listener.written(run, isKnown || isNew ? (change ?? { steps: [] }) : null);
   }
@@ -216,12 +218,13 @@ export class RunWriter {
         this.#wanted = Infinity; // for its cursor
         return { type: "committed", cursor: null };
       } catch (error) {
-        await this.#failed(error, "it may still be done: look before you repeat it");
+        if (await this.#failed(error, "it may have been done: look before you repeat it")) return { type: "conflict" };
       }
     }
   }
 
   async #refused(error: unknown, writing: readonly Operation[]): Promise<void> {
+    await this.#unreserve();
     const [culprit] = writing;
     if (culprit === undefined) {
       const refusal = new StateManagerError(
@@ -230,7 +233,6 @@ export class RunWriter {
         error,
       );
       this.reject(refusal);
-      await this.#unreserve();
       throw refusal;
     }
     if (writing.length > 1) this.#suspects = writing.length;
@@ -244,20 +246,23 @@ export class RunWriter {
     this.#listener.written(null, null);
   }
 
-  async #failed(error: unknown, known: string): Promise<void> {
+  /** Whether the callers were given up. */
+  async #failed(error: unknown, known: string): Promise<boolean> {
     const { clock, signal } = this.#port;
     if (this.#failures++ === 0) this.#failingSinceMs = clock.now();
-    if (clock.now() - this.#failingSinceMs >= OUTAGE_MS) {
+    const isOutage = clock.now() - this.#failingSinceMs >= OUTAGE_MS;
+    if (isOutage) {
       this.reject(new StateManagerError(`run ${this.#id}: ${textOf(error)}`, known, error));
-      if (codeOf(error) !== "NODE_ENDED") this.#port.complain(error);
+      this.#port.complain(error);
     }
     await sleep(clock, pauseAfterMs(this.#failures), signal);
+    return isOutage;
   }
 
   /** The copy has what is not written. */
   #forget(): void {
     this.#run = null;
-    this.#isWoken = true;
+    this.#isWoken ||= this.#listener.isOwned;
   }
 
   #answer(operation: Operation, result: boolean | Error | undefined): void {

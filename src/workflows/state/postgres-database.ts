@@ -30,8 +30,7 @@ export interface DatabaseOptions {
 }
 
 const CONNECT_MS = 10_000;
-/** A statement without an answer is given up. */
-const SILENCE_MS = 30_000;
+const SILENCE_MIN_MS = 30_000;
 
 const REMEDIES: Readonly<Record<string, string>> = {
   "28000": "check the user in the connection string, and pg_hba.conf",
@@ -47,12 +46,14 @@ const ignore = (): void => {};
 export class Database {
   /** Quoted. */
   readonly schema: string;
+  /** After so long a statement without an answer is given up, and so is a transaction without a statement. */
+  readonly silenceMs: number;
   readonly #options: DatabaseOptions;
   #pool: Promise<SqlPool> | null = null;
   #opening: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(options: DatabaseOptions) {
+  constructor(options: DatabaseOptions, writeTimeoutMs: number) {
     const { connectionString, pool, schema = "fractal_tree", autoMigrate = true } = options;
     if (!/^[a-z_][a-z\d_]{0,62}$/.test(text("schema", schema)))
       throw new InvalidOptionError("schema", schema, "1 to 63 lowercase letters, digits or _");
@@ -60,6 +61,7 @@ export class Database {
     if (connectionString !== undefined) text("connectionString", connectionString);
     if (pool !== undefined && connectionString !== undefined)
       throw new InvalidOptionError("pool", pool, "left out beside connectionString");
+    this.silenceMs = Math.min(Math.max(SILENCE_MIN_MS, writeTimeoutMs + 1_000), 2 ** 31 - 1);
     this.schema = `"${schema}"`;
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
   }
@@ -125,7 +127,7 @@ export class Database {
     const { connectionString } = this.#options;
     const limits = {
       connectionTimeoutMillis: CONNECT_MS,
-      query_timeout: SILENCE_MS,
+      query_timeout: this.silenceMs,
       keepAlive: true,
       allowExitOnIdle: true,
     };

@@ -1,6 +1,6 @@
 /** Runs in PostgreSQL. A commit without writes of the user is one statement, shared with those of other runs. */
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError, WaitTimeoutError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import { atLeast, delay, known, record } from "../../option-checks.js";
 import { GroupCommit } from "./group-commit.js";
@@ -23,6 +23,8 @@ import {
 export interface PostgresStateOptions extends DatabaseOptions {
   /** After so long without a word of an orchestrator others take its runs, milliseconds by the database's clock. @default 10_000 */
   readonly leaseMs?: number;
+  /** How long your own writes in one transaction may take, milliseconds; then they have failed. @default 20_000 */
+  readonly writeTimeoutMs?: number;
 }
 
 export interface PostgresState extends StateManager, AsyncDisposable {
@@ -45,10 +47,11 @@ export interface PostgresState extends StateManager, AsyncDisposable {
  * ```
  */
 export function postgresState(options: PostgresStateOptions = {}): PostgresState {
-  known("options", record("options", options), ["connectionString", "pool", "schema", "autoMigrate", "leaseMs"]);
+  known("options", record("options", options), ["connectionString", "pool", "schema", "autoMigrate", "leaseMs", "writeTimeoutMs"]);
   const leaseMs = Math.ceil(delay("leaseMs", options.leaseMs ?? 10_000));
   atLeast("leaseMs", leaseMs, "what a few statements take", 100);
-  return new StateInPostgres(new Database(options), leaseMs);
+  const writeTimeoutMs = Math.ceil(delay("writeTimeoutMs", options.writeTimeoutMs ?? 20_000));
+  return new StateInPostgres(new Database(options, writeTimeoutMs), { leaseMs, writeTimeoutMs });
 }
 
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */
@@ -64,6 +67,7 @@ class StateInPostgres implements PostgresState {
   readonly leaseMs: number;
   readonly #database: Database;
   readonly #s: string;
+  readonly #writeTimeoutMs: number;
   readonly #group = new GroupCommit<Commit>({
     lanes: 3,
     shareOf: ({ change }) => (2 + change.steps.length + (change.plan?.definition.steps.length ?? 0) / 10) / ROWS_MAX,
@@ -73,10 +77,11 @@ class StateInPostgres implements PostgresState {
   readonly #withWrites = new GroupCommit<Commit>({
     lanes: 5,
     shareOf: () => 1,
-    write: (commits) => this.#database.use((session) => this.#transact(session, commits)),
+    write: (commits) => this.#database.use((session) => this.#transact(session, commits)).catch(refusedIfOverdue),
   });
 
-  constructor(database: Database, leaseMs: number) {
+  constructor(database: Database, { leaseMs, writeTimeoutMs }: { leaseMs: number; writeTimeoutMs: number }) {
+    this.#writeTimeoutMs = writeTimeoutMs;
     this.#database = database;
     this.#s = database.schema;
     this.leaseMs = leaseMs;
@@ -219,23 +224,41 @@ class StateInPostgres implements PostgresState {
 
   /**
    * Ours comes last: the run is locked briefly, and it fails after an error that a user's function has swallowed. The locks of a process that
-   * stands still end with its lease.
+   * stands still end soon after its time.
    */
   async #transact(session: SqlSession, commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
-    await session.query(`begin; set local idle_in_transaction_session_timeout = ${this.leaseMs}`);
+    await session.query(`begin; set local idle_in_transaction_session_timeout = ${this.#database.silenceMs}`);
     try {
-      for (const write of commits.flatMap(({ writes }) => writes)) {
-        if (typeof write === "function") await write(session);
-        else if ("text" in write) await session.query(write.text, [...(write.values ?? [])]);
-      }
+      await withinTime(makeWrites(session, commits), this.#writeTimeoutMs);
       const outcomes = await this.#write(session, commits);
       await session.query(outcomes.includes(CONFLICT) ? "rollback" : "commit");
       return outcomes;
     } catch (error) {
-      if (TRANSIENT.has(codeOf(error))) throw error;
+      if (TRANSIENT.has(codeOf(error)) || error instanceof WaitTimeoutError) throw error;
       // If the connection answers, the error was not its loss.
       await session.query("rollback").catch(() => Promise.reject(error as Error));
       return [{ type: "refused", error }];
     }
   }
+}
+
+async function makeWrites(session: SqlSession, commits: readonly Commit[]): Promise<void> {
+  for (const write of commits.flatMap(({ writes }) => writes)) {
+    if (typeof write === "function") await write(session);
+    else if ("text" in write) await session.query(write.text, [...(write.values ?? [])]);
+  }
+}
+
+function withinTime(writing: Promise<void>, timeoutMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs)), timeoutMs);
+    writing.finally(() => clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
+/** Their connection is closed by now, so that they cannot go on in another one's transaction. */
+function refusedIfOverdue(error: unknown): readonly CommitOutcome[] {
+  const cause = propertyOf(error, "cause");
+  if (cause instanceof WaitTimeoutError) return [{ type: "refused", error: cause }];
+  throw error;
 }

@@ -19,7 +19,7 @@ export interface Head {
   readonly summary: RunSummary;
   /** Empty before the first. */
   readonly page: string;
-  readonly tail: string;
+  readonly tail: Buffer;
   readonly revision: number;
 }
 
@@ -34,6 +34,7 @@ export interface Planned {
 }
 
 const TAIL_LENGTH_MAX = 6_000;
+const EMPTY = { page: "", tail: Buffer.alloc(0) };
 const PART_BYTES = 49_152;
 
 export const runKey = (id: string): string => `${PREFIX}run/${id}`;
@@ -52,14 +53,22 @@ export function indexKey({ id, owner, dueMs }: RunSummary): string | null {
 }
 
 export function readHead({ value, revision }: StoreVersion): Head {
-  const text = new TextDecoder().decode(value as Uint8Array);
-  const [summary = "", page = ""] = text.split("\n", 2);
-  return {
-    summary: JSON.parse(summary) as RunSummary,
-    page,
-    tail: text.slice(summary.length + page.length + 2),
-    revision,
-  };
+  const { buffer, byteOffset, length } = value as Uint8Array;
+  const bytes = Buffer.from(buffer, byteOffset, length);
+  const end = bytes.indexOf("\n");
+  const [summary, page] = JSON.parse(bytes.toString("utf8", 0, end)) as [RunSummary, string];
+  return { summary, page, tail: bytes.subarray(end + 1), revision };
+}
+
+/** The tail stays bytes: each commit would encode all of it again. */
+function writeHead(summary: RunSummary, page: string, kept: Buffer, line: string) {
+  const first = `${JSON.stringify([summary, page])}\n`;
+  const start = Buffer.byteLength(first);
+  const value = Buffer.allocUnsafe(start + kept.length + Buffer.byteLength(line));
+  value.write(first);
+  value.set(kept, start);
+  value.write(line, start + kept.length);
+  return { value, head: { summary, page, tail: value.subarray(start) } };
 }
 
 /** Null if a page is missing: the run was deleted since its head was read. */
@@ -70,7 +79,7 @@ export function readChanges(
   const byKey = new Map(
     parts.map(({ key, value }) => [key.slice(pagesPrefix(summary.id).length), value as Uint8Array]),
   );
-  const texts = [tail];
+  const texts = [tail.toString()];
   for (let name = page; name !== "";) {
     const found = Array.from({ length: Number.parseInt(name) }, (_, part) => byKey.get(`${name}/${part}`));
     if (!found.every((part) => part !== undefined)) return null;
@@ -90,10 +99,10 @@ export function readChanges(
 export function planCommit(commit: Commit, unique: () => string): Planned {
   const { summary, change, isReserved } = commit;
   const before = commit.cursor as Head | null;
-  const grown = { page: before?.page ?? "", tail: `${before?.tail ?? ""}${JSON.stringify(change)}\n` };
-  const paged = grown.tail.length > TAIL_LENGTH_MAX ? toPage(summary.id, grown, unique()) : null;
-  const { page, tail } = paged ?? grown;
-  const value = Buffer.from(`${JSON.stringify(summary)}\n${page}\n${tail}`);
+  const { page, tail } = before ?? EMPTY;
+  const line = `${JSON.stringify(change)}\n`;
+  const paged = tail.length + line.length > TAIL_LENGTH_MAX ? toPage(summary.id, `${page}\n${tail.toString()}${line}`, unique()) : null;
+  const { value, head } = paged === null ? writeHead(summary, page, tail, line) : writeHead(summary, paged.page, EMPTY.tail, "");
   const [key, turn] = [runKey(summary.id), turnKey(summary.id)];
   const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before?.summary, commit)];
   if (paged !== null) operations.push(...paged.parts.slice(0, 1));
@@ -106,20 +115,20 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
     parts: paged?.parts.slice(1) ?? [],
     operations: operations.concat(commit.writes as readonly StoreOperation[]),
     bytes: value.length + (paged?.parts[0]?.value.length ?? 0),
-    head: { summary, page, tail },
+    head,
   };
 }
 
 /** A page's name begins with the number of its parts. */
-function toPage(id: string, { page: before, tail }: Pick<Head, "page" | "tail">, unique: string) {
-  const bytes = compress(`${before}\n${tail}`);
+function toPage(id: string, text: string, unique: string) {
+  const bytes = compress(text);
   const length = Math.ceil(bytes.length / PART_BYTES);
   const page = `${length}-${unique}`;
   const parts = Array.from({ length }, (_, part) => {
     const value = bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES);
     return { type: "put", key: `${pagesPrefix(id)}${page}/${part}`, value } as const;
   });
-  return { page, tail: "", parts };
+  return { page, parts };
 }
 
 function reindex(before: RunSummary | undefined, { summary, change }: Commit): readonly StoreOperation[] {

@@ -1,0 +1,67 @@
+/** Single updates, one very wide run, and very many runs. */
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { resultOf, sequential, type Workflows } from "fractal-tree/workflows";
+import type { Reading } from "../bench.js";
+import { heapBytes } from "../heap.js";
+import { median, quantile } from "../rows.js";
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now();
+  await work();
+  return performance.now() - startedMs;
+}
+
+const stepsOf = (type: string, length: number) => Array.from({ length }, (_, index) => ({ id: `${type}${index}`, type }));
+
+/** Of a run that is in nobody's memory: each loads its 100 steps, decides and commits. */
+export async function updates(flows: Workflows): Promise<readonly Reading[]> {
+  const [steps, times] = [stepsOf("a", 100), [] as number[]];
+  for (const id of [await flows.create(steps), await flows.create(steps)]) {
+    for (const step of steps) times.push(await timed(() => flows.updateStep(id, step.id, { status: "completed", result: 1 })));
+  }
+  return [50, 95].map((percent) => ({ case: `state update, p${percent}`, unit: "ms", value: quantile(times, percent / 100) }));
+}
+
+const WIDTH = 9_999;
+
+export async function fanOut(flows: Workflows): Promise<readonly Reading[]> {
+  flows.register("split", () => Array.from({ length: WIDTH }, (_, index) => index));
+  flows.register("join", ({ input }) => assert.equal((input as unknown[]).length, WIDTH));
+  const steps = [{ id: "split" }, { id: "a", map: { over: resultOf("split") } }, { id: "join", input: resultOf("a") }];
+  const wide = (maxParallel: number) => timed(() => flows.run(steps, { maxParallel }));
+  const [alone, beside] = [await smallRunsDuring(flows, sleep(400)), await smallRunsDuring(flows, wide(100))];
+  return [
+    { case: "1 → 9,999 → 1", unit: "ms", value: await wide(100) },
+    { case: "1 → 9,999 → 1, maxParallel 10", unit: "ms", value: await wide(10) },
+    { case: "other runs' p50 alone", unit: "ms", value: median(alone) },
+    { case: "other runs' p50 meanwhile", unit: "×", value: median(beside) / median(alone) },
+    { case: "other runs' longest meanwhile", unit: "ms", value: Math.max(...beside) },
+  ];
+}
+
+async function smallRunsDuring(flows: Workflows, work: Promise<unknown>): Promise<readonly number[]> {
+  const [times, over] = [[] as number[], new AbortController()];
+  void work.then(() => over.abort());
+  while (!over.signal.aborted) times.push(await timed(() => flows.run(sequential("a", "b", "c"))));
+  return times;
+}
+
+const CROWD = 1_000;
+
+/** Runs of ten steps, each held in its last one until all are there. */
+export async function crowd(flows: Workflows): Promise<readonly Reading[]> {
+  const held: (() => void)[] = [];
+  flows.register("hold", () => new Promise<void>((resolve) => held.push(resolve)));
+  const before = heapBytes();
+  const runs = Promise.all(Array.from({ length: CROWD }, () => flows.run(sequential(stepsOf("a", 9), "hold"))));
+  while (held.length < CROWD) await sleep(20);
+  const bytes = heapBytes() - before;
+  const atWork = await flows.list({ status: "running", step: { id: "hold", status: "running" }, limit: 2 * CROWD });
+  for (const release of held) release();
+  await runs;
+  return [
+    { case: "runs at work at once", unit: "runs", value: atWork.length },
+    { case: "heap per 100 steps", unit: "MB", value: bytes / 1e6 / (CROWD / 10) },
+  ];
+}

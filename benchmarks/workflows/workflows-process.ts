@@ -1,0 +1,49 @@
+/** One contestant, measured whenever it is asked. */
+import { createNode, memoryLog, memoryTransport } from "fractal-tree";
+import { hosting } from "fractal-tree/services";
+import { postgresState, sequential, workflows } from "fractal-tree/workflows";
+import type { Reading } from "../bench.js";
+import { answerParent, programInput, reportToParent } from "../child-process.js";
+import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
+import { crowd, fanOut, updates } from "./loads.js";
+import { makespans } from "./makespan.js";
+
+const { variant, connectionString, operations } = programInput() as { variant: string; connectionString: string; operations: number | null };
+
+const IN_FLIGHT = 100;
+const SHAPES = {
+  diamonds: [["a"], "bcdefghi".split(""), ["j"]],
+  chains: "abcdefghij".split("").map((id) => [id]),
+};
+
+async function rates(run: RunStages, runs: number): Promise<readonly Reading[]> {
+  const readings: Reading[] = [];
+  for (const [shape, stages] of Object.entries(SHAPES)) {
+    let left = runs;
+    const startedMs = performance.now();
+    const lane = async (): Promise<void> => {
+      while (left-- > 0) await run(stages);
+    };
+    await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
+    readings.push({ case: shape, unit: "steps/s", value: (runs * stages.flat().length * 1_000) / (performance.now() - startedMs) });
+  }
+  return readings;
+}
+
+async function ours(): Promise<() => Promise<readonly Reading[]>> {
+  const node = createNode({ path: "bench", transport: memoryTransport(), ...hosting(memoryLog()) });
+  await node.start();
+  const flows = workflows(node, variant === "store" ? {} : { state: postgresState({ connectionString }) });
+  for (const type of SHAPES.chains.flat()) flows.register(type, () => 1);
+  const steps = new Map<unknown, ReturnType<typeof sequential>>(Object.values(SHAPES).map((stages) => [stages, sequential(...stages)]));
+  return async () => {
+    const readings = [...(await rates((stages) => flows.run(steps.get(stages) ?? []), operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
+    return variant === "store" ? readings : [...readings, ...(await crowd(flows)), ...(await makespans(flows))];
+  };
+}
+
+if (variant === "pg-boss" || variant === "DBOS") {
+  const run = await (variant === "DBOS" ? openDbos : openPgBoss)(connectionString);
+  answerParent(() => rates(run, operations ?? 200));
+} else answerParent(await ours());
+reportToParent({});

@@ -1,0 +1,50 @@
+/** Workflows on PostgreSQL and on the store in memory, beside pg-boss's flows and DBOS on the same server; each in a process of its own. */
+import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
+import { forkProgram, together } from "../child-process.js";
+import { installPeers } from "../peers/moleculer.js";
+
+const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
+
+const ON_POSTGRES: readonly Goal[] = [atLeast(2_000), { of: "ratio", is: ">=", limit: 1.5, against: "pg-boss" }, { of: "ratio", is: ">=", limit: 1, against: "DBOS" }];
+
+export const workflows: Bench = {
+  name: "workflows",
+  question: "How many steps a second do workflows take, how wide can they be, and how close to the best schedule?",
+  runs: 3,
+  warmUps: 1,
+  baseline: null,
+  goals: {
+    "PostgreSQL, diamonds": ON_POSTGRES,
+    "PostgreSQL, chains": ON_POSTGRES,
+    "store, diamonds": atLeast(20_000),
+    "store, chains": atLeast(20_000),
+    "PostgreSQL, state update, p95": atMost(5),
+    "PostgreSQL, 1 → 9,999 → 1": atMost(1_500),
+    "PostgreSQL, other runs' p50 meanwhile": atMost(2),
+    "PostgreSQL, runs at work at once": atLeast(1_000),
+    "PostgreSQL, heap per 100 steps": atMost(0.2),
+    "PostgreSQL, makespan of the imports": atMost(1.05),
+    "PostgreSQL, makespan of the packages": atMost(1.05),
+  },
+  chart: ["diamonds", "chains"],
+  notes: [
+    "Runs have ten steps that do nothing, as 1 → 8 → 1 or in a row; 100 are in flight, and their creation counts. PostgreSQL has its default settings, fsync included.",
+    "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",
+    "The fan-out is a mapped step with maxParallel 100 unless the row says otherwise; the other runs have three steps in a row, at the same orchestrator.",
+    "The DAGs are the imports among this package's sources and the dependencies in its lock file. Steps sleep, 10 at a time; the makespan is divided by max(longest path, work / 10) of the times that they really took, which no schedule can beat.",
+  ],
+  stage,
+};
+
+async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+  if (peers) await installPeers();
+  await using postgres = await startPostgres(await findPostgres());
+  const variants = ["PostgreSQL", "store", ...(peers ? ["pg-boss", "DBOS"] : [])];
+  const module = new URL("workflows-process.ts", import.meta.url);
+  const all = variants.map((variant) => ({ variant, program: forkProgram(module, { variant, connectionString: postgres.connectionString, operations }) }));
+  await using _programs = together(...all.map(({ program }) => program));
+  await Promise.all(all.map(({ program }) => program.message()));
+  await measure(all.map(({ variant, program }) => ({ variant, measure: () => program.ask({}) as Promise<readonly Reading[]> })));
+}
