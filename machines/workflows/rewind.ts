@@ -54,7 +54,7 @@ export function rerun(run: Run, { plan, from, downstream }: Rerun): RerunDiffere
   const kept = [...next.byId.values()]
     .filter(({ id, record }) => hasEnded(record) && !reset.has(id))
     .map(({ id }) => id);
-  const dropped = [...next.strays.values()].filter(({ status }) => status !== "cancelled" && status !== "pending");
+  const dropped = [...next.strays.values()].filter((record) => record.status !== "cancelled" && hasBegun(record));
   run.rewrite(plan, [...records, ...dropped.map(anew), ...cancelledAmong(run, compared.changed)]);
   run.turn("run.reopened");
   return { version: run.summary.version, ...compared, reset: [...reset], kept };
@@ -137,8 +137,9 @@ function reopen(record: StepRecord): StepRecord {
   return { ...record, status: "running", error: undefined, endedMs: undefined, signal: undefined, isPaused: undefined };
 }
 
-function hasBegun({ status, startedMs }: StepRecord): boolean {
-  return status !== "pending" || startedMs !== undefined;
+/** An early signal counts: it has approved what was there before. */
+function hasBegun({ status, startedMs, signal }: StepRecord): boolean {
+  return status !== "pending" || startedMs !== undefined || signal !== undefined;
 }
 
 /** Its trigger rule has ended it, and neither its executor nor a person. */

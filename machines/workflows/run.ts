@@ -143,7 +143,7 @@ export class Run {
     const { status, owner, dueMs, nowMs: updatedMs } = this;
     const { id, name, tags, parent, depth, createdMs } = this.summary;
     const { waits, open, byId } = this.steps;
-    const waitsFor = waits.size === 0 ? [] : [...waits.keys()].slice(0, WAITS_MAX);
+    const waitsFor = waits.size === 0 ? [] : [...waits.keys()].toSorted().slice(0, WAITS_MAX);
     const progress = { ended: byId.size - open, total: byId.size };
     const endedMs = hasEnded(this) ? (this.summary.endedMs ?? updatedMs) : null;
     return {

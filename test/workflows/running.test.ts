@@ -84,7 +84,7 @@ it("has no owner while it waits for long, and gets one when it is due", async ()
     { id: "ask", signal: "ok", timeoutMs: 40_000 },
   ]);
   await world.run(1_000);
-  expect(await flows.get(id)).toMatchObject({ owner: null, waitsFor: ["signal:ok", "retry"] });
+  expect(await flows.get(id)).toMatchObject({ owner: null, waitsFor: ["retry", "signal:ok"] });
   expect((await ended(id)).steps).toMatchObject({ bad: { failures: 2 }, ask: { error: { code: "TIMED_OUT" } } });
 });
 

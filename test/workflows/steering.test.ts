@@ -75,6 +75,15 @@ it("keeps a signal that comes early, and takes one for a single element", async 
   expect((await flows.result(id)).steps).toMatchObject({ early: { result: 1 }, each: { result: ["rest", "own"] } });
 });
 
+it("a re-run drops early signals: one approved what had changed since, or kept a redefined step from its retry", async () => {
+  const { flows, world, stepsOf } = await orchestrated();
+  const id = await flows.start(sequential(work("a"), { id: "approve", signal: "ok" }));
+  await flows.signal(id, "ok");
+  await flows.rerun(id, { inputs: { a: "other" } });
+  await world.run(200);
+  expect(await stepsOf(id)).toEqual({ a: "completed", approve: "waiting" });
+});
+
 it("settles a running and a failed step from outside, and records who did", async () => {
   const { flows, aborted, ended } = await orchestrated();
   const id = await flows.start(sequential(work("a"), "bad", { id: "echo", input: [resultOf("a"), resultOf("bad")] }));

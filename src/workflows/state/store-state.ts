@@ -130,7 +130,7 @@ class StoreState implements StateManager {
   async delete(id: string, version: number): Promise<boolean> {
     const head = await this.#head(id);
     if (head?.summary.version !== version) return false;
-    const { entries } = await this.#store.list(pagesPrefix(id));
+    const entries = await this.#parts(head);
     const keys = [runKey(id), turnKey(id), indexKey(head.summary) ?? [], entries.map(({ key }) => key)].flat();
     const compare = [{ key: runKey(id), revision: head.revision }];
     const { succeeded } = await this.#store.transaction({
@@ -224,10 +224,14 @@ class StoreState implements StateManager {
     return entries.filter((entry) => entry !== null);
   }
 
+  async #parts({ page, summary }: Head): Promise<readonly StoreVersion[]> {
+    return page === "" ? [] : (await this.#store.list(pagesPrefix(summary.id))).entries;
+  }
+
   async #read(id: string): Promise<{ readonly head: Head; readonly changes: readonly RunChange[] } | null> {
     const head = await this.#head(id);
     if (head === null) return null;
-    const changes = readChanges(head, head.page === "" ? [] : (await this.#store.list(pagesPrefix(id))).entries);
+    const changes = readChanges(head, await this.#parts(head));
     if (changes !== null) return { head, changes };
     if ((await this.#head(id))?.revision !== head.revision) return this.#read(id);
     throw new StateManagerError(

@@ -54,7 +54,7 @@ function isRewind({ events }: RunChange): boolean {
   return events.some(({ type }) => REWINDS.has(type));
 }
 
-function judgeHistory(id: string, history: readonly RunChange[]): void {
+export function judgeHistory(id: string, history: readonly RunChange[]): void {
   const steps = new Map<string, StepRecord>();
   for (const [place, change] of history.entries()) {
     const at = `${id} at version ${change.version}`;

@@ -18,12 +18,14 @@ import {
   workSteps,
 } from "../../../src/workflows.js";
 import { World } from "../../node/kit.js";
+import { runCore } from "./core-run.js";
 import { expectedEnds, pick, randomSteps, type Script } from "./dags.js";
 import { judge } from "./judge.js";
 
 const ORCHESTRATORS = ["o0", "o1", "o2"];
 /** Runs that are only paused and signalled have one right end; anything is done to the others. */
 const RUNS = ["tame0", "tame1", "wild0", "wild1"];
+const CORE_RUNS = 5;
 const ACTS = 50;
 const CALM_MS = 300_000;
 
@@ -32,6 +34,7 @@ const wait = (node: Node, ms: number): Promise<void> => new Promise((resolve) =>
 
 export class WorkflowsRun {
   readonly journal: string[] = [];
+  readonly #seed: number;
   readonly #world: World;
   readonly #root: Node;
   readonly #nodes = new Map<string, Node>();
@@ -43,6 +46,7 @@ export class WorkflowsRun {
   #replaced = 0;
 
   constructor(seed: number) {
+    this.#seed = seed;
     const world = (this.#world = new World({ seed }));
     this.#root = world.node({
       path: "shop",
@@ -139,7 +143,7 @@ export class WorkflowsRun {
   #operate(): void {
     const flows = workflows(this.#nodes.get(this.#pick(ORCHESTRATORS)) as Node);
     const [id, steps] = this.#pick([...this.#plans]);
-    if (this.#world.random() < 0.2 || this.#commands.size < 3) void this.#start(flows, id).catch(ignore);
+    if (this.#world.random() < 0.1 || this.#commands.size < 10) void this.#start(flows, id).catch(ignore);
     const chosen = this.#pick(steps);
     const step = chosen.map === undefined ? chosen.id : this.#pick([chosen.id, `${chosen.id}[1]`]);
     const reason = `command ${this.#commands.size}`;
@@ -176,6 +180,7 @@ export class WorkflowsRun {
   }
 
   async #finish(): Promise<void> {
+    for (let count = 0; count < CORE_RUNS; count += 1) runCore(this.#seed * CORE_RUNS + count);
     const flows = workflows(this.#root, { runsMax: 0, pollMs: CALM_MS });
     for (const id of RUNS) await this.#start(flows, id);
     await this.#untilAllEnded(flows);
