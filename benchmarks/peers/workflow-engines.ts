@@ -10,7 +10,10 @@ interface Boss {
   start(): Promise<unknown>;
   createQueue(name: string): Promise<void>;
   flow(jobs: readonly object[]): Promise<unknown>;
-  fetch(name: string, options: object): Promise<readonly { readonly id: string; readonly data: { readonly ends: number } }[]>;
+  fetch(
+    name: string,
+    options: object,
+  ): Promise<readonly { readonly id: string; readonly data: { readonly ends: number } }[]>;
   complete(name: string, ids: readonly string[], output: object): Promise<unknown>;
   resolveFlow(): Promise<void>;
 }
@@ -25,7 +28,12 @@ export async function openPgBoss(connectionString: string): Promise<RunStages> {
   const work = async (): Promise<void> => {
     for (isWorking = true; waiting.size > 0; await boss.resolveFlow()) {
       const jobs = await boss.fetch("steps", { batchSize: 1_000 });
-      if (jobs.length > 0) await boss.complete("steps", jobs.map(({ id }) => id), { value: 1 });
+      if (jobs.length > 0)
+        await boss.complete(
+          "steps",
+          jobs.map(({ id }) => id),
+          { value: 1 },
+        );
       for (const { data } of jobs) waiting.get(data.ends)?.();
     }
     isWorking = false;
@@ -33,7 +41,12 @@ export async function openPgBoss(connectionString: string): Promise<RunStages> {
   return async (stages) => {
     const run = ++runs;
     const ended = new Promise<void>((resolve) => waiting.set(run, resolve));
-    const toJob = (ref: string, place: number) => ({ ref, name: "steps", dependsOn: stages[place - 1] ?? [], data: { ends: place === stages.length - 1 ? run : 0 } });
+    const toJob = (ref: string, place: number) => ({
+      ref,
+      name: "steps",
+      dependsOn: stages[place - 1] ?? [],
+      data: { ends: place === stages.length - 1 ? run : 0 },
+    });
     await boss.flow(stages.flatMap((refs, place) => refs.map((ref) => toJob(ref, place))));
     if (!isWorking) void work();
     await ended;

@@ -12,15 +12,21 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedMs;
 }
 
-const stepsOf = (type: string, length: number) => Array.from({ length }, (_, index) => ({ id: `${type}${index}`, type }));
+const stepsOf = (type: string, length: number) =>
+  Array.from({ length }, (_, index) => ({ id: `${type}${index}`, type }));
 
 /** Of a run that is in nobody's memory: each loads its 100 steps, decides and commits. */
 export async function updates(flows: Workflows): Promise<readonly Reading[]> {
   const [steps, times] = [stepsOf("a", 100), [] as number[]];
   for (const id of [await flows.create(steps), await flows.create(steps)]) {
-    for (const step of steps) times.push(await timed(() => flows.updateStep(id, step.id, { status: "completed", result: 1 })));
+    for (const step of steps)
+      times.push(await timed(() => flows.updateStep(id, step.id, { status: "completed", result: 1 })));
   }
-  return [50, 95].map((percent) => ({ case: `state update, p${percent}`, unit: "ms", value: quantile(times, percent / 100) }));
+  return [50, 95].map((percent) => ({
+    case: `state update, p${percent}`,
+    unit: "ms",
+    value: quantile(times, percent / 100),
+  }));
 }
 
 const WIDTH = 9_999;

@@ -16,19 +16,29 @@ interface Job {
 
 /** As if each file was compiled after those that it imports, at 50 bytes a millisecond. */
 function imports(): readonly Job[] {
-  const files = ["machines", "src"].flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)));
-  return files.filter((id) => id.endsWith(".ts")).map((id) => {
-    const text = readFileSync(join(ROOT, id), "utf8");
-    const dependencies = Array.from(text.matchAll(/^(?:import|export|\}).* from "(\..+)\.js";$/gm), ([, path]) => join(dirname(id), `${path}.ts`));
-    return { id, dependencies, estimateMs: Math.ceil(text.length / 50) };
-  });
+  const files = ["machines", "src"].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)),
+  );
+  return files
+    .filter((id) => id.endsWith(".ts"))
+    .map((id) => {
+      const text = readFileSync(join(ROOT, id), "utf8");
+      const dependencies = Array.from(text.matchAll(/^(?:import|export|\}).* from "(\..+)\.js";$/gm), ([, path]) =>
+        join(dirname(id), `${path}.ts`),
+      );
+      return { id, dependencies, estimateMs: Math.ceil(text.length / 50) };
+    });
 }
 
 /** As if each package was built after its dependencies, in 80 ms and 20 more for each. */
 function packages(): readonly Job[] {
-  const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as { packages: Record<string, { dependencies?: object }> };
+  const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
+    packages: Record<string, { dependencies?: object }>;
+  };
   return Object.entries(lock.packages).map(([path, { dependencies: named = {} }]) => {
-    const dependencies = Object.keys(named).flatMap((name) => [`${path}/node_modules/${name}`, `node_modules/${name}`].find((each) => each in lock.packages) ?? []);
+    const dependencies = Object.keys(named).flatMap(
+      (name) => [`${path}/node_modules/${name}`, `node_modules/${name}`].find((each) => each in lock.packages) ?? [],
+    );
     return { id: path || ".", dependencies, estimateMs: 80 + 20 * dependencies.length };
   });
 }
@@ -52,6 +62,9 @@ async function makespan(flows: Workflows, jobs: readonly Job[]): Promise<number>
     return ownPathMs;
   });
   const startedMs = performance.now();
-  await flows.run(jobs.map((job) => ({ ...job, type: "job" })), { maxParallel: SLOTS });
+  await flows.run(
+    jobs.map((job) => ({ ...job, type: "job" })),
+    { maxParallel: SLOTS },
+  );
   return (performance.now() - startedMs) / Math.max(pathMs, workMs / SLOTS);
 }

@@ -1,4 +1,4 @@
-/** One contestant, measured whenever it is asked. */
+/** One contestant: it warms up, and is measured whenever it is asked. */
 import { createNode, memoryLog, memoryTransport } from "fractal-tree";
 import { hosting } from "fractal-tree/services";
 import { postgresState, sequential, workflows } from "fractal-tree/workflows";
@@ -8,7 +8,11 @@ import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.
 import { crowd, fanOut, updates } from "./loads.js";
 import { makespans } from "./makespan.js";
 
-const { variant, connectionString, operations } = programInput() as { variant: string; connectionString: string; operations: number | null };
+const { variant, connectionString, operations } = programInput() as {
+  variant: string;
+  connectionString: string;
+  operations: number | null;
+};
 
 const IN_FLIGHT = 100;
 const SHAPES = {
@@ -25,7 +29,11 @@ async function rates(run: RunStages, runs: number): Promise<readonly Reading[]> 
       while (left-- > 0) await run(stages);
     };
     await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
-    readings.push({ case: shape, unit: "steps/s", value: (runs * stages.flat().length * 1_000) / (performance.now() - startedMs) });
+    readings.push({
+      case: shape,
+      unit: "steps/s",
+      value: (runs * stages.flat().length * 1_000) / (performance.now() - startedMs),
+    });
   }
   return readings;
 }
@@ -35,15 +43,20 @@ async function ours(): Promise<() => Promise<readonly Reading[]>> {
   await node.start();
   const flows = workflows(node, variant === "store" ? {} : { state: postgresState({ connectionString }) });
   for (const type of SHAPES.chains.flat()) flows.register(type, () => 1);
-  const steps = new Map<unknown, ReturnType<typeof sequential>>(Object.values(SHAPES).map((stages) => [stages, sequential(...stages)]));
+  const steps = new Map<unknown, ReturnType<typeof sequential>>(
+    Object.values(SHAPES).map((stages) => [stages, sequential(...stages)]),
+  );
+  const run: RunStages = (stages) => flows.run(steps.get(stages) ?? []);
+  await rates(run, 3 * IN_FLIGHT);
   return async () => {
-    const readings = [...(await rates((stages) => flows.run(steps.get(stages) ?? []), operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
+    const readings = [...(await rates(run, operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
     return variant === "store" ? readings : [...readings, ...(await crowd(flows)), ...(await makespans(flows))];
   };
 }
 
 if (variant === "pg-boss" || variant === "DBOS") {
   const run = await (variant === "DBOS" ? openDbos : openPgBoss)(connectionString);
+  await rates(run, IN_FLIGHT);
   answerParent(() => rates(run, operations ?? 200));
 } else answerParent(await ours());
 reportToParent({});

@@ -7,13 +7,17 @@ import { installPeers } from "../peers/moleculer.js";
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
 
-const ON_POSTGRES: readonly Goal[] = [atLeast(2_000), { of: "ratio", is: ">=", limit: 1.5, against: "pg-boss" }, { of: "ratio", is: ">=", limit: 1, against: "DBOS" }];
+const ON_POSTGRES: readonly Goal[] = [
+  atLeast(2_000),
+  { of: "ratio", is: ">=", limit: 1.5, against: "pg-boss" },
+  { of: "ratio", is: ">=", limit: 1, against: "DBOS" },
+];
 
 export const workflows: Bench = {
   name: "workflows",
   question: "How many steps a second do workflows take, how wide can they be, and how close to the best schedule?",
   runs: 3,
-  warmUps: 1,
+  warmUps: 0,
   baseline: null,
   goals: {
     "PostgreSQL, diamonds": ON_POSTGRES,
@@ -43,8 +47,13 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await using postgres = await startPostgres(await findPostgres());
   const variants = ["PostgreSQL", "store", ...(peers ? ["pg-boss", "DBOS"] : [])];
   const module = new URL("workflows-process.ts", import.meta.url);
-  const all = variants.map((variant) => ({ variant, program: forkProgram(module, { variant, connectionString: postgres.connectionString, operations }) }));
-  await using _programs = together(...all.map(({ program }) => program));
+  const all = variants.map((variant) => ({
+    variant,
+    program: forkProgram(module, { variant, connectionString: postgres.connectionString, operations }),
+  }));
+  await using _ = together(...all.map(({ program }) => program));
   await Promise.all(all.map(({ program }) => program.message()));
-  await measure(all.map(({ variant, program }) => ({ variant, measure: () => program.ask({}) as Promise<readonly Reading[]> })));
+  await measure(
+    all.map(({ variant, program }) => ({ variant, measure: () => program.ask({}) as Promise<readonly Reading[]> })),
+  );
 }

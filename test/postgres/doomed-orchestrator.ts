@@ -1,37 +1,52 @@
-/** Runs the steps that it is given, and kills itself by SIGKILL when PostgreSQL has carried out its nth statement. */
+/**
+ * Orchestrators that run the same steps, each in a schema of its own. The nth hears nothing more, and sends nothing more, once PostgreSQL has
+ * carried out its nth statement. When one has come to the end all the same, the process is killed by SIGKILL, with whatever they have open.
+ */
 import { writeSync } from "node:fs";
 import { createNode, memoryTransport } from "fractal-tree";
 import { postgresState, type SqlPool, type StepDefinition, workflows } from "fractal-tree/workflows";
 import { Pool } from "pg";
 
-const { connectionString, schema, fatal, steps } = JSON.parse(process.argv[2] ?? "") as {
+const { connectionString, steps } = JSON.parse(process.argv[2] ?? "") as {
   connectionString: string;
-  schema: string;
-  fatal: number;
   steps: StepDefinition[];
 };
+const real = new Pool({ connectionString, max: 60 });
+const never = new Promise<never>(() => {});
 
-let statements = 0;
-const real = new Pool({ connectionString });
-const pool: SqlPool = {
-  end: () => real.end(),
-  connect: async () => {
+function haltingPool(fatal: number, halted: () => void): SqlPool {
+  let statements = 0;
+  const connect = async () => {
     const client = await real.connect();
     const query = async (text: string, values?: unknown[]) => {
-      const result = await client.query(text, values);
-      if (++statements === fatal) process.kill(process.pid, "SIGKILL");
-      return result;
+      const result = await (statements < fatal ? client.query(text, values) : never);
+      if (++statements < fatal) return result;
+      halted();
+      return never;
     };
     return { query, release: () => client.release(), on: () => {}, off: () => {} };
-  },
-};
+  };
+  return { connect, end: () => never };
+}
 
-const node = createNode({ path: "doomed", transport: memoryTransport() });
-const flows = workflows(node, { state: postgresState({ pool, schema, leaseMs: 600_000 }), pollMs: 200_000 });
-flows.register("work", ({ write, stepId }) =>
-  write({ text: "insert into effects values ($1, $2)", values: [schema, stepId] }),
-);
-await flows.start(steps, { id: "r" });
-writeSync(1, "acknowledged");
-await flows.result("r");
-process.exit(0);
+/** How far it has come. */
+function runUntil(fatal: number): Promise<string> {
+  let reached = "nothing";
+  return new Promise((resolve) => {
+    const [schema, pool] = [`killed${fatal}`, haltingPool(fatal, () => resolve(reached))];
+    const state = postgresState({ pool, schema, leaseMs: 3e6, writeTimeoutMs: 3e6 });
+    const flows = workflows(createNode({ path: "doomed", transport: memoryTransport() }), { state, pollMs: 1e6 });
+    flows.register("work", ({ write, stepId }) =>
+      write({ text: "insert into effects values ($1, $2)", values: [schema, stepId] }),
+    );
+    void flows.start(steps, { id: "r" }).then(async () => {
+      reached = "acknowledged";
+      resolve((await flows.result("r")).status);
+    });
+  });
+}
+
+const all: string[] = [];
+while (all.at(-1) !== "completed") all.push(await runUntil(all.length + 1));
+writeSync(1, all.join());
+process.kill(process.pid, "SIGKILL");

@@ -17,7 +17,6 @@ import {
 } from "../../src/workflows.js";
 import { runCli } from "../cli/run-cli.js";
 import { forever } from "../node/kit.js";
-import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
@@ -137,32 +136,26 @@ it("takes over from an orchestrator whose lease has run out", async () => {
   expect((await flows.result(id)).steps["a"]).toMatchObject({ result: 1, interruptions: 1 });
 });
 
-it(
-  "has each step's effect once, at whichever statement the orchestrator is killed",
-  { timeout: 10 * PATIENCE_MS },
-  async () => {
-    const steps = diamond(work("a"), [work("b"), work("c")], work("d"));
-    const program = join(inject("programs"), "test/postgres/doomed-orchestrator.js");
-    let fatal = 0;
-    for (let isKilled = true; isKilled;) {
-      const schema = `killed${++fatal}`;
-      const child = spawn(process.execPath, [program, JSON.stringify({ connectionString, schema, fatal, steps })], {
-        stdio: ["ignore", "pipe", "inherit"],
-      });
-      const [said, [code, signal]] = await Promise.all([text(child.stdout), once(child, "exit")]);
-      isKilled = signal === "SIGKILL";
-      expect(isKilled || code === 0).toBe(true);
-      const executors: Executors = { work: ({ write, stepId }) => write(effectIn(schema, stepId)) };
-      const { flows, state } = orchestrator({ pool, schema }, { executors });
-      await state.initialize();
-      await pool.query(`update ${schema}.workflow_orchestrators set alive_until = now() where id like 'doomed%'`); // instead of waiting for it
-      await (said === "acknowledged" ? flows.result("r") : flows.run(steps, { id: "r" }));
-      expect(await effectsIn(schema), `statement ${fatal}`).toEqual(["a", "b", "c", "d"]);
-      await flows.close();
-    }
-    expect(fatal).toBeGreaterThan(20);
-  },
-);
+it("has each step's effect once, at whichever statement the orchestrator is killed", async () => {
+  const steps = diamond(work("a"), [work("b"), work("c")], work("d"));
+  const program = join(inject("programs"), "test/postgres/doomed-orchestrator.js");
+  const child = spawn(process.execPath, [program, JSON.stringify({ connectionString, steps })], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const [said, [, signal]] = await Promise.all([text(child.stdout), once(child, "exit")]);
+  expect(signal).toBe("SIGKILL");
+  expect(said).toMatch(/^(nothing,){5,}(acknowledged,){12,}completed$/);
+  for (const [place, reached] of said.split(",").entries()) {
+    const schema = `killed${place + 1}`;
+    const executors: Executors = { work: ({ write, stepId }) => write(effectIn(schema, stepId)) };
+    const { flows, state } = orchestrator({ pool, schema }, { executors });
+    await state.initialize();
+    await pool.query(`update ${schema}.workflow_orchestrators set alive_until = now() where id like 'doomed%'`); // instead of waiting for it
+    await (reached !== "nothing" ? flows.result("r") : flows.run(steps, { id: "r" }));
+    expect(await effectsIn(schema), schema).toEqual(["a", "b", "c", "d"]);
+    await flows.close();
+  }
+});
 
 it("the guides print what they say", async () => {
   const { printed, promised } = await runGuides(["workflows.md", "handoff.md"], { DATABASE_URL: connectionString });

@@ -69,7 +69,7 @@ describe.each([
 
   it.each(["kill", "end"] as const)("progress comes back, and the %s of the process costs no attempt", async (loss) => {
     const { world, shop, b } = await hostedTree();
-    const flows = settling(world, workflows(shop));
+    const flows = settling(world, workflows(shop, { pollMs: 5_000 }));
     const far: Executors[string] = ({ progress, signal }) =>
       new Promise((_resolve, reject) => {
         progress("half");
@@ -198,7 +198,8 @@ it("an outage interrupts no step, and a call that failed in it is not made up fo
   const { flows, world, a, begun } = await orchestrated({ onError: () => {}, runsMax: 2 });
   const id = await flows.start(sequential(work("a"), work("b")));
   const commit = vi.spyOn(storeState(a), "commit").mockRejectedValue(new Error("no route"));
-  for (const late of ["x", "y"]) await expect(flows.start([work(late)])).rejects.toThrow("no route; it may have been done");
+  for (const late of ["x", "y"])
+    await expect(flows.start([work(late)])).rejects.toThrow("no route; it may have been done");
   await expect(flows.cancel(id)).rejects.toMatchObject({ name: "StateManagerError" });
   commit.mockRestore();
   await flows.result(id);
@@ -207,7 +208,7 @@ it("an outage interrupts no step, and a call that failed in it is not made up fo
 });
 
 it("prunes by itself", async () => {
-  const { flows, world } = await orchestrated({ retention: { endedMs: 1_000 } });
+  const { flows, world } = await orchestrated({ pollMs: 5_000, retention: { endedMs: 1_000 } });
   await flows.run(parallel("echo"));
   await world.run(61_000);
   expect(await flows.list()).toEqual([]);

@@ -78,7 +78,7 @@ it.each([
 });
 
 it("has no owner while it waits for long, and gets one when it is due", async () => {
-  const { flows, world, ended } = await orchestrated();
+  const { flows, world, ended } = await orchestrated({ pollMs: 5_000 });
   const id = await flows.start([
     { id: "bad", retry: { maxAttempts: 2, initialDelayMs: 20_000 } },
     { id: "ask", signal: "ok", timeoutMs: 40_000 },

@@ -25,7 +25,10 @@ const checkPolicy = fields({
 
 const checkFields = fields(
   {
-    id: rule(`${NAME_RULE}, [ and ], and not __proto__`, (id: string) => isName(id) && !/[[\]]/.test(id) && id !== "__proto__"),
+    id: rule(
+      `${NAME_RULE}, [ and ], and not __proto__`,
+      (id: string) => isName(id) && !/[[\]]/.test(id) && id !== "__proto__",
+    ),
     type: checkName,
     dependencies: listOf(text),
     input: anything,

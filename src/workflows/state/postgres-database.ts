@@ -118,7 +118,11 @@ export class Database {
       if (error instanceof StateManagerError) throw error;
       const remedy =
         REMEDIES[codeOf(error)] ?? "check that the server runs, and that the connection string leads to it";
-      throw new StateManagerError(`PostgreSQL cannot be used: ${textOf(error)} ${codeOf(error)}`.trim(), remedy, error);
+      throw new StateManagerError(
+        `PostgreSQL cannot be used: ${textOf(error instanceof AggregateError ? error.errors[0] : error)}`,
+        remedy,
+        error,
+      );
     }
   }
 

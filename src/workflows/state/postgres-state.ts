@@ -47,7 +47,14 @@ export interface PostgresState extends StateManager, AsyncDisposable {
  * ```
  */
 export function postgresState(options: PostgresStateOptions = {}): PostgresState {
-  known("options", record("options", options), ["connectionString", "pool", "schema", "autoMigrate", "leaseMs", "writeTimeoutMs"]);
+  known("options", record("options", options), [
+    "connectionString",
+    "pool",
+    "schema",
+    "autoMigrate",
+    "leaseMs",
+    "writeTimeoutMs",
+  ]);
   const leaseMs = Math.ceil(delay("leaseMs", options.leaseMs ?? 10_000));
   atLeast("leaseMs", leaseMs, "what a few statements take", 100);
   const writeTimeoutMs = Math.ceil(delay("writeTimeoutMs", options.writeTimeoutMs ?? 20_000));
@@ -251,7 +258,10 @@ async function makeWrites(session: SqlSession, commits: readonly Commit[]): Prom
 
 function withinTime(writing: Promise<void>, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs)), timeoutMs);
+    const timer = setTimeout(
+      () => reject(new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs)),
+      timeoutMs,
+    );
     writing.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
 }

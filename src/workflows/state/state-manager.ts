@@ -126,5 +126,5 @@ export interface StateManager {
 
 /** How the ids of a run's children begin: a state without indexes finds them by it. */
 export function childPrefix(parent: string): string {
-  return `${parent}/`.slice(0, 100);
+  return `${parent}/`.slice(0, 100).replace(/\p{Cs}$/u, "");
 }

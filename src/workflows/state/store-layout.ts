@@ -101,8 +101,12 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
   const before = commit.cursor as Head | null;
   const { page, tail } = before ?? EMPTY;
   const line = `${JSON.stringify(change)}\n`;
-  const paged = tail.length + line.length > TAIL_LENGTH_MAX ? toPage(summary.id, `${page}\n${tail.toString()}${line}`, unique()) : null;
-  const { value, head } = paged === null ? writeHead(summary, page, tail, line) : writeHead(summary, paged.page, EMPTY.tail, "");
+  const paged =
+    tail.length + line.length > TAIL_LENGTH_MAX
+      ? toPage(summary.id, `${page}\n${tail.toString()}${line}`, unique())
+      : null;
+  const { value, head } =
+    paged === null ? writeHead(summary, page, tail, line) : writeHead(summary, paged.page, EMPTY.tail, "");
   const [key, turn] = [runKey(summary.id), turnKey(summary.id)];
   const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before?.summary, commit)];
   if (paged !== null) operations.push(...paged.parts.slice(0, 1));

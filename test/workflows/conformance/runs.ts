@@ -145,6 +145,12 @@ export function testRuns(open: OpenBackend): void {
     await expect(flows.result("3")).rejects.toMatchObject({ code: "WORKFLOW_NOT_FOUND" });
   });
 
+  it("finds the children of a run whose id is cut within a character", async () => {
+    const { flows } = await openStage(open, { executors });
+    const { id } = await flows.run([{ id: "sub", workflow: [echo("a")] }], { id: `x${"😀".repeat(90)}` });
+    expect(await flows.list({ parent: id })).toHaveLength(1);
+  });
+
   it("shares runs among orchestrators, each up to its room", async () => {
     const { flows, another } = await openStage(open, { runsMax: 0 });
     const { opened, open: go } = gate();

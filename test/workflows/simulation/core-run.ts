@@ -4,7 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { advance } from "../../../machines/workflows/advance.js";
-import { type AttemptOutcome, endAttempt, ringAlarms, startSteps, takeOver } from "../../../machines/workflows/attempts.js";
+import {
+  type AttemptOutcome,
+  endAttempt,
+  ringAlarms,
+  startSteps,
+  takeOver,
+} from "../../../machines/workflows/attempts.js";
 import { cancel, setPaused, signal, updateStep } from "../../../machines/workflows/control.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { type RunChange, snapshotOf } from "../../../machines/workflows/records.js";
@@ -30,14 +36,21 @@ export function runCore(seed: number): void {
   const rules = { random, interruptionsMax: 2, canRun: () => true };
   const maxParallel = pick(random, [1, 3, 10]);
   const limits = () => pick(random, [{}, {}, { timeoutMs: 300 }, { totalTimeoutMs: 900 }]);
-  const newPlan = () => ({ definition: { steps: randomSteps(random).map((step) => Object.assign(step, limits())) }, variables: {}, context: {}, maxParallel });
+  const newPlan = () => ({
+    definition: { steps: randomSteps(random).map((step) => Object.assign(step, limits())) },
+    variables: {},
+    context: {},
+    maxParallel,
+  });
   const run = Run.create({ id: "r", tags: [], parent: null, depth: 0, createdMs: 0 }, newPlan());
   const history: RunChange[] = [];
   const load = (version: number): Run => new Run(run.summary, snapshotOf(history.slice(0, version)));
   const all = () => [...run.steps.byId.values()];
   const any = (): string => pick(random, all()).id;
   const scope = () => pick(random, [{}, { step: any() }, { branch: any() }]);
-  const again = (plan = run.plan) => typeof rerun(run, { plan, from: pick(random, [null, [any()]]), downstream: random() < 0.5 }) === "string" || run.note({ type: "run.rerun" });
+  const again = (plan = run.plan) =>
+    typeof rerun(run, { plan, from: pick(random, [null, [any()]]), downstream: random() < 0.5 }) === "string" ||
+    run.note({ type: "run.rerun" });
   const work = (): void => {
     for (const step of all()) if (step.isAtWork && random() < 0.6) endAttempt(run, step, pick(random, OUTCOMES), rules);
   };
@@ -49,8 +62,15 @@ export function runCore(seed: number): void {
   const commands = [
     () => setPaused(run, "paused", scope()),
     () => setPaused(run, "resumed", scope()),
-    () => random() < 0.5 && cancel(run, { mode: pick(random, ["graceful", "immediate"] as const), ...(random() < 0.9 && { branch: any() }) }),
-    () => updateStep(run, any(), { status: pick(random, ["completed", "failed", "skipped"] as const), result: [1], by: "x" }),
+    () =>
+      random() < 0.5 &&
+      cancel(run, { mode: pick(random, ["graceful", "immediate"] as const), ...(random() < 0.9 && { branch: any() }) }),
+    () =>
+      updateStep(run, any(), {
+        status: pick(random, ["completed", "failed", "skipped"] as const),
+        result: [1],
+        by: "x",
+      }),
     () => signal(run, any(), 1, { by: "x" }),
     () => again(),
     () => random() < 0.3 && again(newPlan()),
@@ -69,11 +89,19 @@ export function runCore(seed: number): void {
     history.push(run.takeChange("w") as RunChange);
     const loaded = load(history.length);
     advance(loaded);
-    assert.deepEqual(loaded.summarize(loaded.version), run.summary, `version ${run.version} is not what its history says`);
+    assert.deepEqual(
+      loaded.summarize(loaded.version),
+      run.summary,
+      `version ${run.version} is not what its history says`,
+    );
   };
   commit(release);
   for (let count = 0; count < 60; count += 1) commit(random() < 0.5 ? work : pick(random, commands));
-  for (let count = 0; count < 1_000 && !hasEnded(run); count += 1, run.nowMs += 5_000) commit(count % 2 === 0 ? release : work);
-  assert.ok(hasEnded(run), `it does not end: ${JSON.stringify(run.steps.records.filter((record) => !hasEnded(record)))}`);
+  for (let count = 0; count < 1_000 && !hasEnded(run); count += 1, run.nowMs += 5_000)
+    commit(count % 2 === 0 ? release : work);
+  assert.ok(
+    hasEnded(run),
+    `it does not end: ${JSON.stringify(run.steps.records.filter((record) => !hasEnded(record)))}`,
+  );
   judgeHistory("r", history);
 }

@@ -2,11 +2,16 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { runCore } from "./core-run.js";
 import { WORKFLOW_MUTATIONS } from "./mutations.js";
 import { WorkflowsRun } from "./workflows-run.js";
 
-it.each([1, 2, 3, 4])("keeps every promise with seed %i", async (seed) => {
+it.each([1, 2])("keeps every promise with seed %i", async (seed) => {
   expect((await new WorkflowsRun(seed).run()).broken).toBeNull();
+});
+
+it("keeps the core's promises with 100 seeds", () => {
+  for (let seed = 700; seed < 800; seed += 1) expect(() => runCore(seed), `seed ${seed}`).not.toThrow();
 });
 
 it("says the same of a seed each time", async () => {

@@ -19,6 +19,7 @@ const simulator = {
 export const WORKFLOWS = {
   what: "random DAGs on several orchestrators",
   program: new URL("seed-worker.ts", import.meta.url),
+  compiled: "test/workflows/simulation/seed-worker.js",
   mutations: WORKFLOW_MUTATIONS,
   runMutation: (mutation: Mutation, options: MutationRun) => hunt(simulator, mutation, options),
   tell,
