@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { resultOf, sequential, type Workflows } from "fractal-tree/workflows";
+import { Client } from "pg";
 import type { Reading } from "../bench.js";
 import { heapBytes } from "../heap.js";
 import { median, quantile } from "../rows.js";
@@ -22,8 +23,24 @@ export async function updates(flows: Workflows): Promise<readonly Reading[]> {
     for (const step of steps)
       times.push(await timed(() => flows.updateStep(id, step.id, { status: "completed", result: 1 })));
   }
+  return percentiles("state update", times);
+}
+
+/** The least that such an update takes: to read one row, and to write it. */
+export async function bareUpdates(connectionString: string): Promise<readonly Reading[]> {
+  const [client, times] = [new Client({ connectionString }), [] as number[]];
+  await client.connect();
+  await client.query("create table if not exists bare as select 0 as version");
+  const update = () =>
+    client.query("select * from bare").then(() => client.query("update bare set version = version + 1"));
+  while (times.length < 200) times.push(await timed(update));
+  await client.end();
+  return percentiles("bare select and update", times);
+}
+
+function percentiles(name: string, times: readonly number[]): readonly Reading[] {
   return [50, 95].map((percent) => ({
-    case: `state update, p${percent}`,
+    case: `${name}, p${percent}`,
     unit: "ms",
     value: quantile(times, percent / 100),
   }));

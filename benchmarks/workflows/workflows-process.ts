@@ -5,7 +5,7 @@ import { postgresState, sequential, workflows } from "fractal-tree/workflows";
 import type { Reading } from "../bench.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
-import { crowd, fanOut, updates } from "./loads.js";
+import { bareUpdates, crowd, fanOut, updates } from "./loads.js";
 import { makespans } from "./makespan.js";
 
 const { variant, connectionString, operations } = programInput() as {
@@ -50,7 +50,9 @@ async function ours(): Promise<() => Promise<readonly Reading[]>> {
   await rates(run, 3 * IN_FLIGHT);
   return async () => {
     const readings = [...(await rates(run, operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
-    return variant === "store" ? readings : [...readings, ...(await crowd(flows)), ...(await makespans(flows))];
+    return variant === "store"
+      ? readings
+      : [...readings, ...(await bareUpdates(connectionString)), ...(await crowd(flows)), ...(await makespans(flows))];
   };
 }
 

@@ -24,7 +24,7 @@ export const workflows: Bench = {
     "PostgreSQL, chains": ON_POSTGRES,
     "store, diamonds": atLeast(20_000),
     "store, chains": atLeast(20_000),
-    "PostgreSQL, state update, p95": atMost(5),
+    "PostgreSQL, state update, p95": { ...atMost(5), floor: "PostgreSQL, bare select and update, p95" },
     "PostgreSQL, 1 → 9,999 → 1": atMost(1_500),
     "PostgreSQL, other runs' p50 meanwhile": atMost(2),
     "PostgreSQL, runs at work at once": atLeast(1_000),

@@ -18,5 +18,5 @@ it("has each effect once, after a retry, an allowed failure and a kill", async (
 });
 
 it("names a folder that is not there", async () => {
-  expect((await runCli(["workflow", "--dir", "/no/such"], { code: 1 })).stderr).toContain("/no/such");
+  expect((await runCli(["workflow", "--dir", "/no/such"], { code: 2 })).stderr).toContain("/no/such");
 });

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { Story } from "../agreement/story.js";
+import { folderOf } from "../folder.js";
 import { formatSeconds } from "../format.js";
 import { interruptible } from "../interruption.js";
 import { parseOptions } from "../usage.js";
@@ -37,7 +38,7 @@ export async function workflow(args: readonly string[]): Promise<number> {
     return 0;
   }
   const setting = {
-    folder: resolve(dir),
+    folder: folderOf(dir, USAGE),
     connectionString: postgres,
     schema: `demo_${randomBytes(4).toString("hex")}`,
   };
