@@ -7,7 +7,13 @@ import { refuseLarge } from "./refusals.js";
 import type { AttemptEnd, Briefing, Delivery, FieldsOf, Refused } from "./requests.js";
 import { release } from "./resources.js";
 
-const FRESH_ATTEMPT = { isReceiving: false, isWatched: false, cause: null, verdict: null } as const;
+const FRESH_ATTEMPT = {
+  isReceiving: false,
+  isWatched: false,
+  cause: null,
+  hasProgressed: false,
+  verdict: null,
+} as const;
 
 export function begin(desk: Desk, { task, token, supply }: FieldsOf<"stream.begin">): Briefing | null {
   const stream = streamOfTask(desk, task);

@@ -58,6 +58,8 @@ export interface Attempt extends StreamName {
   readonly isWatched: boolean;
   /** Why it is questioned. */
   readonly cause: GuardianQuery["cause"] | null;
+  /** Since it was questioned for a deadlock: then only a part of it waits. */
+  readonly hasProgressed: boolean;
   /** What follows when it has stopped. */
   readonly verdict: "retry" | "fail" | "cancel" | null;
 }
@@ -205,5 +207,5 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
 }
 
 export function clip(message: string): string {
-  return message.length <= MESSAGE_LENGTH_MAX ? message : `${message.slice(0, MESSAGE_LENGTH_MAX).toWellFormed()}…`;
+  return (message.length <= MESSAGE_LENGTH_MAX ? message : `${message.slice(0, MESSAGE_LENGTH_MAX)}…`).toWellFormed();
 }

@@ -14,6 +14,7 @@ export function hear(desk: Desk, attempt: Attempt, { hasProgressed }: { readonly
   const { protocols, timeoutMs } = desk.settings(attempt.group);
   if (protocols.includes("heartbeat")) desk.wake(`silence ${attempt.token}`, timeoutMs);
   if (hasProgressed && attempt.isWatched) desk.wake(`stuck ${attempt.token}`, timeoutMs);
+  if (hasProgressed && attempt.cause === "deadlock") desk.changeAttempt(attempt, { hasProgressed });
   if (attempt.cause === "silence" || (attempt.cause === "stuck" && hasProgressed)) recover(desk, attempt);
 }
 
@@ -87,7 +88,7 @@ export function recover(desk: Desk, attempt: Attempt): void {
 }
 
 function dropQuestion(desk: Desk, attempt: Attempt): void {
-  desk.changeAttempt(attempt, { cause: null });
+  desk.changeAttempt(attempt, { cause: null, hasProgressed: false });
   desk.wake(`grace ${attempt.token}`, null);
   // It may be in a deadlock for which it could not be questioned.
   desk.haveDemandsChanged = true;
@@ -95,6 +96,7 @@ function dropQuestion(desk: Desk, attempt: Attempt): void {
 
 /** The question was not answered in time (WG5). */
 export function endGrace(desk: Desk, attempt: Attempt): void {
+  if (attempt.hasProgressed) return recover(desk, attempt);
   const { message } = desk.stream(attempt);
   desk.note(attempt, "guardian.hard", message);
   abort(desk, attempt, { verdict: "retry", message: `the guardian ended it: ${message}` });

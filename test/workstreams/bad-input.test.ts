@@ -72,6 +72,8 @@ it("names the option that is wrong", () =>
       "streams[0].dependencies": open({ streams: [{ id: "a", dependencies: "b" }] }),
       handlers: () => workstreams(shop).work({}),
       "amounts.gpu": () => a.request({ gpu: 1 }, { atLeast: { gpu: 2 } }),
+      path: () => a.lockFile("x".repeat(2_000)),
+      name: () => workstreams(shop).open("a\nb"),
       mode: () => a.lockFile("x", { mode: "append" as never }),
       status: () => a.heartbeat("x".repeat(2_000)),
       value: () => a.state.set("x", undefined),
@@ -121,3 +123,19 @@ it("waits for a worker and for a full board, stays open for more streams, and is
     },
     { tasks: { tasksMax: 1 }, workstreams: { endedMs: 5_000 } },
   ));
+
+// Values were read when their turn came; spreading a stream threw; an error with half a character got no retry.
+it("takes values as they are at the call, and bears odd handlers", () =>
+  inVirtualTime(async ({ run }) => {
+    const group = await run({
+      a: async ({ partial, ...stream }) => {
+        if (partial !== undefined) return [partial, (await stream.receive()).body, await stream.state.get("x")];
+        const value = [1];
+        const calls = [stream.save(value), stream.send("a", value, { isDurable: true }), stream.state.set("x", value)];
+        value.push(2);
+        await Promise.all(calls);
+        throw new Error("\ud800");
+      },
+    });
+    expect(await group.converge()).toEqual({ a: [[1], [1], [1]] });
+  }));

@@ -144,3 +144,22 @@ it("lets a root that runs streams itself stop at once", () =>
     await shop.stop();
     expect(world.nowMs - beforeMs).toBeLessThan(1_000);
   }));
+
+// Jobs of one stream that queued behind each other were ended as a deadlock, though they made progress.
+it("tells a stream whose jobs take turns from one that waits for itself", () =>
+  inVirtualTime(async ({ run, pause, story }) => {
+    const job = async ({ request, report }: RunningWorkstream) => {
+      await using _ = await request({ x: 1 });
+      for (let second = 0; second < 5; second++) await pause(1_000).then(report);
+    };
+    const greedy = async ({ request, onQuery, report, attempt }: RunningWorkstream) => {
+      onQuery(() => report());
+      if (attempt === 1) await request({ y: 1 }).then(() => request({ y: 1 }));
+    };
+    const group = await run(
+      { turns: (stream) => Promise.all([job(stream), job(stream)]).then(() => 1), greedy },
+      { resources: { x: 1, y: 1 }, graceMs: 2_000 },
+    );
+    await group.converge({ timeoutMs: 60_000 });
+    expect(await story("guardian.hard")).toEqual(["2 guardian.hard greedy"]);
+  }));

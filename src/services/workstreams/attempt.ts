@@ -12,6 +12,7 @@ import type { UsedLease } from "../client/used-lease.js";
 import { locks } from "../locks/locks.js";
 import { stores } from "../store/store.js";
 import type { AttemptPort } from "./attempt-port.js";
+import { copyOf } from "./copy.js";
 import { FileAccess } from "./files/file-access.js";
 import { Target } from "./files/target.js";
 import { Workspace } from "./files/workspace.js";
@@ -34,11 +35,11 @@ interface AttemptOptions {
 
 const STOPPED: AttemptEnd = { kind: "stopped" };
 
-const hearts = new WeakMap<RunningWorkstream, Heart>();
+const hearts = new WeakMap<AbortSignal, Heart>();
 
 /** For the testing kit. */
 export function muteAttempt(stream: RunningWorkstream): void {
-  const heart = hearts.get(stream);
+  const heart = hearts.get(stream.signal);
   if (heart !== undefined) heart.isMuted = true;
 }
 
@@ -159,8 +160,9 @@ export class Attempt {
       readFile: files.readFile,
       writeFile: files.writeFile,
     };
-    hearts.set(stream, this.#heart);
-    return stream;
+    hearts.set(stream.signal, this.#heart);
+    // A stream without a workspace can be spread, too.
+    return Object.defineProperty(stream, "workspace", { enumerable: settings.target !== null });
   }
 
   async #checkpoint(partial: unknown): Promise<boolean> {
@@ -174,8 +176,8 @@ export class Attempt {
     });
   }
 
-  #save(partial: unknown, { isCheckpoint }: { readonly isCheckpoint: boolean }): Promise<boolean> {
-    const { read } = this.#mailbox;
+  async #save(value: unknown, { isCheckpoint }: { readonly isCheckpoint: boolean }): Promise<boolean> {
+    const [{ read }, partial] = [this.#mailbox, copyOf("partial", value)];
     return this.#saves.pass(async () => {
       if (this.#hasEnded) this.#throwIfAborted();
       await this.#mailbox.flush();

@@ -17,6 +17,7 @@ import { InvalidOptionError } from "../../errors.js";
 import { atLeast, delay, delayOrNone, flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import { toNeeds } from "../tasks/task-options.js";
+import { copyOf } from "./copy.js";
 
 export interface WorkstreamOptions {
   /** Names it in its group; at most 128 characters. */
@@ -100,19 +101,19 @@ export function toStreamWishes(streams: readonly WorkstreamOptions[]): readonly 
       dependencies: list(`${option}.dependencies`, dependencies).map((each, at) =>
         shortName(`${option}.dependencies[${at}]`, each),
       ),
-      input,
+      input: copyOf(`${option}.input`, input),
     };
   });
 }
 
 export function toLetter(to: string | null, body: unknown, options: { readonly isDurable?: boolean } = {}): Letter {
   known("options", record("options", options), ["isDurable"]);
-  return { to, body, isDurable: flag("isDurable", options.isDurable ?? false) };
+  return { to, body: copyOf("body", body), isDurable: flag("isDurable", options.isDurable ?? false) };
 }
 
 export function shortName(option: string, value: string): string {
-  if (text(option, value).length <= NAME_LENGTH_MAX) return value;
-  throw new InvalidOptionError(option, value, `a text of at most ${NAME_LENGTH_MAX} characters`);
+  if (text(option, value).length <= NAME_LENGTH_MAX && !value.includes("\n")) return value;
+  throw new InvalidOptionError(option, value, `one line of at most ${NAME_LENGTH_MAX} characters`);
 }
 
 export function amounts(option: string, value: Amounts): Amounts {

@@ -4,8 +4,8 @@ import { type GuardianQuery, STATUS_BYTES_MAX } from "../../../machines/workstre
 import { InvalidOptionError } from "../../errors.js";
 import { callUser, surface } from "../../mishaps.js";
 import { callable } from "../../option-checks.js";
-import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import type { AttemptPort } from "./attempt-port.js";
+import { copyOf } from "./copy.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { RunningWorkstream } from "./running-workstream.js";
 import { repeat, Turnstile } from "./waiting.js";
@@ -29,7 +29,7 @@ export class Heart {
   }
 
   readonly report: RunningWorkstream["report"] = (status) => {
-    if (status !== undefined) this.status = copyOf(status);
+    if (status !== undefined) this.status = checked(status);
     this.#hasProgressed = true;
     if (this.#isAsked) void this.#beatByItself();
     this.#isAsked = false;
@@ -46,9 +46,12 @@ export class Heart {
 
   answer(query: GuardianQuery): void {
     if (this.isMuted) return;
+    this.#isAsked = false;
+    callUser(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
+    // Only what it achieves from now on speaks against a deadlock.
+    if (query.cause === "deadlock") this.#hasProgressed = false;
     this.#isAsked = true;
     void this.#beatByItself();
-    callUser(this.#listener, query, (thrown) => surface(thrown, `onQuery of workstream ${this.#port.id} failed`));
   }
 
   async #beatByItself(): Promise<void> {
@@ -63,8 +66,8 @@ export class Heart {
 }
 
 /** A status that cannot travel is refused now: later it would silence the heartbeats. */
-function copyOf(status: unknown): unknown {
-  const copy = decodePayload(encodePayload(status, "status"), "status");
+function checked(status: unknown): unknown {
+  const copy = copyOf("status", status);
   if (bytesOfData(copy) <= STATUS_BYTES_MAX) return copy;
   throw new InvalidOptionError("status", status, `plain data of at most ${STATUS_BYTES_MAX} bytes`);
 }

@@ -6,6 +6,7 @@ import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { callable } from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import type { Store, StoreHistory } from "../store/store.js";
+import { copyOf } from "./copy.js";
 
 /** One version of a key. */
 export interface StateChange {
@@ -110,15 +111,16 @@ export class StateInStore implements SharedState {
   }
 
   /** Only if the key is at the revision `expected`, unless that is null. */
-  async #write(name: string, value: unknown, expected: number | null): Promise<boolean> {
+  async #write(name: string, given: unknown, expected: number | null): Promise<boolean> {
     const { store, stream, signal } = this.#port;
+    const value = copyOf("value", given);
     if (value === undefined) throw new InvalidOptionError("value", value, "plain data");
     signal?.throwIfAborted();
     const key = this.#prefix + text("key", name);
     const compare = expected === null ? [] : [{ key, revision: expected }];
     const success = [{ type: "put", key, value: { value, stream } satisfies Signed }] as const;
     const { succeeded, revision } = await store.transaction({ compare, success });
-    if (succeeded) this.#learn({ key: name, value: this.#guard(structuredClone(value)), revision });
+    if (succeeded) this.#learn({ key: name, value: this.#guard(value), revision });
     return succeeded;
   }
 

@@ -92,7 +92,7 @@ class WorkstreamsOfNode implements Workstreams {
     const { node } = this.#line;
     const id = `${node.path}/workstreams-${++this.#workers}`;
     const ofTasks = this.#toTaskHandlers(handlers, supplyOf(id, resources));
-    const worker = await this.#line.underAnyLease(() => tasks(node).work(ofTasks, { ...rest, id, slots }));
+    const worker = await tasks(node).work(ofTasks, { ...rest, id, slots });
     const leave = await this.#chores.attend(Object.keys(handlers));
     let closed: Promise<void> | null = null;
     const close = (): Promise<void> => (closed ??= worker.close().then(leave));

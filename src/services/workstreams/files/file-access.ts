@@ -10,6 +10,8 @@ import type { FileLock, RunningWorkstream } from "../running-workstream.js";
 import { unlessMissing, writeAtomically } from "./file-tree.js";
 import { OWN_FOLDER } from "./target.js";
 
+const PATH_LENGTH_MAX = 1_024;
+
 export class FileAccess {
   readonly #port: AttemptPort;
   readonly #grants: Grants;
@@ -30,7 +32,10 @@ export class FileAccess {
     known("options", record("options", options), ["mode", "timeoutMs", "signal"]);
     const { mode = "write", ...wait } = options;
     if (oneOf("mode", mode, ["read", "write"]) === "write") this.#refuseReadOnly(path);
-    return this.#grants.demand({ file: resolve(this.#port.settings.target ?? "", text("path", path)), mode }, wait);
+    const file = resolve(this.#port.settings.target ?? "", text("path", path));
+    if (file.length > PATH_LENGTH_MAX)
+      throw new InvalidOptionError("path", file, `at most ${PATH_LENGTH_MAX} characters long`);
+    return this.#grants.demand({ file, mode }, wait);
   };
 
   readonly readFile: RunningWorkstream["readFile"] = async (path) => {
