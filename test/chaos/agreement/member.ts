@@ -97,6 +97,7 @@ async function addToFile({ token }: HeldLock): Promise<void> {
   const path = `${settings.folder}/count`;
   const count = Number(Buffer.from((await readGuarded(path, token)) ?? "0")) + 1;
   journal.write({ type: "adding", counter: "file", token, count });
+  await sleep(Math.random() * PAUSE_MAX_MS); // so that some stand still between reading and writing
   await writeGuarded(path, String(count), token);
   journal.write({ type: "added", counter: "file", token, count });
 }

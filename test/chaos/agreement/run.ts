@@ -35,6 +35,9 @@ export interface AgreementResult extends AgreementFacts {
 const MEMBERS = 6;
 /** JetStream needs up to so long for a new leader: with a server away all the time, nothing would be decided. */
 const ELECTION_MS = 10_000;
+/** Faults come in waves, each followed by a lull: whoever stands still in a queue holds it up, and without lulls few locks are granted. */
+const WAVE_MS = 50_000;
+const LULL_MS = 25_000;
 const CALM_MS = 20_000;
 /** All have ended in order by then. */
 const END_MS = 60_000;
@@ -94,6 +97,7 @@ class Run {
     const { forMs, tell } = this.#options;
     while (performance.now() - startMs < forMs) {
       await sleep(500 + this.#random() * 2_500);
+      if ((performance.now() - startMs) % WAVE_MS > WAVE_MS - LULL_MS) continue;
       const what = this.#fault();
       this.faults[what] = (this.faults[what] ?? 0) + 1;
       tell(`${Math.round((performance.now() - startMs) / 1_000)} s: ${what}`);
