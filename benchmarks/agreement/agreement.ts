@@ -70,6 +70,7 @@ export const agreement: Bench = {
     "A lock's figure is that of acquire and release together, from a child over NATS: two requests to the root and two records. Callers in flight have a lock each; those who contend share one, and have a connection each.",
     "JetStream has one replica on files, and does not wait for the disk. So that etcd (one member, gRPC by `etcd3`) does not either, its data are in /dev/shm where there is one. Its recipe is that of `concurrency.Mutex` with one lease for all: a transaction and a deletion.",
     "The compare-and-set loop reads a key, sets it by its revision if it is free, and tries again without a pause.",
+    "One lock at a time cannot take less than two `request()`s and two records, and a contended one cannot change hands in less than one of each: these rows bound its ratios to the peers.",
     "A takeover lasts from the resignation or SIGKILL until a child has an answer of the next root.",
   ],
   stage,
