@@ -34,7 +34,7 @@ export async function backlog(setting: Setting): Promise<Run> {
   return async () => {
     turns.disable();
     turns.reset();
-    for (snapshot.isWritten = false; !snapshot.isWritten;) await stores(node).put("filler", new Uint8Array(60_000));
+    for (snapshot.isWritten = false; !snapshot.isWritten;) await stores(node).put("filler", new Uint8Array(32_768));
     return [memory, { case: "100,000 waiting, longest turn of a snapshot", unit: "ms", value: turns.max / 1e6 }];
   };
 }

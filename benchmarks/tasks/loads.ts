@@ -18,7 +18,7 @@ export function latencies(label: string, valuesMs: readonly number[]): readonly 
   }));
 }
 
-export function rate(label: string, count: number, sinceMs: number): Reading {
+function rate(label: string, count: number, sinceMs: number): Reading {
   return { case: `${label}, rate`, unit: "1/s", value: (1_000 * count) / (performance.now() - sinceMs) };
 }
 

@@ -33,6 +33,7 @@ export const tasks: Bench = {
   name: "tasks",
   question: "How fast does the board hand out work, and what does it take?",
   runs: 5,
+  isLong: true,
   warmUps: 2,
   baseline: REQUEST,
   comparedWith: { [CROWD]: CLAIM },
