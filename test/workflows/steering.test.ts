@@ -1,6 +1,8 @@
 /** What people do to a run, in virtual time. */
 import { expect, it } from "vitest";
+import { stores } from "../../src/services.js";
 import { parallel, resultOf, sequential, variable, workflows } from "../../src/workflows.js";
+import { gate } from "../node/kit.js";
 import { fail, statuses } from "./conformance/stage.js";
 import { orchestrated, settling, work } from "./kit.js";
 
@@ -82,6 +84,18 @@ it("a re-run drops early signals: one approved what had changed since, or kept a
   await flows.rerun(id, { inputs: { a: "other" } });
   await world.run(200);
   expect(await stepsOf(id)).toEqual({ a: "completed", approve: "waiting" });
+});
+
+it("makes no writes of an attempt that another process has cancelled before its owner heard of it", async () => {
+  const { flows, world, b } = await orchestrated({ pollMs: 60_000 });
+  const { opened, open } = gate();
+  flows.register("a", ({ write }) => opened.then(() => write({ type: "put", key: "effect", value: 1 })));
+  flows.register("b", () => opened);
+  const id = await flows.start(parallel("a", "b"));
+  await settling(world, workflows(b, { runsMax: 0 })).cancel(id, { branch: "a", mode: "immediate" });
+  open();
+  expect(statuses(await flows.result(id))).toEqual({ a: "cancelled", b: "completed" });
+  expect(await world.settle(stores(b).get("effect"))).toBeNull();
 });
 
 it("settles a running and a failed step from outside, and records who did", async () => {

@@ -48,7 +48,13 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "found.writer !== writer ||",
     "true ||",
   ],
-  ["void-writes", "the writes of an attempt that counts no more are made", WRITER, "results[place] === true && ", ""],
+  [
+    "void-writes",
+    "the writes of what is refused, or counts no more, are made",
+    WRITER,
+    "results[place] === true && ",
+    "",
+  ],
   [
     "deaf-owner",
     "an owner does not hear what others wrote",

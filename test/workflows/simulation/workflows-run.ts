@@ -153,7 +153,8 @@ export class WorkflowsRun {
       pause: () => flows.pause(id, scope),
       resume: () => flows.resume(id, scope),
       go: () => flows.resume(id, { reason }),
-      signal: () => flows.signal(id, step, 1, { reason }),
+      signal: () =>
+        flows.signal(id, step, 1, { reason, writes: [{ type: "put", key: `signal/${reason}`, value: reason }] }),
     };
     const wild = {
       cancel: () => flows.cancel(id, { reason, mode, ...(this.#world.random() < 0.8 && { branch: step }) }),
@@ -194,6 +195,9 @@ export class WorkflowsRun {
     const { entries } = await stores(this.#root).list("effect/");
     const effects = entries.flatMap(({ value, version }) => Array<string>(version).fill(value as string));
     judge(histories, { begun: this.#begun, effects, commands: this.#commands });
+    for (const { value } of (await stores(this.#root).list("signal/")).entries) {
+      assert.notEqual(this.#commands.get(value as string), "refused", `${String(value)} was refused, and has written`);
+    }
     for (const id of RUNS) {
       const steps = Object.values((await flows.get(id)).steps);
       const ends = Object.fromEntries(steps.map((step) => [step.id, step.status]));
