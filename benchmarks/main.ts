@@ -7,6 +7,7 @@ import { agreement } from "./agreement/agreement.js";
 import { type Bench, takeReadings } from "./bench.js";
 import { codec } from "./codec.js";
 import { commands } from "./commands.js";
+import { consensus } from "./consensus/consensus.js";
 import { deep } from "./deep.js";
 import { detection } from "./detection.js";
 import { type Environment, readEnvironment, toHeader } from "./environment.js";
@@ -29,6 +30,7 @@ const BENCHES: readonly Bench[] = [
   agreement,
   codec,
   commands,
+  consensus,
   deep,
   detection,
   fanout,

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseOptions, UsageError } from "./usage.js";
 
-const USAGE = "usage: fractal-tree demo | agreement | tasks | workflow [options] | --help | --version";
+const USAGE = "usage: fractal-tree demo | agreement | consensus | raft | tasks | workflow [options] | --help | --version";
 
 const HELP = `${USAGE}
 
@@ -12,6 +12,8 @@ Commands
   demo          shows a tree at work that loses a node: see fractal-tree demo --help
   agreement     shows a lock that protects a counter while processes are killed: see fractal-tree agreement --help
   tasks         shows tasks that are all done once while workers are killed: see fractal-tree tasks --help
+  consensus     shows Raft: an election, replication, a crash and a barrier: see fractal-tree consensus --help
+  raft          the same; with status, add, remove, replace or transfer it looks at running members and changes them
   workflow      shows a workflow whose orchestrator is killed: see fractal-tree workflow --help
 
 Options
@@ -26,6 +28,8 @@ const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ["demo", async () => (await import("./demo/command.js")).demo],
   ["agreement", async () => (await import("./agreement/command.js")).agreement],
   ["tasks", async () => (await import("./tasks/command.js")).tasksDemo],
+  ["consensus", async () => (await import("./consensus/command.js")).consensus],
+  ["raft", async () => (await import("./consensus/command.js")).consensus],
   ["workflow", async () => (await import("./workflow/command.js")).workflow],
 ]);
 

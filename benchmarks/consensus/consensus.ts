@@ -1,0 +1,73 @@
+/** Raft beside etcd and JetStream: three processes each, on the same disk. */
+import { scratchFolder } from "../../test/raft/folders.js";
+import { startEtcd } from "../../test/support/etcd.js";
+import { startNatsServer } from "../../test/support/nats-server.js";
+import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
+import { forkProgram } from "../child-process.js";
+import { installPeers } from "../peers/moleculer.js";
+import { failovers, type Ground, idling, restarts, startThree } from "./members.js";
+import { etcdFailover, etcdLeader, jetStreamFailover } from "./peers.js";
+
+const IDLE = "1,000 idle logs";
+const RESTART = "restart with 10,000 entries";
+
+export const consensus: Bench = {
+  name: "consensus",
+  question: "How fast does Raft commit, fail over and restart, and what do idle groups cost?",
+  runs: 3,
+  warmUps: 0,
+  baseline: "etcd",
+  comparedWith: { "Raft reads": "Raft decisions" },
+  isLong: true,
+  goals: {
+    "Raft decisions, 1 in flight, rate": { of: "ratio", is: ">=", limit: 1 },
+    "Raft decisions, 128 in flight, rate": { of: "ratio", is: ">=", limit: 3 },
+    "Raft entries, 128 in flight, rate": { of: "ratio", is: ">=", limit: 3 },
+    "Raft, kill to first commit, p50": { of: "value", is: "<=", limit: 400 },
+    "Raft, kill to first commit, p99": { of: "value", is: "<=", limit: 1_000 },
+    "Raft, kill to the next holder's first decision, p99": { of: "value", is: "<=", limit: 1_000 },
+    [`${IDLE}, CPU of all three`]: { of: "value", is: "<=", limit: 5 },
+    [`${IDLE}, memory of a group in all three`]: { of: "value", is: "<=", limit: 50 },
+    [`${RESTART}, from raftLog() to the first decision`]: { of: "value", is: "<=", limit: 300 },
+  },
+  chart: ["kill to first commit, p50"],
+  notes: [
+    "Values have 256 bytes, and all wait for two of three disks. Decisions of one turn share an entry; `Raft entries` has one for each. Ours are made in the leader's process, as a library's are; etcd's come from one Node process over gRPC (`etcd3`) to its leader, and that client's time is in its figures.",
+    "The process that is killed holds the log and leads all groups. The first commit is a record of another member. The next holder also waits until the dead one cannot be sure any more: `silenceMs`, 500 by default. A run has 8 kills (4 with the shorter silence, 1 for each peer), so p99 is about its slowest.",
+    "etcd and JetStream have their default election timeouts, which are longer than ours: 1 s and 4 to 9 s.",
+    "Each idle log has a holder and two other candidates. The NATS server's time is not counted.",
+  ],
+  stage,
+};
+
+async function stage(options: BenchOptions, measure: Measure): Promise<void> {
+  const upTo = (count: number): number => Math.min(count, options.operations ?? count);
+  if (options.peers) await installPeers();
+  using folder = scratchFolder();
+  await using server = await startNatsServer();
+  const ground = { servers: server.url, folder: folder.path };
+  await commits(ground, options, measure);
+  await measure([
+    { variant: "Raft", measure: () => failovers(ground, { kills: upTo(8), silenceMs: 500 }) },
+    { variant: "Raft with silenceMs 300", measure: () => failovers(ground, { kills: upTo(4), silenceMs: 300 }) },
+    ...(options.peers ? [{ variant: "etcd", measure: etcdFailover }] : []),
+    { variant: "JetStream", measure: jetStreamFailover },
+    { variant: IDLE, measure: () => idling(ground, upTo(1_000)) },
+    { variant: RESTART, measure: await restarts(ground, upTo(10_000)) },
+  ]);
+}
+
+async function commits(ground: Ground, { peers, operations }: BenchOptions, measure: Measure): Promise<void> {
+  await using three = await startThree(ground);
+  const [leader] = three.all;
+  for (const act of ["stand", "decide", "append", "leadAll"] as const) await leader.do(act);
+  const acts = ["decisions", "entries", "reads"] as const;
+  const subjects = acts.map((act): Subject => ({ variant: `Raft ${act}`, measure: () => leader.do(act, operations) }));
+  await using etcd = peers ? await startEtcd({ members: 3 }) : null;
+  const program = new URL("etcd-process.ts", import.meta.url);
+  await using client = etcd && forkProgram(program, { url: etcd.urls[await etcdLeader(etcd)], operations });
+  if (client !== null) subjects.push({ variant: "etcd", measure: async () => (await client.ask({})) as Reading[] });
+  // Only these need warming up.
+  for (const subject of subjects) await subject.measure();
+  await measure(subjects);
+}

@@ -1,0 +1,105 @@
+/** What is measured on members of Raft, each a process. */
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Reading } from "../bench.js";
+import { forkProgram, together } from "../child-process.js";
+import { quantile } from "../rows.js";
+import type { Acts, MemberInput } from "./member-process.js";
+
+export interface Ground {
+  readonly servers: string;
+  readonly folder: string;
+}
+
+interface Member extends AsyncDisposable {
+  readonly input: MemberInput;
+  do<Act extends keyof Acts>(act: Act, ...argument: Parameters<Acts[Act]>): Promise<Awaited<ReturnType<Acts[Act]>>>;
+}
+
+const IDLE_MS = 4_000;
+let trees = 0;
+
+async function start(input: MemberInput): Promise<Member> {
+  const program = forkProgram(new URL("member-process.ts", import.meta.url), input);
+  await program.message();
+  return {
+    input,
+    do: async (act, ...[argument]) => ((await program.ask({ act, argument })) as { readonly answer: never }).answer,
+    [Symbol.asyncDispose]: () => program.kill(),
+  };
+}
+
+export async function startThree({ servers, folder }: Ground, silenceMs = 500) {
+  const [members, tree] = [["a", "b", "c"], `t${++trees}`];
+  const starting = members.map((member) =>
+    start({ options: { member, members, dir: join(folder, tree, member), silenceMs }, nats: { servers, tree } }),
+  );
+  const all = (await Promise.all(starting)) as [Member, Member, Member];
+  await Promise.all(all.map((each) => each.do("ready")));
+  return { all, [Symbol.asyncDispose]: async () => together(...all)[Symbol.asyncDispose]() };
+}
+
+/** Kills the process that holds the log and leads all groups, again and again. */
+export async function failovers(
+  ground: Ground,
+  { kills, silenceMs }: { readonly kills: number; readonly silenceMs: number },
+): Promise<readonly Reading[]> {
+  await using three = await startThree(ground, silenceMs);
+  const { all } = three;
+  const [commitsMs, decisionsMs]: [number[], number[]] = [[], []];
+  for (const act of ["stand", "decide"] as const) await all[0].do(act);
+  for (let round = 0; round < kills; round++) {
+    const [victim, heir, third] = all;
+    await Promise.all([heir.do("stand"), third.do("append")]);
+    for (const act of ["leadAll", "decide"] as const) await victim.do(act);
+    await sleep(Math.random() * 100);
+    const killedMs = performance.now();
+    await victim[Symbol.asyncDispose]();
+    const timed = (into: number[]) => () => into.push(performance.now() - killedMs);
+    await Promise.all([third.do("append").then(timed(commitsMs)), heir.do("decide").then(timed(decisionsMs))]);
+    all.splice(0, 3, heir, third, await start(victim.input));
+  }
+  return [
+    ...spread("kill to first commit", commitsMs),
+    ...spread("kill to the next holder's first decision", decisionsMs),
+  ];
+}
+
+function spread(what: string, timesMs: readonly number[]): readonly Reading[] {
+  return [50, 99].map((percent) => ({
+    case: `${what}, p${percent}`,
+    unit: "ms",
+    value: quantile(timesMs, percent / 100),
+  }));
+}
+
+/** Each log has a holder and two other candidates. */
+export async function idling(ground: Ground, groups: number): Promise<readonly Reading[]> {
+  await using three = await startThree(ground);
+  const sum = async (act: "cpuMs" | "memoryBytes"): Promise<number> =>
+    (await Promise.all(three.all.map((each) => each.do(act)))).reduce((total, each) => total + each);
+  const beforeBytes = await sum("memoryBytes");
+  await Promise.all(three.all.map((each) => each.do("standFor", groups)));
+  await sleep(IDLE_MS / 2);
+  const bytes = (await sum("memoryBytes")) - beforeBytes;
+  await sleep(IDLE_MS / 4);
+  const beforeMs = await sum("cpuMs");
+  await sleep(IDLE_MS);
+  return [
+    { case: "CPU of all three", unit: "% of a core", value: (100 * ((await sum("cpuMs")) - beforeMs)) / IDLE_MS },
+    { case: "memory of a group in all three", unit: "kB", value: bytes / groups / 1_000 },
+  ];
+}
+
+/** Fills a folder, and returns what starts a new process on it. Its write-ahead log is a checkpoint with a snapshot, and entries. */
+export async function restarts({ folder }: Ground, entries: number): Promise<() => Promise<readonly Reading[]>> {
+  const input = { options: { dir: join(folder, "alone"), checkpointBytes: 1_000_000 }, nats: null };
+  await using first = await start(input);
+  await first.do("stand");
+  await first.do("fill", entries);
+  return async () => {
+    await using member = await start(input);
+    for (const act of ["stand", "decide"] as const) await member.do(act);
+    return [{ case: "from raftLog() to the first decision", unit: "ms", value: await member.do("sinceStartMs") }];
+  };
+}
