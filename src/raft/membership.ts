@@ -4,8 +4,6 @@
  */
 import {
   areSame,
-  configurationOf,
-  isMajority,
   type Membership,
   union,
   without,
@@ -22,7 +20,7 @@ export interface Change {
   readonly removed?: string;
 }
 
-/** Election timeouts that a new member has to answer in. */
+/** Election timeouts that members have to answer in. */
 const ANSWER_TIMEOUTS = 10;
 
 export async function changeMembers(errand: Errand, change: Change): Promise<void> {
@@ -52,19 +50,25 @@ async function welcome(errand: Errand, name: string): Promise<void> {
 }
 
 async function greet(errand: Errand, name: string): Promise<void> {
-  const { links, options } = errand.member;
+  const { options } = errand.member;
   if (options.transport === null)
     refuse("NO_TRANSPORT", `${name} cannot be reached; start this member with a transport`);
-  const sinceMs = options.clock.now();
-  const hasAnswered = (): boolean => links.heardMs(name) >= sinceMs;
-  const isLate = (): boolean => options.clock.now() > sinceMs + ANSWER_TIMEOUTS * options.settings.electionMaxMs;
-  await errand.until({
-    what: `an answer of ${name}`,
-    isDone: () => hasAnswered() || isLate(),
-    ask: () => links.ping(name),
-  });
-  if (hasAnswered()) return;
+  if (await doesMajorityAnswer(errand, [name])) return;
   refuse("NOT_RUNNING", `${name} does not answer; start it first, with members ${JSON.stringify(options.members)}`);
+}
+
+/** Asks them now: a presence outlasts its process for a while. */
+async function doesMajorityAnswer(errand: Errand, names: readonly string[]): Promise<boolean> {
+  const { links, options } = errand.member;
+  const sinceMs = options.clock.now();
+  const silent = (): string[] => names.filter((each) => each !== options.member && links.heardMs(each) <= sinceMs);
+  const areEnough = (): boolean => 2 * silent().length < names.length;
+  await errand.until({
+    what: `an answer of ${names.join(", ")}`,
+    isDone: () => areEnough() || options.clock.now() > sinceMs + ANSWER_TIMEOUTS * options.settings.electionMaxMs,
+    ask: () => silent().forEach((each) => links.ping(each)),
+  });
+  return areEnough();
 }
 
 /** Of two wishes at the same time one counts; the other is worked out anew. */
@@ -74,7 +78,7 @@ async function agreeOn(errand: Errand, change: Change): Promise<void> {
   for (;;) {
     const wish = wishFor(errand.member, change);
     if (areSame(wish.voters, roster.wanted.voters) && areSame(wish.learners, roster.wanted.learners)) return;
-    if (!isMajority(configurationOf(wish), (each) => roster.isPresent(each))) {
+    if (!(await doesMajorityAnswer(errand, wish.voters))) {
       refuse("NO_MAJORITY", `no majority of ${wish.voters.join(", ")} runs; start or remove those that are down first`);
     }
     rosterGroup.command({ type: "want", ...wish });
