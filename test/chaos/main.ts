@@ -1,4 +1,4 @@
-/** `npm run chaos -- [--agreement] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
@@ -6,9 +6,11 @@ import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
+  --raft        the same with three processes that keep the log by Raft, instead of JetStream
+  --memory      the same with the log in the memory of one process, which is stopped but not killed
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run
   --fast        shorter limits than the library's default options, and more faults
@@ -20,12 +22,12 @@ const EXIT_ABORTED = 130;
 class UsageError extends Error {}
 
 async function main(args: readonly string[]): Promise<void> {
-  const { agreement, minutes, seed, pace, keeps, json } = parse(args);
+  const { engine, minutes, seed, pace, keeps, json } = parse(args);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
   await using programs = await compilePrograms();
   const forMs = minutes * 60_000;
-  if (agreement) return await agree({ programs: programs.folder, seed, forMs, tell }, json);
+  if (engine !== null) return await agree({ engine, programs: programs.folder, seed, forMs, tell }, json);
   const result = await runChaos({ programs: programs.folder, seed, forMs, pace, middles: 3, leaves: 4, keeps, tell });
   const report = toReport(result);
   console.log(json ? JSON.stringify(report) : toText(report));
@@ -50,6 +52,8 @@ function parse(args: readonly string[]) {
       args: [...args],
       options: {
         agreement: { type: "boolean" },
+        raft: { type: "boolean" },
+        memory: { type: "boolean" },
         minutes: { type: "string" },
         seed: { type: "string" },
         fast: { type: "boolean" },
@@ -58,7 +62,6 @@ function parse(args: readonly string[]) {
       },
     });
     const {
-      agreement = false,
       minutes = "5",
       seed = String(1 + Math.floor(Math.random() * 1_000_000)),
       fast = false,
@@ -66,8 +69,9 @@ function parse(args: readonly string[]) {
       json = false,
     } = values;
     const pace: Pace = fast ? "fast" : "default";
+    const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
-      agreement,
+      engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
       minutes: positive("--minutes", minutes),
       seed: positive("--seed", seed),
       pace,

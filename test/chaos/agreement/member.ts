@@ -3,8 +3,9 @@
  * write into the store. Everything that it was told it writes down at once.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { createNode, elect, type Node } from "fractal-tree";
+import { createNode, elect, type Log, memoryLog, type Node, type Transport } from "fractal-tree";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
+import { raftLog } from "fractal-tree/raft";
 import {
   guardTransaction,
   type HeldLock,
@@ -12,6 +13,8 @@ import {
   locks,
   readGuarded,
   stores,
+  tasks,
+  type TaskWorker,
   writeGuarded,
 } from "fractal-tree/services";
 import { Client } from "pg";
@@ -20,6 +23,10 @@ import { sharedNowMs } from "../records.js";
 import { AgreementJournal, type Counter } from "./records.js";
 
 export interface MemberSettings {
+  /** In memory, the first process is the root. */
+  readonly engine: "jetstream" | "raft" | "memory";
+  /** Of all processes. */
+  readonly places: readonly string[];
   /** Unlike that of any other process of the run. */
   readonly id: string;
   /** Below the root. */
@@ -39,7 +46,7 @@ const PAUSE_MAX_MS = 100;
 const IDLE_IN_TRANSACTION = "25P03";
 
 /** What may become of an operation while there are faults. */
-const EXPECTED: ReadonlySet<unknown> = new Set(["LEASE_LOST", "WAIT_TIMED_OUT", "STALE_TOKEN", IDLE_IN_TRANSACTION]);
+const EXPECTED: ReadonlySet<unknown> = new Set(["LEASE_LOST", "WAIT_TIMED_OUT", "STALE_TOKEN", "TASK_REVOKED", IDLE_IN_TRANSACTION]);
 
 process.on("disconnect", () => process.exit());
 
@@ -48,13 +55,22 @@ const journal = new AgreementJournal(settings.folder, settings.id);
 const ended = new AbortController();
 process.on("message", () => ended.abort());
 
+function logOver(transport: Transport): Log {
+  const { engine, place: member, places: members, folder } = settings;
+  if (engine !== "raft") return engine === "memory" ? memoryLog() : jetStreamLog(transport, { replicas: 3 });
+  // Often enough for kills to meet snapshots and checkpoints. Times without a leader are no failure.
+  const sizes = { snapshotEvery: 100, entriesMax: 300, checkpointBytes: 100_000 };
+  return raftLog({ member, members, transport, dir: `${folder}/${member}`, ...sizes, onWarning: () => {} });
+}
+
 async function lead(): Promise<void> {
-  const { servers, id } = settings;
+  const { servers, id, engine, place, places } = settings;
+  if (engine === "memory" && place !== places[0]) return;
   const transport = await connectNats({ servers, tree: "agreement", name: `${id}-root` });
-  const log = jetStreamLog(transport, { replicas: 3 });
+  const log = logOver(transport);
   for await (const term of elect("shop", { log, id })) {
     journal.write({ type: "leads", term: term.number });
-    await using shop = createNode({ path: "shop", transport, ...hosting(term, { leaseMs: LEASE_MS }) });
+    await using shop = createNode({ path: "shop", transport, ...hosting(term, { leaseMs: LEASE_MS, tasks: { interruptionsMax: 1_000_000 } }) });
     shop.on("node.fenced", () => {});
     await shop.start();
     journal.write({ type: "ended", why: await shop.ended });
@@ -93,13 +109,32 @@ async function underLock(node: Node, counter: Counter, add: (held: HeldLock) => 
   }
 }
 
-async function addToFile({ token }: HeldLock): Promise<void> {
-  const path = `${settings.folder}/count`;
+/** All want one task that never ends. */
+async function underClaim(node: Node, worker: TaskWorker): Promise<void> {
+  const [counter, calledMs] = ["claim", sharedNowMs()] as const;
+  const { id } = await tasks(node).create({ type: "baton", id: "baton" });
+  const task = await worker.claim(id);
+  if (task === null) return;
+  const { token, signal } = task;
+  journal.write({ type: "granted", counter, token, calledMs });
+  try {
+    await addToFile(task, counter);
+  } finally {
+    const wasHeld = !signal.aborted;
+    if (wasHeld) journal.write({ type: "releasing", counter, token });
+    await task.release();
+    // A process that has stood still may not have noticed yet that its lease is over.
+    journal.write({ type: "released", counter, token, isCertain: wasHeld && sharedNowMs() - calledMs < LEASE_MS / 4 });
+  }
+}
+
+async function addToFile({ token }: Pick<HeldLock, "token">, counter: Counter = "file"): Promise<void> {
+  const path = `${settings.folder}/${counter}`;
   const count = Number(Buffer.from((await readGuarded(path, token)) ?? "0")) + 1;
-  journal.write({ type: "adding", counter: "file", token, count });
+  journal.write({ type: "adding", counter, token, count });
   await sleep(Math.random() * PAUSE_MAX_MS); // so that some stand still between reading and writing
   await writeGuarded(path, String(count), token);
-  journal.write({ type: "added", counter: "file", token, count });
+  journal.write({ type: "added", counter, token, count });
 }
 
 async function addToTable({ token }: HeldLock): Promise<void> {
@@ -153,7 +188,9 @@ async function work(): Promise<void> {
   await using node = createNode({ path: `shop.${place}`, transport });
   node.on("node.fenced", () => {});
   await node.start();
+  let worker: TaskWorker | undefined;
   await Promise.all([
+    repeat(async () => underClaim(node, (worker ??= await tasks(node).work({}, { types: ["baton"] })))),
     repeat(() => underLock(node, "file", addToFile)),
     repeat(() => underLock(node, "sql", addToTable)),
     repeat(() => useStore(node)),

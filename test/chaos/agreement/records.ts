@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { KeyOperation } from "../../linearizability/models.js";
 import { sharedNowMs } from "../records.js";
 
-/** What is counted, each under a lock of its name. */
-export const COUNTERS = ["file", "sql"] as const;
+/** What is counted, each under a lock of its name; `claim` under the claim of a task. */
+export const COUNTERS = ["file", "sql", "claim"] as const;
 export type Counter = (typeof COUNTERS)[number];
 
 /** Of one lock that was granted, named by its token. */

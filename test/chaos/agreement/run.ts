@@ -1,6 +1,7 @@
 /**
  * Real chaos for agreement: a cluster of three servers, PostgreSQL, and six processes that count under locks while processes and servers
- * are killed, stopped and continued. Afterwards no update may be lost, and no token used twice.
+ * are killed, stopped and continued. Afterwards no update may be lost, and no token used twice. On Raft they are three, and keep
+ * the log themselves.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -20,6 +21,7 @@ import { readAgreement } from "./records.js";
 export interface AgreementOptions {
   /** Folder of the compiled programs, see `compilePrograms`. */
   readonly programs: string;
+  readonly engine: MemberSettings["engine"];
   readonly seed: number;
   /** How long there are faults, milliseconds. */
   readonly forMs: number;
@@ -32,19 +34,20 @@ export interface AgreementResult extends AgreementFacts {
   readonly folder: string;
 }
 
-const MEMBERS = 6;
 /** JetStream needs up to so long for a new leader: with a server away all the time, nothing would be decided. */
 const ELECTION_MS = 10_000;
 /** Faults come in waves, each followed by a lull: whoever stands still in a queue holds it up, and without lulls few locks are granted. */
 const WAVE_MS = 50_000;
 const LULL_MS = 25_000;
+/** Two of three are to run most of the time. */
+const ENGINES = { jetstream: { members: 6, longestMs: 15_000 }, raft: { members: 3, longestMs: 4_000 }, memory: { members: 4, longestMs: 15_000 } };
 const CALM_MS = 20_000;
 /** All have ended in order by then. */
 const END_MS = 60_000;
 
 export async function runAgreement(options: AgreementOptions): Promise<AgreementResult> {
   const folder = await mkdtemp(join(tmpdir(), "fractal-tree-agreement-"));
-  await using cluster = await startNatsCluster(3, { jetstream: true });
+  await using cluster = await startNatsCluster(3, { jetstream: options.engine === "jetstream" });
   await using database = await startPostgres(await findPostgres());
   const client = database.connect();
   for (const statement of TABLES) await client.query(statement);
@@ -55,11 +58,11 @@ export async function runAgreement(options: AgreementOptions): Promise<Agreement
   } finally {
     run.kill();
   }
-  const inFile = Number(Buffer.from((await readGuarded(join(folder, "count"))) ?? "0"));
+  const inFile = async (name: string) => Number(Buffer.from((await readGuarded(join(folder, name))) ?? "0"));
   const inTable = Number((await client.query("select count from counter")).rows[0]);
   const rows = Number((await client.query("select count(*) from added")).rows[0]);
   client.close();
-  const facts = checkAgreement(readAgreement(folder), { file: inFile, sql: inTable, rows });
+  const facts = checkAgreement(readAgreement(folder), { file: await inFile("file"), claim: await inFile("claim"), sql: inTable, rows });
   const violations = [...run.violations, ...facts.violations];
   if (violations.length === 0) await rm(folder, { recursive: true });
   return { ...facts, violations, faults: run.faults, folder };
@@ -89,7 +92,7 @@ class Run {
     this.#options = options;
     this.#world = world;
     this.#random = seededRandom(options.seed);
-    for (let place = 0; place < MEMBERS; place++) this.#start(place);
+    for (let place = 0; place < ENGINES[options.engine].members; place++) this.#start(place);
   }
 
   async harm(): Promise<void> {
@@ -121,7 +124,9 @@ class Run {
 
   #start(place: number): void {
     const { folder, cluster, database } = this.#world;
-    const own = { id: `m${place}-${++this.#names}`, place: `m${place}` };
+    const { engine } = this.#options;
+    const places = Array.from({ length: ENGINES[engine].members }, (_, each) => `m${each}`);
+    const own = { engine, places, id: `m${place}-${++this.#names}`, place: `m${place}` };
     const settings: MemberSettings = { ...own, servers: cluster.urls, folder, database: database.folder };
     const program = join(this.#options.programs, "test/chaos/agreement/member.js");
     this.#killed.delete(place);
@@ -131,19 +136,25 @@ class Run {
   }
 
   #fault(): string {
-    const place = Math.floor(this.#random() * MEMBERS);
+    const { members, longestMs } = ENGINES[this.#options.engine];
+    const place = Math.floor(this.#random() * members);
     const kind = this.#random();
-    const forMs = 100 + this.#random() ** 2 * 15_000;
+    const forMs = 100 + this.#random() ** 2 * longestMs;
     if (this.#killed.has(place)) return "nothing";
-    if (kind < 0.3) return this.#killMember(place, forMs / 4);
+    const isMortal = this.#options.engine !== "memory" || place > 0;
+    if (kind < 0.3 && isMortal) return this.#killMember(place, forMs / 4);
     if (kind < 0.7 || this.#isServerAway) return this.#stopMember(place, forMs);
     return this.#harmServer(Math.floor(this.#random() * 3), forMs / 3);
   }
 
   #killMember(place: number, forMs: number): string {
+    const member = this.#members[place] as ChildProcess;
+    const exited = member.kill("SIGKILL") ? once(member, "exit") : null;
     this.#killed.add(place);
-    this.#members[place]?.kill("SIGKILL");
-    this.#later(forMs, async () => this.#start(place));
+    this.#later(forMs, async () => {
+      await exited;
+      this.#start(place);
+    });
     return "a process is killed";
   }
 
