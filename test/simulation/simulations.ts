@@ -1,5 +1,6 @@
 /** Everything that `npm run simulate` can run: trees, or what a flag names. */
 import { shrink } from "fractal-tree/testing";
+import { RAFT } from "../raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
 import { BOARDS } from "../services/tasks/simulation/simulation.js";
@@ -51,4 +52,5 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
     tell: tellServices,
   },
   workflows: WORKFLOWS,
+  raft: RAFT,
 };
