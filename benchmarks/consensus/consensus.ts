@@ -4,7 +4,6 @@ import { startEtcd } from "../../test/support/etcd.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram } from "../child-process.js";
-import { installPeers } from "../peers/moleculer.js";
 import { failovers, type Ground, idling, restarts, startThree } from "./members.js";
 import { etcdFailover, etcdLeader, jetStreamFailover } from "./peers.js";
 
@@ -32,7 +31,7 @@ export const consensus: Bench = {
   },
   chart: ["kill to first commit, p50"],
   notes: [
-    "Values have 256 bytes, and all wait for two of three disks. Decisions of one turn share an entry; `Raft entries` has one for each. Ours are made in the leader's process, as a library's are; etcd's come from one Node process over gRPC (`etcd3`) to its leader, and that client's time is in its figures.",
+    "Values have 256 bytes, and all wait for two of three disks. Decisions of one turn share an entry; `Raft entries` has one for each. Ours are made in the leader's process, as a library's are; etcd's come from one Node process over gRPC (bare HTTP/2) to its leader, and that client's time is in its figures.",
     "The process that is killed holds the log and leads all groups. The first commit is a record of another member. The next holder also waits until the dead one cannot be sure any more: `silenceMs`, 500 by default. A run has 8 kills (4 with the shorter silence, 1 for each peer), so p99 is about its slowest.",
     "etcd and JetStream have their default election timeouts, which are longer than ours: 1 s and 4 to 9 s.",
     "Each idle log has a holder and two other candidates. The NATS server's time is not counted.",
@@ -42,7 +41,6 @@ export const consensus: Bench = {
 
 async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   const upTo = (count: number): number => Math.min(count, options.operations ?? count);
-  if (options.peers) await installPeers();
   using folder = scratchFolder();
   await using server = await startNatsServer();
   const ground = { servers: server.url, folder: folder.path };

@@ -1,4 +1,5 @@
 /** One member of Raft, which does what the benchmark asks. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { elect, type OpenLog, type Term } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { raftLog, type RaftLogOptions } from "fractal-tree/raft";
@@ -32,7 +33,7 @@ const returning = new Map<number, () => void>();
 function openRecords(): Promise<OpenLog> {
   return new Promise((resolve, failed) => {
     const record = (bytes: Uint8Array, sequence: number): void => {
-      const id = Buffer.from(bytes.buffer).readDoubleLE();
+      const id = Buffer.from(bytes).readDoubleLE();
       returning.get(id)?.();
       if (returning.delete(id) && sequence % 1_000 === 0) open.truncate(sequence - 1_000);
     };
@@ -68,7 +69,14 @@ const acts = {
   memoryBytes: () => heapBytes() + process.memoryUsage().arrayBuffers,
   /** One entry for each decision. */
   fill: async (count: number) => {
-    for (let made = 0; made < count; made++) await put(await term);
+    const [held, puts] = [await term, [] as Promise<null>[]];
+    for (let made = 0; made < count; made++) {
+      puts.push(put(held));
+      await (made % 50 === 0 ? puts[made] : nextTurn());
+    }
+    await Promise.all(puts);
+    const entries = (await log.status()).logs["bench"]?.commitIndex ?? 0;
+    if (entries < count) throw new Error(`${count} decisions have made only ${entries} entries`);
   },
   sinceStartMs: () => performance.now() - startedMs,
 };

@@ -16,7 +16,7 @@ interface Member extends AsyncDisposable {
   do<Act extends keyof Acts>(act: Act, ...argument: Parameters<Acts[Act]>): Promise<Awaited<ReturnType<Acts[Act]>>>;
 }
 
-const IDLE_MS = 4_000;
+const IDLE_MS = 3_000;
 let trees = 0;
 
 async function start(input: MemberInput): Promise<Member> {
@@ -78,15 +78,19 @@ export async function idling(ground: Ground, groups: number): Promise<readonly R
   await using three = await startThree(ground);
   const sum = async (act: "cpuMs" | "memoryBytes"): Promise<number> =>
     (await Promise.all(three.all.map((each) => each.do(act)))).reduce((total, each) => total + each);
+  const percent = async (): Promise<number> => {
+    await sleep(IDLE_MS);
+    const beforeMs = await sum("cpuMs");
+    await sleep(IDLE_MS);
+    return (100 * ((await sum("cpuMs")) - beforeMs)) / IDLE_MS;
+  };
   const beforeBytes = await sum("memoryBytes");
+  const withoutLogs = await percent();
   await Promise.all(three.all.map((each) => each.do("standFor", groups)));
-  await sleep(IDLE_MS / 2);
   const bytes = (await sum("memoryBytes")) - beforeBytes;
-  await sleep(IDLE_MS / 4);
-  const beforeMs = await sum("cpuMs");
-  await sleep(IDLE_MS);
   return [
-    { case: "CPU of all three", unit: "% of a core", value: (100 * ((await sum("cpuMs")) - beforeMs)) / IDLE_MS },
+    { case: "CPU of all three", unit: "% of a core", value: await percent() },
+    { case: "CPU of all three before any log", unit: "% of a core", value: withoutLogs },
     { case: "memory of a group in all three", unit: "kB", value: bytes / groups / 1_000 },
   ];
 }

@@ -86,7 +86,8 @@ const POSITION = objectOf<Position>({ index: COUNT, term: COUNT });
 const CONFIGURATION = objectOf<Configuration>({ voters: NAMES, learners: NAMES, version: COUNT, outgoing: NAMES });
 const ENTRY_TYPE = wordOf<Entry["type"]>(["command", "configuration", "snapshot", "noop"]);
 
-export const ENTRIES = listOf<Entry>({
+/** Their data are views into what is read. */
+const ENTRY_VIEWS = listOf<Entry>({
   write: (writer, entry) => {
     writer.int(entry.index);
     writer.int(entry.term);
@@ -97,9 +98,23 @@ export const ENTRIES = listOf<Entry>({
   read: (reader) => {
     const [index, term, type] = [reader.uint(), reader.uint(), ENTRY_TYPE.read(reader)];
     if (type === "configuration") return { index, term, type, configuration: CONFIGURATION.read(reader) };
-    return type === "noop" ? { index, term, type } : { index, term, type, data: DATA.read(reader) };
+    return type === "noop" ? { index, term, type } : { index, term, type, data: reader.bin() };
   },
 });
+
+export const ENTRIES: Format<readonly Entry[]> = { ...ENTRY_VIEWS, read: (reader) => detached(ENTRY_VIEWS.read(reader)) };
+
+/** Neighbours in a log live about as long, and share one copy: memory of its own for each would cost more than to read it. */
+function detached(entries: readonly Entry[]): readonly Entry[] {
+  const carriers: { data: Uint8Array }[] = entries.filter((entry) => "data" in entry);
+  const memory = new Uint8Array(carriers.reduce((bytes, { data }) => bytes + data.length, 0));
+  let at = 0;
+  for (const carrier of carriers) {
+    memory.set(carrier.data, at);
+    carrier.data = memory.subarray(at, (at += carrier.data.length));
+  }
+  return entries;
+}
 
 export const SNAPSHOT = objectOf<Snapshot>({
   index: COUNT,

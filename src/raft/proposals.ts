@@ -23,7 +23,7 @@ function setField({ data }: Proposal, field: keyof typeof FIELDS, value: number)
 
 /** A copy. */
 export function payloadOf({ data }: Proposal): Uint8Array {
-  return data.slice(HEADER_BYTES);
+  return Buffer.from(data.subarray(HEADER_BYTES));
 }
 
 /** `mark` is a number that the group gives a meaning. */

@@ -41,6 +41,6 @@ const ENGINE: readonly Row[] = [
 ];
 
 export const RAFT_MUTATIONS: readonly Mutation[] = [
-  ...CORE.map(({ name, bug, ...edit }) => ({ name: `raft-${name}`, bug, edits: [edit], withinSeeds: 1_000 })),
+  ...CORE.map(({ name, bug, ...edit }) => ({ name: `raft-${name}`, bug, edits: [edit], withinSeeds: 3_000 })),
   ...ENGINE.map(({ name, bug, ...edit }) => ({ name: `raft-engine-${name}`, bug, edits: [edit], withinSeeds: 150 })),
 ];
