@@ -5,7 +5,12 @@ import { driveLoads, VALUE } from "./loads.js";
 
 const { url, operations } = programInput() as { readonly url: string; readonly operations: number | null };
 const session = connect(url);
-const HEADERS = { ":method": "POST", ":path": "/etcdserverpb.KV/Put", "content-type": "application/grpc", te: "trailers" };
+const HEADERS = {
+  ":method": "POST",
+  ":path": "/etcdserverpb.KV/Put",
+  "content-type": "application/grpc",
+  te: "trailers",
+};
 const REQUESTS = Array.from({ length: 1_000 }, (_, place) => putRequest(`k${place}`));
 let puts = 0;
 

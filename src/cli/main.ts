@@ -4,7 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseOptions, UsageError } from "./usage.js";
 
-const USAGE = "usage: fractal-tree demo | agreement | consensus | raft | tasks | workflow [options] | --help | --version";
+const USAGE =
+  "usage: fractal-tree demo | agreement | consensus | raft | tasks | workflow [options] | --help | --version";
 
 const HELP = `${USAGE}
 

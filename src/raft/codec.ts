@@ -102,7 +102,10 @@ const ENTRY_VIEWS = listOf<Entry>({
   },
 });
 
-export const ENTRIES: Format<readonly Entry[]> = { ...ENTRY_VIEWS, read: (reader) => detached(ENTRY_VIEWS.read(reader)) };
+export const ENTRIES: Format<readonly Entry[]> = {
+  ...ENTRY_VIEWS,
+  read: (reader) => detached(ENTRY_VIEWS.read(reader)),
+};
 
 /** Neighbours in a log live about as long, and share one copy: memory of its own for each would cost more than to read it. */
 function detached(entries: readonly Entry[]): readonly Entry[] {

@@ -2,12 +2,7 @@
  * Changes of members and of leaders. A call only has the roster agree on what is wanted; the leader of each group takes it there,
  * also if the caller dies. Every call may be made again.
  */
-import {
-  areSame,
-  type Membership,
-  union,
-  without,
-} from "../../machines/raft/configuration.js";
+import { areSame, type Membership, union, without } from "../../machines/raft/configuration.js";
 import { RequestRefusedError } from "../errors.js";
 import type { Errand } from "./errand.js";
 import type { Group } from "./group.js";

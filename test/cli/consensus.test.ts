@@ -44,7 +44,8 @@ it("an operator changes members, all with no more permissions than they need", a
     return transport;
   };
   const shared = { members: ["a"], preset: "wan", silenceMs: 20_000, onWarning: () => {} } as const;
-  const start = async (member: string) => raftLog({ ...shared, member, dir: join(folder.path, member), transport: await open(member) });
+  const start = async (member: string) =>
+    raftLog({ ...shared, member, dir: join(folder.path, member), transport: await open(member) });
   await using a = await start("a");
   await using b = await start("b");
   await using c = await start("c");
@@ -56,7 +57,11 @@ it("an operator changes members, all with no more permissions than they need", a
   await eventually(async () => expect(await cli("status")).toMatch(/\nb +voter +\w+ +\d[^]*\nbilling +[ab] /));
   expect(await cli("replace", "a", "c")).toBe("c has replaced a\n");
   expect(JSON.parse(await cli("remove", "b", "--json"))).toEqual({ ok: true, done: "b is removed" });
-  expect([(await a.ended).reason, (await b.ended).reason, (await c.status()).voters]).toEqual(["removed", "removed", ["c"]]);
+  expect([(await a.ended).reason, (await b.ended).reason, (await c.status()).voters]).toEqual([
+    "removed",
+    "removed",
+    ["c"],
+  ]);
   await expect(raftOperator(await open("operator")).remove("c")).rejects.toMatchObject({ reason: "LAST_VOTER" });
   expect(errors).toEqual([]);
   await using forger = await speaker(server, "b");
@@ -74,7 +79,14 @@ it("a member whose file cannot grow says so, and has all that it answered at its
     try { for (; process.argv[2]; count++) await add(); } catch {}
     console.log(count);`;
   const run = (limit: string, ...args: string[]) =>
-    promisify(execFile)("sh", ["-c", `${limit} exec "$0" --input-type=module -e "$@"`, process.execPath, program, folder.path, ...args]);
+    promisify(execFile)("sh", [
+      "-c",
+      `${limit} exec "$0" --input-type=module -e "$@"`,
+      process.execPath,
+      program,
+      folder.path,
+      ...args,
+    ]);
   const full = await run("ulimit -f 2000;", "fill");
   expect(full.stderr).toContain("is full; make room and start it again");
   expect(Number(full.stdout)).toBeGreaterThan(5);

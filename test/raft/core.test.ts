@@ -49,7 +49,11 @@ describe("limits", () => {
 
   it("pre-vote timeout: 100 ms", () => {
     const raft = lone();
-    expect([150, 249, 250].map((nowMs) => (raft.tick(nowMs), raft.role))).toEqual(["preCandidate", "preCandidate", "follower"]);
+    expect([150, 249, 250].map((nowMs) => (raft.tick(nowMs), raft.role))).toEqual([
+      "preCandidate",
+      "preCandidate",
+      "follower",
+    ]);
   });
 
   it("max pending proposals: 128", () => {
@@ -69,7 +73,9 @@ describe("limits", () => {
     const table = led();
     const { log } = table.raft("a");
     table.cutOff.add("c");
-    const longest = Math.max(...Array.from({ length: 120 }, () => (fill(table, 100), log.lastIndex - log.firstIndex + 1)));
+    const longest = Math.max(
+      ...Array.from({ length: 120 }, () => (fill(table, 100), log.lastIndex - log.firstIndex + 1)),
+    );
     expect(longest).toBeGreaterThan(9_000);
     expect(longest).toBeLessThanOrEqual(10_000);
     table.cutOff.clear();
@@ -84,6 +90,18 @@ describe("limits", () => {
     fill(table, 10);
     expect(["b", "c"].map((id) => table.raft(id).log.lastIndex)).toEqual([11, 4]);
   });
+});
+
+// No leader of ours goes back further than it must, so that simulations never come here.
+it("a follower commits nothing beyond what the leader has shown to be its own", () => {
+  const [raft, after] = [lone(), { index: 0, term: 0 }];
+  const entries = [1, 2].map((index) => ({ index, term: 1, type: "noop" }) as const);
+  raft.step({ from: "b", to: "a", term: 1, body: { type: "append", after, entries, commit: 0 } }, 0);
+  raft.step(
+    { from: "c", to: "a", term: 2, body: { type: "append", after, entries: entries.slice(0, 1), commit: 2 } },
+    0,
+  );
+  expect([raft.log.commit, raft.log.lastIndex]).toEqual([1, 2]);
 });
 
 describe("entry types", () => {
@@ -102,7 +120,8 @@ describe("entry types", () => {
 });
 
 describe("roles: the core does what the machine says", () => {
-  const tell = (raft: Raft, body: Body, { from = "b", term = raft.term } = {}): void => raft.step({ from, to: "a", term, body }, 150);
+  const tell = (raft: Raft, body: Body, { from = "b", term = raft.term } = {}): void =>
+    raft.step({ from, to: "a", term, body }, 150);
   const timeOut = (raft: Raft): void => raft.tick(raft.wakeAtMs);
   const acknowledge = (raft: Raft): void => {
     for (const from of ["a", "b", "c"]) tell(raft, { type: "appended", index: raft.log.lastIndex }, { from });
@@ -114,16 +133,25 @@ describe("roles: the core does what the machine says", () => {
     "leader.heard": (raft) => tell(raft, { type: "heartbeat", commit: 0, round: 1, rests: false }),
     "leadership.offered": (raft) => tell(raft, { type: "timeoutNow" }),
     "preVote.won": (raft) => tell(raft, { type: "preVoteReply", isGranted: true }, { term: raft.term + 1 }),
-    "vote.won": (raft) => ["a", "b"].map((from) => tell(raft, { type: "voteReply", isGranted: true, silentMs: 0 }, { from })),
+    "vote.won": (raft) =>
+      ["a", "b"].map((from) => tell(raft, { type: "voteReply", isGranted: true, silentMs: 0 }, { from })),
     "term.passed": (raft) => tell(raft, { type: "heartbeatReply", round: 0 }, { term: raft.term + 1 }),
     "quorum.lost": (raft) => Array.from({ length: 7 }, () => timeOut(raft)),
-    "voter.removed": (raft) => [acknowledge(raft), raft.reconfigure(of("bc"), 150), acknowledge(raft), acknowledge(raft)],
+    "voter.removed": (raft) => [
+      acknowledge(raft),
+      raft.reconfigure(of("bc"), 150),
+      acknowledge(raft),
+      acknowledge(raft),
+    ],
   };
   const ROLES: readonly RaftRole[] = ["follower", "preCandidate", "candidate", "leader"];
   const RISE = ["leader.silent", "preVote.won", "vote.won"] as const;
   /** Besides each role's own events, those that anybody may hear late. */
-  const eventsOf = (role: RaftRole) => new Set([...Object.keys(raftRoleTable[role]), "preVote.won", "vote.won", "term.passed"]);
-  const rows = ROLES.flatMap((role) => Array.from(eventsOf(role), (type) => [role, type as RaftRoleEvent["type"]] as const));
+  const eventsOf = (role: RaftRole) =>
+    new Set([...Object.keys(raftRoleTable[role]), "preVote.won", "vote.won", "term.passed"]);
+  const rows = ROLES.flatMap((role) =>
+    Array.from(eventsOf(role), (type) => [role, type as RaftRoleEvent["type"]] as const),
+  );
 
   it.each(rows)("%s on %s", (role, type) => {
     const raft = lone();

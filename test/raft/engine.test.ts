@@ -97,7 +97,10 @@ it("brings all records of a follower back in order although messages get lost; i
   const { cluster, b, c } = await three();
   const deaf = { record: () => {}, caughtUp: () => {}, reset: () => {}, failed: () => {} };
   const seen: (Author | undefined)[] = [];
-  c.log.open("x", { ...deaf, record: (bytes, _, author) => void (Buffer.from(bytes).toString() === `#${seen.length}` && seen.push(author)) });
+  c.log.open("x", {
+    ...deaf,
+    record: (bytes, _, author) => void (Buffer.from(bytes).toString() === `#${seen.length}` && seen.push(author)),
+  });
   const open = b.log.open("x", deaf);
   cluster.network.setFaults({ drop: 0.1, reorder: true });
   for (let count = 0; count < 300; count++) open.append(Buffer.from(`#${count}`));

@@ -55,7 +55,11 @@ it("refuses a file that is damaged at any byte before that, and leaves it as it 
   const { start, end, file } = await afterTwoWrites(folder.path);
   const flipped = (at: number) => file.subarray(0, end).map((byte, place) => (place === at ? byte ^ 1 : byte));
   for (let at = 0; at < start; at++) expect(() => recover(flipped(at), whose)).toThrow("is damaged at byte");
-  for (const [bytes, reason] of [[flipped(start - 1), "damaged"], [Buffer.alloc(0), "damaged"], [Buffer.from("FTW\x02"), "tooNew"]] as const) {
+  for (const [bytes, reason] of [
+    [flipped(start - 1), "damaged"],
+    [Buffer.alloc(0), "damaged"],
+    [Buffer.from("FTW\x02"), "tooNew"],
+  ] as const) {
     writeFileSync(wal, bytes);
     await expect(during(whose, get)).rejects.toMatchObject({ reason });
     expect(readFileSync(wal).equals(bytes)).toBe(true);

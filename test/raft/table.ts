@@ -19,7 +19,11 @@ export class Table {
   /** `a` has the shortest election timeout, `b` the next, and so on. */
   constructor(voters = "abc", settings: Partial<RaftSettings> = {}) {
     this.#members = ["a", "b", "c", "d", "e"].map(
-      (id, place) => new CoreMember({ id, settings: { ...RAFT_PRESETS.lan, ...settings }, random: () => place / 5 }, voters.split("")),
+      (id, place) =>
+        new CoreMember(
+          { id, settings: { ...RAFT_PRESETS.lan, ...settings }, random: () => place / 5 },
+          voters.split(""),
+        ),
     );
     this.judge = new Judge(this.#members);
   }
@@ -68,7 +72,8 @@ export class Table {
   #carry(message: Message): void {
     const { from, to, body } = message;
     const isLost = from !== to && (this.cutOff.has(from) || this.cutOff.has(to) || !this.member(to).isUp);
-    if (from !== to && !isLost && body.type !== "wake") this.#note(`  ${from} → ${to} ${body.type} ${detailOf(body)}`.trimEnd());
+    if (from !== to && !isLost && body.type !== "wake")
+      this.#note(`  ${from} → ${to} ${body.type} ${detailOf(body)}`.trimEnd());
     this.judge.sent(this.member(from), message);
     if (!isLost) this.judge.step(this.member(to), message, this.nowMs);
   }

@@ -12,7 +12,7 @@ function addition(atMs: number, token: number, count: number): readonly Agreemen
 }
 
 const violationsOf = (count: number, ...additions: (readonly AgreementRecord[])[]): readonly string[] =>
-  checkAgreement(additions.flat(), { file: count, sql: count, rows: count }).violations;
+  checkAgreement(additions.flat(), { file: count, claim: count, sql: count, rows: count }).violations;
 
 test("finds a lost update, a token that was given twice, and a run in which nothing was done", () => {
   expect(violationsOf(2, addition(1, 1, 1), addition(2, 2, 2))).toEqual([]);

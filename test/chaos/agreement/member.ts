@@ -46,7 +46,13 @@ const PAUSE_MAX_MS = 100;
 const IDLE_IN_TRANSACTION = "25P03";
 
 /** What may become of an operation while there are faults. */
-const EXPECTED: ReadonlySet<unknown> = new Set(["LEASE_LOST", "WAIT_TIMED_OUT", "STALE_TOKEN", "TASK_REVOKED", IDLE_IN_TRANSACTION]);
+const EXPECTED: ReadonlySet<unknown> = new Set([
+  "LEASE_LOST",
+  "WAIT_TIMED_OUT",
+  "STALE_TOKEN",
+  "TASK_REVOKED",
+  IDLE_IN_TRANSACTION,
+]);
 
 process.on("disconnect", () => process.exit());
 
@@ -70,7 +76,11 @@ async function lead(): Promise<void> {
   const log = logOver(transport);
   for await (const term of elect("shop", { log, id })) {
     journal.write({ type: "leads", term: term.number });
-    await using shop = createNode({ path: "shop", transport, ...hosting(term, { leaseMs: LEASE_MS, tasks: { interruptionsMax: 1_000_000 } }) });
+    await using shop = createNode({
+      path: "shop",
+      transport,
+      ...hosting(term, { leaseMs: LEASE_MS, tasks: { interruptionsMax: 1_000_000 } }),
+    });
     shop.on("node.fenced", () => {});
     await shop.start();
     journal.write({ type: "ended", why: await shop.ended });

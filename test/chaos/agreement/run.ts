@@ -40,7 +40,11 @@ const ELECTION_MS = 10_000;
 const WAVE_MS = 50_000;
 const LULL_MS = 25_000;
 /** Two of three are to run most of the time. */
-const ENGINES = { jetstream: { members: 6, longestMs: 15_000 }, raft: { members: 3, longestMs: 4_000 }, memory: { members: 4, longestMs: 15_000 } };
+const ENGINES = {
+  jetstream: { members: 6, longestMs: 15_000 },
+  raft: { members: 3, longestMs: 4_000 },
+  memory: { members: 4, longestMs: 15_000 },
+};
 const CALM_MS = 20_000;
 /** All have ended in order by then. */
 const END_MS = 60_000;
@@ -58,14 +62,22 @@ export async function runAgreement(options: AgreementOptions): Promise<Agreement
   } finally {
     run.kill();
   }
-  const inFile = async (name: string) => Number(Buffer.from((await readGuarded(join(folder, name))) ?? "0"));
   const inTable = Number((await client.query("select count from counter")).rows[0]);
   const rows = Number((await client.query("select count(*) from added")).rows[0]);
   client.close();
-  const facts = checkAgreement(readAgreement(folder), { file: await inFile("file"), claim: await inFile("claim"), sql: inTable, rows });
+  const facts = checkAgreement(readAgreement(folder), {
+    file: await countIn(folder, "file"),
+    claim: await countIn(folder, "claim"),
+    sql: inTable,
+    rows,
+  });
   const violations = [...run.violations, ...facts.violations];
   if (violations.length === 0) await rm(folder, { recursive: true });
   return { ...facts, violations, faults: run.faults, folder };
+}
+
+async function countIn(folder: string, file: string): Promise<number> {
+  return Number(Buffer.from((await readGuarded(join(folder, file))) ?? "0"));
 }
 
 interface World {
@@ -99,6 +111,7 @@ class Run {
     const startMs = performance.now();
     const { forMs, tell } = this.#options;
     while (performance.now() - startMs < forMs) {
+      if (this.#options.engine === "raft" && this.#random() < 0.6) await this.#untilCounted();
       await sleep(500 + this.#random() * 2_500);
       if ((performance.now() - startMs) % WAVE_MS > WAVE_MS - LULL_MS) continue;
       const what = this.#fault();
@@ -120,6 +133,14 @@ class Run {
 
   kill(): void {
     for (const member of this.#members) member.kill("SIGKILL");
+  }
+
+  /** Of three, faults without a pause leave a slow machine no majority that has got as far as to work. */
+  async #untilCounted(): Promise<void> {
+    const { folder } = this.#world;
+    const [before, untilMs] = [await countIn(folder, "file"), performance.now() + 2 * END_MS];
+    while ((await countIn(folder, "file")) < before + 3 && performance.now() < untilMs) await sleep(250);
+    if (performance.now() >= untilMs) this.violations.push(`counting did not go on within ${2 * END_MS} ms of a fault`);
   }
 
   #start(place: number): void {

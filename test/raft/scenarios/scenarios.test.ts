@@ -27,7 +27,9 @@ class Scenario {
     read: (id) => this.#table.raft(id).read({ id: this.#table.judge.beginRead(), isPatient: false }, this.#table.nowMs),
     transfer: (id, [heir = ""]) => this.#table.raft(id).transfer(heir, this.#table.nowMs),
     change: (id, [voters = "", learners = ""]) =>
-      this.#table.raft(id).reconfigure({ voters: voters.split(""), learners: learners.split(""), version: 0 }, this.#table.nowMs),
+      this.#table
+        .raft(id)
+        .reconfigure({ voters: voters.split(""), learners: learners.split(""), version: 0 }, this.#table.nowMs),
     isolate: (id) => this.#table.cutOff.add(id),
     connect: (id) => this.#table.cutOff.delete(id),
     "stall-disk": (id) => this.#table.stuck.add(id),
@@ -39,7 +41,9 @@ class Scenario {
 
 it.each(readdirSync(import.meta.dirname).filter((name) => name.endsWith(".txt")))("%s", async (name) => {
   const [file, scenario] = [join(import.meta.dirname, name), new Scenario()];
-  const told = readFileSync(file, "utf8").split("\n").filter((line) => !line.startsWith(" "));
+  const told = readFileSync(file, "utf8")
+    .split("\n")
+    .filter((line) => !line.startsWith(" "));
   const lines = told.flatMap((line) => [line].concat(line.startsWith("> ") ? scenario.run(line.slice(2)) : []));
   await expect(lines.join("\n")).toMatchFileSnapshot(file);
 });

@@ -180,6 +180,8 @@ export class CoreRun {
   #send(from: Machine, message: Message): void {
     this.#judge.sent(from, message);
     if (message.to === from.id) return this.#deliver(message);
+    // A leader that has handed over does not hear what comes of it.
+    if (message.body.type === "timeoutNow" && this.#odds.ambush > 0.4) this.#cut(this.#members, [from], 200);
     const { loss, late } = this.#odds;
     if ((from.cutUntilMs.get(message.to) ?? 0) > this.#nowMs) return;
     if (this.#random() >= loss) this.#later(this.#random() * 8, () => this.#deliver(message));

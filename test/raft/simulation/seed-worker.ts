@@ -9,5 +9,13 @@ process.on("warning", ({ message }) => warnings.push({ invariant: "no warnings",
 process.on("message", async ({ seed }: SeedOrder) => {
   const { broken, steps, operations, terms, recoveryMs } = await runSeed(seed);
   const all = [...(broken === null ? [] : [broken]), ...warnings.splice(0)];
-  process.send?.({ seed, broken: all, steps, nodes: 0, calls: operations, handovers: terms, recoveryMs } satisfies SeedReport);
+  process.send?.({
+    seed,
+    broken: all,
+    steps,
+    nodes: 0,
+    calls: operations,
+    handovers: terms,
+    recoveryMs,
+  } satisfies SeedReport);
 });

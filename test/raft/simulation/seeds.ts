@@ -12,6 +12,7 @@ export function partOf(seed: number): Part {
 export async function runSeed(seed: number, part = partOf(seed)): Promise<RunResult> {
   if (part === "core") return new CoreRun(seed).run();
   const { EngineRun } = await import("./engine-run.js");
-  const Workload = part === "engine" ? (await import("./holders.js")).Holders : (await import("./services.js")).Services;
+  const Workload =
+    part === "engine" ? (await import("./holders.js")).Holders : (await import("./services.js")).Services;
   return new EngineRun(seed, (run) => new Workload(run)).run();
 }

@@ -25,7 +25,13 @@ export class Services implements Workload {
 
   constructor(run: EngineRun) {
     this.#run = run;
-    this.#users = [new LockUsers(run), new StoreUsers(run), new ElectionUsers(run), new BarrierUsers(run, LEAVES), claimers(run)];
+    this.#users = [
+      new LockUsers(run),
+      new StoreUsers(run),
+      new ElectionUsers(run),
+      new BarrierUsers(run, LEAVES),
+      claimers(run),
+    ];
     this.served = this.#users.map(() => 0);
     this.#leaves = LEAVES.map((path) => this.#leaf(path));
   }

@@ -19,13 +19,22 @@ export const RAFT: Simulation = {
   tell: async (seed) => {
     const { broken, journal, operations, terms } = await runSeed(seed);
     const end = broken === null ? "broke nothing" : `${broken.atMs} BROKEN, ${broken.invariant}: ${broken.what}`;
-    const lines = [`seed ${seed}, of the ${partOf(seed)}`, ...journal.slice(-80), end, `${operations} operations, ${terms} terms`];
+    const lines = [
+      `seed ${seed}, of the ${partOf(seed)}`,
+      ...journal.slice(-80),
+      end,
+      `${operations} operations, ${terms} terms`,
+    ];
     return { text: lines.join("\n"), isGood: broken === null };
   },
 };
 
 /** Every seed of the copy runs the part that has the bug. */
 function huntedIn(part: Part, mutation: Mutation): Mutation {
-  const edit = { file: "test/raft/simulation/seed-worker.ts", find: "runSeed(seed)", replace: `runSeed(seed, "${part}")` };
+  const edit = {
+    file: "test/raft/simulation/seed-worker.ts",
+    find: "runSeed(seed)",
+    replace: `runSeed(seed, "${part}")`,
+  };
   return { ...mutation, edits: [...mutation.edits, edit] };
 }
