@@ -1,4 +1,4 @@
-/** Numbers for people. */
+/** Numbers and tables for people. */
 export function formatCount(count: number): string {
   return count.toLocaleString("en-US");
 }
@@ -10,4 +10,10 @@ export function formatBytes(bytes: number): string {
 
 export function formatSeconds(ms: number): string {
   return `${(ms / 1_000).toFixed(2)} s`;
+}
+
+export function formatTable(rows: readonly (readonly (string | number)[])[]): string {
+  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => String(row[column] ?? "").length))) ?? [];
+  const lines = rows.map((row) => row.map((cell, column) => String(cell).padEnd(widths[column] ?? 0)).join("  "));
+  return lines.map((line) => line.trimEnd()).join("\n");
 }

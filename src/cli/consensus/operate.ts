@@ -1,9 +1,7 @@
 /** `fractal-tree raft status|add|remove|replace|transfer`: looks at running members, and changes them. */
-import { readFile } from "node:fs/promises";
-import { credsAuthenticator } from "@nats-io/transport-node";
-import { connectNats } from "../../nats.js";
 import { raftOperator, type RaftOperator, type RaftStatus } from "../../raft.js";
-import { formatBytes } from "../format.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
+import { formatBytes, formatTable } from "../format.js";
 import { parseOptions, UsageError } from "../usage.js";
 
 export const OPERATOR_USAGE =
@@ -17,19 +15,15 @@ export const OPERATOR_HELP = `With a verb, it talks to the members that run in a
   replace OLD NEW   both in one step, for a member that is dead
   transfer MEMBER   has it lead all groups; with --log NAME, that one
 
-  --tree NAME       as for connectNats(), like --namespace NAME
-  --servers URLS    separated by commas, with user and password if needed. Default: $NATS_URL, or nats://127.0.0.1:4222
-  --creds FILE      NATS credentials
   --timeout-ms N    default: 2,000 for status, 30,000 for the others
-  --json            one line of JSON`;
+  --json            one line of JSON
+
+${CONNECTION_HELP}`;
 
 const TEXT = { type: "string" } as const;
 const FLAG = { type: "boolean" } as const;
 const OPTIONS = {
-  tree: TEXT,
-  namespace: TEXT,
-  servers: TEXT,
-  creds: TEXT,
+  ...CONNECTION_OPTIONS,
   "timeout-ms": TEXT,
   log: TEXT,
   learner: FLAG,
@@ -46,10 +40,7 @@ type Arguments = ReturnType<typeof parse>;
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function operate(given: readonly string[]): Promise<number> {
   const args = parse(given);
-  const { tree, namespace = "ft", creds, servers = process.env["NATS_URL"] ?? "nats://127.0.0.1:4222" } = args;
-  const credentials = creds === undefined ? {} : { authenticator: credsAuthenticator(await readFile(creds)) };
-  const transport = await connectNats({ servers: servers.split(","), tree, namespace, ...credentials });
-  await using _ = { [Symbol.asyncDispose]: () => transport.close() };
+  await using transport = await openTransport(args, OPERATOR_USAGE);
   if (args.verb === "status") return show(await raftOperator(transport).status(args.wait), args);
   const done = await change(raftOperator(transport), args);
   console.log(args.json === true ? JSON.stringify({ ok: true, done }) : done);
@@ -61,12 +52,12 @@ function parse([verb = "", ...rest]: readonly string[]) {
   const names = rest.slice(0, count).filter((name) => !name.startsWith("--"));
   if (names.length < count)
     wrong(`${verb} needs ${count === 1 ? "a member's name" : "two members' names"} right after it`);
-  const { tree, "timeout-ms": timeout, ...options } = parseOptions(rest.slice(count), OPTIONS, OPERATOR_USAGE);
+  const { "timeout-ms": timeout, ...options } = parseOptions(rest.slice(count), OPTIONS, OPERATOR_USAGE);
   if (options.learner !== undefined && verb !== "add") wrong("--learner is an option of add");
   if (options.log !== undefined && verb !== "transfer") wrong("--log is an option of transfer");
   if (timeout !== undefined && !(Number(timeout) >= 1)) wrong(`--timeout-ms must be a number >= 1, got ${timeout}`);
   const wait = timeout === undefined ? {} : { timeoutMs: Number(timeout) };
-  return { ...options, verb, names, wait, tree: tree ?? wrong("--tree is missing") };
+  return { ...options, verb, names, wait };
 }
 
 function wrong(what: string): never {
@@ -103,15 +94,9 @@ function toText(views: readonly RaftStatus[], { voters, learners, logs, role, is
     return [name, leader ?? "none", raftTerm, commits.join(", ")];
   });
   return [
-    table([["MEMBER", "IS", "ROLE", "RAFT TERM", "ON DISK"], ...members]),
-    ...(groups.length === 0 ? [] : [table([["LOG", "LEADER", "RAFT TERM", "COMMITTED"], ...groups])]),
+    formatTable([["MEMBER", "IS", "ROLE", "RAFT TERM", "ON DISK"], ...members]),
+    ...(groups.length === 0 ? [] : [formatTable([["LOG", "LEADER", "RAFT TERM", "COMMITTED"], ...groups])]),
     ...(role === "leader" ? [] : [`There is no leader: a majority of ${voters.join(", ")} must run.`]),
     ...(isChanging ? ["A change of members is under way."] : []),
   ].join("\n\n");
-}
-
-function table(rows: readonly (readonly (string | number)[])[]): string {
-  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => String(row[column] ?? "").length))) ?? [];
-  const lines = rows.map((row) => row.map((cell, column) => String(cell).padEnd(widths[column] ?? 0)).join("  "));
-  return lines.map((line) => line.trimEnd()).join("\n");
 }

@@ -1,0 +1,46 @@
+/** The commands of `fractal-tree`, in the order of its help. Each is loaded when it is called for. */
+
+/** Runs with the arguments behind its name; resolves to the exit code. */
+type Run = (args: readonly string[]) => Promise<number>;
+
+export interface Command {
+  readonly summary: string;
+  readonly load: () => Promise<Run>;
+}
+
+type Commands = Readonly<Record<string, Command>>;
+
+const SEEING: Commands = {};
+
+const OPERATING: Commands = {
+  raft: {
+    summary: "shows and changes the members of Raft: status, add, remove, replace, transfer",
+    load: async () => (await import("./consensus/command.js")).consensus,
+  },
+};
+
+const DEMOS: Commands = {
+  demo: {
+    summary: "a tree at work that loses a node",
+    load: async () => (await import("./demo/command.js")).demo,
+  },
+  agreement: {
+    summary: "a lock that protects a counter while processes are killed",
+    load: async () => (await import("./agreement/command.js")).agreement,
+  },
+  tasks: {
+    summary: "tasks that are all done once while workers are killed",
+    load: async () => (await import("./tasks/command.js")).tasksDemo,
+  },
+  consensus: {
+    summary: "Raft: an election, replication, a crash and a barrier",
+    load: async () => (await import("./consensus/command.js")).consensus,
+  },
+  workflow: {
+    summary: "a workflow whose orchestrator is killed",
+    load: async () => (await import("./workflow/command.js")).workflow,
+  },
+};
+
+/** By the heading under which the help lists them. */
+export const SECTIONS: Readonly<Record<string, Commands>> = { See: SEEING, Operate: OPERATING, Demos: DEMOS };
