@@ -5,6 +5,7 @@ import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 const REAL = [
   "test/{benchmarks,cli,examples,nats,package,postgres}/**/*.test.ts",
   "test/supervision/separate-*.test.ts",
+  "test/telemetry/traces.test.ts",
   "test/time/{batch,timing-wheel}.test.ts",
 ];
 

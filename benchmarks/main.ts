@@ -23,6 +23,7 @@ import { services } from "./services.js";
 import { soak } from "./soak.js";
 import { toTable } from "./table.js";
 import { tasks } from "./tasks/tasks.js";
+import { telemetry } from "./telemetry/telemetry.js";
 import { workstreams } from "./workstreams/workstreams.js";
 import { workflows } from "./workflows/workflows.js";
 
@@ -42,6 +43,7 @@ const BENCHES: readonly Bench[] = [
   services,
   soak,
   tasks,
+  telemetry,
   workstreams,
   workflows,
 ];

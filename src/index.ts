@@ -149,3 +149,5 @@ export type {
   Subscription,
   Transport,
 } from "./transport/transport.js";
+export type { Telemetry } from "./node/node.js";
+export type { Activity, ActivityEnd, ActivityKind, Measurement } from "./node/options/activity.js";

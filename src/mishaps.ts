@@ -32,6 +32,15 @@ export function surface(thrown: unknown, where = "an error that nobody caught"):
   process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail: cause.stack ?? "" })); // MH2
 }
 
+/** Tells of what fails once: it may do so each time. */
+export function surfaceOnce(where: string): Complain {
+  let isToldOf = false;
+  return (thrown) => {
+    if (!isToldOf) surface(thrown, where);
+    isToldOf = true;
+  };
+}
+
 /** `name` of the warnings that `surface` emits. */
 export const WARNING_NAME = "FractalTreeWarning";
 

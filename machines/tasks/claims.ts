@@ -13,7 +13,7 @@ import {
   takePermit,
 } from "./queues.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
-import type { Claim, Task } from "./rows.js";
+import type { Claim, Stand, Task } from "./rows.js";
 
 /** It is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
@@ -57,9 +57,10 @@ function give(board: Board, task: Task, worker: Worker): void {
 
 /** The only place where a task gets a token: it has none when it comes here (TK1). `answered`: how many of the worker's asks that uses up. */
 export function assign(board: Board, task: Task, owner: Worker, answered: number): Assignment {
-  const { id, cost, input } = task;
+  const { id, cost, input, meta } = task;
   const { worker, lease } = owner;
-  const { queue, attempts, interruptions } = board.stand(id);
+  const stand = board.stand(id);
+  const { queue, attempts, interruptions } = stand;
   const token = board.token();
   const isOffer = interruptions > 0; // TK5
   if (queue !== null) dequeue(board, id, queue);
@@ -72,7 +73,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   board.note("task.claimed", id, worker);
   const bytes = weigh(input);
   const isLarge = bytes > INLINE_BYTES_MAX;
-  board.count(task.type.length + (isLarge ? 0 : bytes));
+  board.count(task.type.length + (isLarge ? 0 : bytes) + (meta === null ? 0 : weigh(meta)));
   const attempt = attempts + 1;
   return {
     worker,
@@ -83,7 +84,14 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     input: isLarge ? undefined : input,
     isLarge: isLarge || undefined,
     isOffer: isOffer || undefined,
+    ...(meta !== null && { meta }),
+    ...(owner.isMeasured === true && { queuedMs: queuedMs(stand, board.nowMs) }),
   };
+}
+
+function queuedMs({ state, dueMs, sinceMs, attempts, interruptions }: Stand, nowMs: number): number {
+  if (attempts + interruptions === 0) return Math.max(0, nowMs - dueMs);
+  return state === "waiting" || state === "limited" ? nowMs - sinceMs : 0;
 }
 
 /** The handler has ended: its worker has room again, and others with its key may run (TK4). */

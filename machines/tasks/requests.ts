@@ -23,6 +23,8 @@ export interface TaskLimit {
   readonly max: number;
 }
 
+export type TaskMeta = Readonly<Record<string, string>>;
+
 /** What is left out has its default. */
 export interface TaskWish extends Partial<TaskTerms> {
   readonly id: string;
@@ -32,6 +34,8 @@ export interface TaskWish extends Partial<TaskTerms> {
 
 export interface TaskTerms {
   readonly input: unknown;
+  /** Headers for the handler. */
+  readonly meta: TaskMeta | null;
   readonly needs: Needs;
   /** Capabilities that are taken if a free worker has them. */
   readonly prefers: Needs;
@@ -63,6 +67,8 @@ export interface WorkerWish {
   /** It is given tasks only as often as it asks. */
   readonly isPulling: boolean;
   readonly metadata?: unknown;
+  /** It is told how long its tasks have waited. */
+  readonly isMeasured?: true;
 }
 
 export interface ClaimName {
@@ -136,6 +142,9 @@ export interface Assignment {
   /** 1 for the first; interrupted ones are not counted. */
   readonly attempt: number;
   readonly input?: unknown;
+  readonly meta?: TaskMeta;
+  /** How long the task has waited for this attempt since it was due, milliseconds; only for a worker that measures. */
+  readonly queuedMs?: number;
   /** The input is to be read. */
   readonly isLarge?: true | undefined;
   /** The handler is not to begin before `task.begin` is answered. */

@@ -22,6 +22,7 @@ export function toTask(row: TaskRow): Task {
     id: wish.id,
     type: wish.type,
     input: wish.input,
+    meta: wish.meta ?? null,
     needs: wish.needs ?? NO_NEEDS,
     prefers: wish.prefers ?? NO_NEEDS,
     cost: wish.cost ?? 1,

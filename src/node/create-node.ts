@@ -46,6 +46,7 @@ import { untilState, type WaitOptions } from "./wait.js";
 export function createNode(options: NodeOptions & NodeExtension): Node {
   const resolved = resolveNodeOptions(options);
   const node = new RunningNode(new NodeRuntime(options.path, resolved));
+  resolved.telemetry?.attach(node);
   if (options.extend !== undefined) callable("extend", options.extend)(node);
   return node;
 }

@@ -4,6 +4,7 @@ import type { Clock } from "../time/clock.js";
 import type { NodeWatch, WatchOptions } from "../watch/watch.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
+import type { ActivityListener } from "./options/activity.js";
 import type { Calls } from "./options/calls.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "./options/contract.js";
 import type { ChildSpec, DynamicChild } from "./options/child-options.js";
@@ -28,6 +29,24 @@ export interface FailOptions {
   readonly details?: unknown;
 }
 
+/**
+ * The one place to measure from: `begin` hears of calls, handlers, tasks, steps and their queue times, `attach` of the node's life.
+ * What either throws becomes a warning of the process and harms no work.
+ *
+ * @example
+ * ```ts
+ * createNode({
+ *   path: "shop",
+ *   transport: memoryTransport(),
+ *   telemetry: { begin: ({ kind, name }) => ({ end: ({ status }, durationMs) => console.log(kind, name, status, durationMs) }) },
+ * });
+ * ```
+ */
+export interface Telemetry extends ActivityListener {
+  /** Called with each new node that was given this telemetry. Its events tell of state changes and restarts, its `status` of its load. */
+  attach?(node: Node): void;
+}
+
 /** What `createNode` takes besides the node's own options. */
 export interface NodeExtension {
   /**
@@ -35,6 +54,8 @@ export interface NodeExtension {
    * @default nothing
    */
   readonly extend?: (node: Node) => void;
+  /** Who measures the node: `prometheusMetrics()`, `openTelemetryTraces()`, your own, or several. Nodes may share one. @default nobody */
+  readonly telemetry?: Telemetry | readonly Telemetry[];
 }
 
 /** A node of the tree. Create with `createNode`, end with `stop`, `shutdownTree` or `await using`. */

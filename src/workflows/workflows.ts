@@ -22,14 +22,17 @@ import {
   WrongStateError,
 } from "../errors.js";
 import type { Node } from "../node/node.js";
+import { instrumentsOf } from "../node/options/instruments.js";
 import type { WaitOptions } from "../node/wait.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
+import type { Meta } from "../protocol/messages.js";
 import type { ChangeOptions, RerunOptions, Workflows } from "./api.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
 import { define } from "./definition/catalog.js";
 import { checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson, checkName } from "./definition/json.js";
 import type { Executor } from "./execution/executor.js";
+import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
@@ -236,7 +239,11 @@ class WorkflowsOfNode implements Workflows {
   async #create(workflow: Workflow, options: RunOptions & { readonly isStarted: boolean }): Promise<string> {
     const { id = `${this.#node.boot}${this.number}-${++this.#created}` } = options;
     const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
-    await this.#orchestrator.write(id, await creation(this.#orchestrator, wish));
+    const create = async (meta: Meta | null): Promise<void> => {
+      const traced = meta === null ? wish : { ...wish, context: { ...wish.context, ...headersIn(meta) } };
+      await this.#orchestrator.write(id, await creation(this.#orchestrator, traced));
+    };
+    await (instrumentsOf(this.#node)?.around(runActivity(this.#node.path, wish), create) ?? create(null));
     return id;
   }
 

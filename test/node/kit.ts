@@ -7,6 +7,7 @@ import {
   memoryTransport,
   type Node,
   type NodeEvents,
+  type NodeExtension,
   type NodeOptions,
   type Transport,
 } from "../../src/index.js";
@@ -22,7 +23,7 @@ export interface WorldOptions {
   readonly tree?: string;
 }
 
-export type WorldNodeOptions = Omit<NodeOptions, "transport"> & {
+export type WorldNodeOptions = Omit<NodeOptions & NodeExtension, "transport"> & {
   /** @default a process of its own */
   readonly process?: Process;
 };

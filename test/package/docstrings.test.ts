@@ -14,6 +14,8 @@ const PREAMBLE = `import { type ChildFailure, type Commands, contract, createNod
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { barriers, elections, guardRequests, guardTransaction, hosting, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
 import { raftLog, raftOperator } from "fractal-tree/raft";
+import { prometheusMetrics } from "fractal-tree/prometheus";
+import { openTelemetryMetrics, openTelemetryTraces } from "fractal-tree/opentelemetry";
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";

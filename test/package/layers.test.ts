@@ -16,7 +16,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
-  entries: ["raft", "observe", "workflows", "testing"],
+  entries: ["telemetry", "raft", "observe", "workflows", "testing"],
   testing: ["testing/simulation"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
@@ -44,6 +44,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "services/client": ["services/host"],
   "services/host": ["log", "node"],
   raft: ["log"],
+  telemetry: ["services"],
   log: ["transport"],
   node: ["node/ending", "node/heartbeat", "node/caller", "watch"],
   "node/ending": ["node/owned-children", "node/parent"],

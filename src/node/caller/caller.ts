@@ -15,6 +15,7 @@ import type { Requests } from "../routing/requests.js";
 import type { Destination, Way } from "../routing/way.js";
 import { Dispatch, type DispatchPort, type DispatchTaker } from "./dispatch.js";
 import { completionsNeeded, type FanOutCalls, runFanOut } from "./fan-out.js";
+import { measureFanOut } from "./measured-calls.js";
 import {
   FAN_OUT_OPTIONS,
   isLoop,
@@ -113,11 +114,13 @@ export class Caller implements DispatchPort {
     if (targets !== "*") for (const target of targets) assertPath("targets", target);
     const plan = { name, path: this.core.path, needed, signal: options.signal };
     const isRefused = isLoop(this.core, call);
-    if (targets === "*" && !isRefused && this.#canBroadcast(call, links)) {
-      return runFanOut({ ...plan, targets: links.length, ...this.#broadcast(call, links) });
-    }
-    const paths = targets === "*" ? links.map(({ id }) => id) : [...new Set(targets)];
-    return runFanOut({ ...plan, targets: paths.length, ...this.#each(call, paths, isRefused ? [] : links) });
+    return measureFanOut<Output>(this.core, call, (content) => {
+      if (targets === "*" && !isRefused && this.#canBroadcast(call, links)) {
+        return runFanOut({ ...plan, targets: links.length, ...this.#broadcast(content, links) });
+      }
+      const paths = targets === "*" ? links.map(({ id }) => id) : [...new Set(targets)];
+      return runFanOut({ ...plan, targets: paths.length, ...this.#each(content, paths, isRefused ? [] : links) });
+    });
   }
 
   request<Output>(

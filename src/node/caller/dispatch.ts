@@ -10,6 +10,8 @@ import { decodePayload } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
+import type { Measured } from "../options/instruments.js";
+import { beginCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
 import type { Way } from "../routing/way.js";
 import type { Retries, Waiting } from "./retries.js";
@@ -58,6 +60,7 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
   readonly #port: DispatchPort;
   /** Among which it counts. */
   readonly #ownCalls: OwnCalls;
+  readonly #measured: Measured | undefined;
   #isDone = false;
   /** Times that it was sent. */
   attempts = 0;
@@ -78,7 +81,9 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
     this.id = id;
     this.path = path;
     this.#port = port;
-    this.content = content;
+    if (port.core.options.telemetry !== null && content.isMeasured !== true)
+      this.#measured = beginCall(port.core, "call", content, path === "" ? "" : port.addressOf(path));
+    this.content = withHeaders(port.core, content, path, this.#measured);
     this.#taker = taker;
     this.#ownCalls = port.core.ownCalls;
     this.#ownCalls.underWay++;
@@ -226,10 +231,12 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
     } catch {
       return this.#fail(uncompleted("failed", "RESULT_NOT_SENDABLE", "garbled result"), "failed");
     }
+    this.#measured?.settle(outcome);
     this.#taker.completed(value, this);
   }
 
   #fail(outcome: Outcome, status: Uncompleted): void {
+    this.#measured?.settle(outcome);
     this.#taker.uncompleted(status, this.#toError(outcome, status), this);
   }
 

@@ -31,6 +31,8 @@ export interface PreparedCall extends CallContent {
   /** Rather than being refused. */
   readonly waitsForRoom: boolean;
   readonly onProgress: ((value: unknown) => void) | null;
+  /** Telemetry has heard of the fan-out that it is part of. */
+  readonly isMeasured?: true;
 }
 
 export type Uncompleted = Exclude<CommandStatus, "completed">;
@@ -123,9 +125,16 @@ function resolveRetry(options: CommandOptions, idempotent: boolean): RetryOption
 /** What a call takes besides its input and headers, bytes, at most. */
 const CALL_OVERHEAD_BYTES = 1_024;
 
-function assertSize(core: NodeCore, { input, meta }: PreparedCall, target: string): void {
+function assertSize(core: NodeCore, call: PreparedCall, target: string): void {
+  if (fits(core, call, target)) return;
+  throw new PayloadTooLargeError(bytesOf(call, target), core.maxBodyBytes() - CALL_OVERHEAD_BYTES);
+}
+
+export function fits(core: NodeCore, call: PreparedCall, target: string): boolean {
+  return bytesOf(call, target) <= core.maxBodyBytes() - CALL_OVERHEAD_BYTES;
+}
+
+function bytesOf({ input, meta }: PreparedCall, target: string): number {
   const headers = meta === null ? "" : JSON.stringify(meta);
-  const bytes = input.length + 3 * (headers.length + target.length);
-  const maxBytes = core.maxBodyBytes() - CALL_OVERHEAD_BYTES;
-  if (bytes > maxBytes) throw new PayloadTooLargeError(bytes, maxBytes);
+  return input.length + 3 * (headers.length + target.length);
 }

@@ -26,6 +26,7 @@ import type { Clock } from "../../time/clock.js";
 import type { NodeCore } from "../core/core.js";
 import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
+import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "./guarded-signal.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
@@ -72,6 +73,9 @@ class Entry implements Invocation {
   readonly deadlineAtMs: number;
   sink: CallSink;
   state: "new" | "queued" | "running" | "ended" = "new";
+  /** Null unless it had to wait. */
+  queuedAtMs: number | null = null;
+  measured: Measured | undefined;
   readonly #core: NodeCore;
   /** Made when the handler asks for its signal: most never do. */
   #controller: AbortController | null = null;
@@ -92,7 +96,7 @@ class Entry implements Invocation {
   }
 
   get meta(): Meta | null {
-    return this.call.meta;
+    return this.measured?.meta ?? this.call.meta;
   }
 
   get origin(): Origin | null {
@@ -116,6 +120,22 @@ class Entry implements Invocation {
   progress(value: unknown): void {
     const bytes = encodePayload(value, "progress");
     if (this.state === "running") this.sink.progress(bytes, this.id);
+  }
+
+  /** Calls the handler. */
+  invoke(environment: HandlerEnvironment): unknown {
+    if (this.#core.options.telemetry !== null) this.measured = this.#measure();
+    const input = decodeInput(this.call.input);
+    if (this.measured === undefined) return this.handler(input, this, environment);
+    return this.measured.run(this.handler.bind(null, input, this, environment));
+  }
+
+  #measure(): Measured | undefined {
+    const { options, path, commander } = this.#core;
+    const { name, meta, origin } = this.call;
+    const about = (origin === null ? commander : origin.caller) ?? "";
+    const queuedMs = this.queuedAtMs === null ? 0 : this.#core.now() - this.queuedAtMs;
+    return options.telemetry?.begin({ kind: "handler", name, path, about, meta, queuedMs });
   }
 
   abort(why: string): void {
@@ -212,7 +232,7 @@ export class Executor implements AlarmPort {
     const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
     const entry = new Entry(id, call, accepted, this.#core);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
-    else this.#enqueue(entry);
+    else this.#enqueue(entry, nowMs);
   }
 
   /** Answers a call that is known already: now, or when it ends. Returns whether it is. */
@@ -345,7 +365,8 @@ export class Executor implements AlarmPort {
     }
   }
 
-  #enqueue(entry: Entry): void {
+  #enqueue(entry: Entry, nowMs: number): void {
+    entry.queuedAtMs = nowMs;
     entry.state = "queued";
     this.#keep(entry);
     if (this.#queue === NO_CALLS) this.#queue = new Registry();
@@ -365,7 +386,7 @@ export class Executor implements AlarmPort {
     if (entry.state === "new") this.#starting = entry;
     entry.state = "running";
     try {
-      const result = entry.handler(decodeInput(entry.call.input), entry, this.#port);
+      const result = entry.invoke(this.#port);
       if (isThenable(result)) this.#goOn(entry, result);
       else this.#finish(entry, this.#encodeResult(entry, result));
     } catch (error) {
@@ -446,6 +467,7 @@ export class Executor implements AlarmPort {
     else this.#calls.delete(entry.id);
     if (outcome.status !== "notStarted") this.#known.ended(entry.id, outcome);
     this.#port.progressed();
+    entry.measured?.settle(outcome);
     entry.sink.settle(outcome, entry.id);
     if (ABORTING.has(outcome.status)) entry.abort(outcome.message);
     if (this.#queue.size > 0) this.#pump();

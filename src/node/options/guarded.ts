@@ -3,20 +3,11 @@
  * nothing had happened, and a warning of the process tells what did.
  */
 import type { InspectionEvent } from "xstate";
-import { callUser, type Complain, surface } from "../../mishaps.js";
+import { callUser, surfaceOnce } from "../../mishaps.js";
 import type { Random } from "../../time/clock.js";
 import type { Inspect, Logger } from "./options.js";
 
 type Level = "debug" | "info" | "warn" | "error";
-
-/** Tells of what fails once: it may do so each time. */
-function surfaceOnce(where: string): Complain {
-  let isToldOf = false;
-  return (thrown) => {
-    if (!isToldOf) surface(thrown, where);
-    isToldOf = true;
-  };
-}
 
 export class GuardedLogger implements Logger {
   readonly #logger: Logger;

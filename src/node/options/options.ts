@@ -8,6 +8,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { Transport } from "../../transport/transport.js";
 import type { ChildSpec, ResolvedChildSpec, ResolvedSupervision, SupervisionOptions } from "./child-options.js";
 import type { Commands } from "./commands.js";
+import type { Instruments } from "./instruments.js";
 
 /** What a node does with accepted work while it has no parent. */
 export type OrphanPolicy =
@@ -183,6 +184,7 @@ export interface ResolvedNodeOptions {
   readonly handoverMs: number;
   readonly epochStore: EpochStore | null;
   readonly logger: Logger | null;
+  readonly telemetry: Instruments | null;
   readonly inspect: Inspect | null;
   readonly clock: Clock;
   readonly random: Random;

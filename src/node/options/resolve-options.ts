@@ -24,10 +24,11 @@ import { assertProgress, resolveChildSpec, resolveSupervision } from "./child-op
 import { assertCommands } from "./commands.js";
 import { NODE_DEFAULTS } from "./defaults.js";
 import { GuardedLogger, guardedInspect, guardedRandom } from "./guarded.js";
+import { resolveTelemetry } from "./instruments.js";
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
 
-const OPTION_NAMES: readonly (keyof NodeOptions | "extend")[] = [
+const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry")[] = [
   "path",
   "transport",
   "children",
@@ -60,6 +61,7 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend")[] = [
   "epochStore",
   "extend",
   "logger",
+  "telemetry",
   "inspect",
   "clock",
   "random",
@@ -81,7 +83,7 @@ export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
   return shared ?? resolveAnew(options);
 }
 
-function resolveAnew(options: NodeOptions): ResolvedNodeOptions {
+function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): ResolvedNodeOptions {
   const { transport, clock = realClock, random = Math.random } = options;
   assertTransport(transport);
   assertCommands("commands", options.commands ?? {});
@@ -100,6 +102,7 @@ function resolveAnew(options: NodeOptions): ResolvedNodeOptions {
     onOrphaned: oneOf("onOrphaned", options.onOrphaned ?? NODE_DEFAULTS.onOrphaned, ["continue", "pause", "stop"]),
     epochStore: options.epochStore ? withMethods("epochStore", options.epochStore, ["next"]) : null,
     logger: options.logger ? new GuardedLogger(withMethods("logger", options.logger, LOGGER_METHODS)) : null,
+    telemetry: resolveTelemetry(options.telemetry, clock),
     inspect: options.inspect ? guardedInspect(options.inspect) : null,
     clock: steadyClock(withMethods("clock", clock, CLOCK_METHODS)),
     random: guardedRandom(callable("random", random)),

@@ -22,7 +22,7 @@ import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { setOwnHost } from "./own-host.js";
 
 /** Options of a root that hosts services. */
-export type Hosting = Required<Pick<NodeOptions, "epochStore"> & NodeExtension>;
+export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
 
 /**
  * Has a root host the services of its tree: locks, barriers, elections, a store, tasks and workstreams. The state is in the log.

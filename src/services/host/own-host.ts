@@ -12,6 +12,10 @@ export function setOwnHost(node: Node, handlers: Handlers | null): void {
   else hosts.set(node, handlers);
 }
 
+export function hasOwnHost(node: Node): boolean {
+  return hosts.has(node);
+}
+
 /** As a call of the node to itself, with copies both ways; null if it has no host that is open. */
 export function askOwnHost(node: Node, command: string, input: unknown): Promise<unknown> | null {
   const handler = hosts.get(node)?.[command.slice(command.lastIndexOf(".") + 1)];

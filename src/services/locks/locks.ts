@@ -8,6 +8,8 @@ import type {
   WantedLock,
 } from "../../../machines/locks/requests.js";
 import { WaitTimeoutError } from "../../errors.js";
+import type { Activity } from "../../node/options/activity.js";
+import { instrumentsOf } from "../../node/options/instruments.js";
 import { delay, known, positiveInteger } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
@@ -87,7 +89,8 @@ class LocksOfNode implements Locks {
     known("options", options, ["mode", "timeoutMs", "signal", "owner"]);
     const { timeoutMs } = options;
     if (timeoutMs !== undefined) delay("timeoutMs", timeoutMs);
-    return (await this.#acquire(what, options, false)) as HeldLock;
+    const acquire = (): Promise<HeldLock> => this.#acquire(what, options, false) as Promise<HeldLock>;
+    return await (instrumentsOf(this.#client.node)?.around(this.#activityOf(what, options), acquire) ?? acquire());
   }
 
   async tryAcquire(what: Lockable, options: Omit<AcquireOptions, "timeoutMs"> = {}): Promise<HeldLock | null> {
@@ -111,6 +114,11 @@ class LocksOfNode implements Locks {
   ): Promise<Extract<LockAnswer, { readonly type: Type }>> {
     const outcome = await this.#client.ask({ service: LOCKS, request });
     return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
+  }
+
+  #activityOf(what: Lockable, { mode = "write" }: AcquireOptions): Activity {
+    const names = wantedLocks(what, mode).map(({ name }) => name);
+    return { kind: "lock", name: mode, path: this.#client.node.path, about: names.join(", "), meta: null };
   }
 
   async #acquire(what: Lockable, options: AcquireOptions, isTry: boolean): Promise<HeldLock | null> {

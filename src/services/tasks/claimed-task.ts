@@ -3,7 +3,10 @@ import type { TaskError } from "../../../machines/tasks/descriptions.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import { TaskRevokedError } from "../../errors.js";
 import { codeOf, propertyOf, toError } from "../../mishaps.js";
+import type { ActivityEnd } from "../../node/options/activity.js";
+import type { Measured } from "../../node/options/instruments.js";
 import { flag, known, record } from "../../option-checks.js";
+import type { Meta } from "../../protocol/messages.js";
 import type { BoardLine } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
@@ -15,6 +18,8 @@ export interface RunningTask<Input = unknown> {
   readonly id: string;
   readonly type: string;
   readonly input: Input;
+  /** The headers with which the task was created, and those that telemetry has added; null for none. */
+  readonly meta: Meta | null;
   /** 1 for the first; attempts that ended with their worker are not counted. */
   readonly attempt: number;
   /** The fencing token of this attempt: larger than that of all before, also of other tasks. */
@@ -66,6 +71,7 @@ export class Claim implements ClaimedTask {
   readonly #unuse: () => void;
   /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
   #abort: AbortController | null = null;
+  #measured: Measured | undefined;
   #blockers = 0;
   #progress: { readonly value: unknown } | null = null;
   #telling: Promise<void> | null = null;
@@ -89,6 +95,10 @@ export class Claim implements ClaimedTask {
     return (this.#abort ??= new AbortController()).signal;
   }
 
+  get meta(): Meta | null {
+    return this.#measured?.meta ?? this.#port.assignment.meta ?? null;
+  }
+
   get isAborted(): boolean {
     return this.#abort?.signal.aborted === true;
   }
@@ -107,12 +117,23 @@ export class Claim implements ClaimedTask {
     try {
       if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
-      if (line.lease.state !== "lost" && !this.isAborted) return true;
+      if (line.lease.state !== "lost" && !this.isAborted) return this.#begin();
     } catch (error) {
       unlessOver(error);
     }
     await this.giveBack();
     return false;
+  }
+
+  #begin(): true {
+    const { instruments, path } = this.#port.crew.board;
+    const { type: name, id: about, attempt, meta = null, queuedMs = 0 } = this.#port.assignment;
+    this.#measured = instruments?.begin({ kind: "task", name, path, about, meta, queuedMs, attempt });
+    return true;
+  }
+
+  run(handler: (task: RunningTask) => unknown): unknown {
+    return this.#measured === undefined ? handler(this) : this.#measured.run(() => handler(this));
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */
@@ -163,6 +184,7 @@ export class Claim implements ClaimedTask {
     if (this.#progress !== null) this.#sendProgress().catch(unlessOver);
     try {
       const { type } = await this.#port.line.propose(closing);
+      if (type !== "claim.void") this.#measured?.end(endOf(closing));
       this.#end();
       return type !== "claim.void";
     } catch (error) {
@@ -172,6 +194,7 @@ export class Claim implements ClaimedTask {
   }
 
   #end(): void {
+    this.#measured?.end({ status: "revoked" });
     if (!this.#port.crew.claims.delete(this.token)) return;
     this.#unuse();
     this.#port.owner.closed();
@@ -192,6 +215,11 @@ export class Claim implements ClaimedTask {
     this.#progress = null;
     return this.#port.line.propose({ type: "task.progress", token: this.token, progress });
   }
+}
+
+function endOf(closing: Closing): ActivityEnd {
+  if (closing.type !== "task.fail") return { status: closing.type === "task.complete" ? "completed" : "released" };
+  return { status: "failed", code: closing.error.code ?? "", message: closing.error.message };
 }
 
 function toTaskError(thrown: unknown): TaskError {

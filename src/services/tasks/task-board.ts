@@ -1,6 +1,7 @@
 /** How the parts of `tasks` reach the board, from one lease to the next. */
 import type { Assignment, RequestOf, TaskAnswer, TaskNotice, TaskRequest } from "../../../machines/tasks/requests.js";
 import { codeOf, surface } from "../../mishaps.js";
+import { type Instruments, instrumentsOf } from "../../node/options/instruments.js";
 import type { Clock } from "../../time/clock.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
@@ -13,6 +14,7 @@ export class RemoteBoard {
   readonly clock: Clock;
   /** Of this node. */
   readonly path: string;
+  readonly instruments: Instruments | undefined;
   readonly #client: ServiceClient;
   readonly #listener: Listener;
   #line: BoardLine | null = null;
@@ -22,6 +24,7 @@ export class RemoteBoard {
     this.#listener = listener;
     this.clock = client.node.clock;
     this.path = client.node.path;
+    this.instruments = instrumentsOf(client.node);
     // The board tells only leases that it has heard of, and a client hears only for its latest.
     client.listen(TASKS, (notice) => listener(this.#line as BoardLine, notice as TaskNotice));
   }

@@ -1,6 +1,7 @@
 /** What users say of tasks and workers, checked. */
 import type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../../../machines/tasks/fitting.js";
 import {
+  INLINE_BYTES_MAX,
   TASK_NAME_LENGTH_MAX,
   type TaskLimit,
   type TaskWish,
@@ -8,6 +9,8 @@ import {
 } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../errors.js";
 import { callable, delay, delayOrNone, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { isMeta } from "../../protocol/fields.js";
+import type { Meta } from "../../protocol/messages.js";
 import { packValue } from "./task-values.js";
 
 export interface WorkOptions {
@@ -28,6 +31,8 @@ export interface TaskOptions {
   readonly type: string;
   /** What the handler gets: plain data. Of more than 64 KB hand over a name under which it is found. */
   readonly input?: unknown;
+  /** Headers for the handler, for example a traceparent: at most 32 texts, of 1,024 characters in all. @default none */
+  readonly meta?: Meta;
   /** Names it: another one with this id is the same task. @default a new one */
   readonly id?: string;
   /** As `id`, for keys that come from elsewhere: whoever creates it again gets the one that is there. */
@@ -63,6 +68,7 @@ type Checks = {
 const TASK_CHECKS: Checks = {
   type: taskName,
   input: packValue,
+  meta: toMeta,
   id: taskName,
   idempotencyKey: taskName,
   needs: toNeeds,
@@ -120,6 +126,16 @@ export function taskName(option: string, name: string): string {
   const isText = typeof name === "string" && name !== "" && name.length <= TASK_NAME_LENGTH_MAX;
   if (isText && !name.includes("\n") && name.isWellFormed()) return name;
   throw new InvalidOptionError(option, name, `a text of 1 to ${TASK_NAME_LENGTH_MAX} characters without a line break`);
+}
+
+/** Headers travel in the notice to the worker. */
+export function fitsTask(meta: Meta): boolean {
+  return Object.entries(meta).flat().join("").length <= INLINE_BYTES_MAX;
+}
+
+function toMeta(option: string, meta: Meta): Meta {
+  if (isMeta(meta) && fitsTask(meta)) return { ...meta };
+  throw new InvalidOptionError(option, meta, `a map of at most 32 texts, of ${INLINE_BYTES_MAX} characters in all`);
 }
 
 function toPriority(option: string, priority: number): number {

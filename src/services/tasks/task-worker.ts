@@ -72,7 +72,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   constructor(crew: Crew, wish: WorkerWish, handlers: Readonly<Record<string, TaskHandler>>) {
     this.id = wish.worker;
     this.#crew = crew;
-    this.#wish = wish;
+    this.#wish = crew.board.instruments === undefined ? wish : { ...wish, isMeasured: true };
     this.#handlers = handlers;
   }
 
@@ -225,7 +225,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (!(await claim.prepare())) return;
     let how = {};
     try {
-      const result: unknown = await handler(claim);
+      const result: unknown = await claim.run(handler);
       // A result that cannot travel would be the same next time.
       how = { isFinal: true };
       await claim.complete(result);

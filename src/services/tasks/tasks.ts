@@ -17,7 +17,7 @@ import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { RemoteBoard } from "./task-board.js";
 import { Crew } from "./task-crew.js";
-import { taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
+import { fitsTask, taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
 import { packValue, shortText, unpackValue } from "./task-values.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
@@ -234,8 +234,17 @@ class TasksOfNode implements Tasks {
     else for (const each of notice.notices) this.#told(line, each);
   }
 
-  /** Named by the client, the same task is created once, whatever becomes of its lease. */
   #create(wish: TaskWish): Promise<Task> {
+    const { instruments, path } = this.#board;
+    if (instruments === undefined) return this.#propose(wish);
+    const activity = { kind: "taskCreation", name: wish.type, path, about: wish.id, meta: wish.meta ?? null } as const;
+    return instruments.around(activity, (meta) =>
+      this.#propose(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish),
+    );
+  }
+
+  /** Named by the client, the same task is created once, whatever becomes of its lease. */
+  #propose(wish: TaskWish): Promise<Task> {
     let task = wish;
     return this.#board.withLine(async (line) => {
       if (task.id === "") task = { ...wish, id: `${line.lease.name}.${++this.#created}` };

@@ -6,6 +6,8 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { CommandError, ExecutionError, TaskFailedError } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { Node } from "../../node/node.js";
+import type { Meta } from "../../protocol/messages.js";
+import { fitsTask } from "../../services/tasks/task-options.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { shortText } from "../definition/json.js";
 import { stepsContract, taskTypeOf } from "./agents.js";
@@ -31,9 +33,15 @@ const ABSENT: ReadonlySet<string> = new Set([
   "NODE_ENDED",
 ]);
 
-export async function runAtNode(node: Node, attempt: Attempt): Promise<AttemptOutcome> {
+export async function runAtNode(node: Node, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const onProgress = (value: unknown): void => report(attempt, value);
-  const options = { timeoutMs: CALL_MS, signal: attempt.signal, onOverload: "wait", onProgress } as const;
+  const options = {
+    timeoutMs: CALL_MS,
+    signal: attempt.signal,
+    onOverload: "wait",
+    onProgress,
+    ...(meta !== null && { meta }),
+  } as const;
   try {
     return readAnswer(
       attempt,
@@ -45,7 +53,7 @@ export async function runAtNode(node: Node, attempt: Attempt): Promise<AttemptOu
   }
 }
 
-export async function runAsTask(node: Node, attempt: Attempt): Promise<AttemptOutcome> {
+export async function runAsTask(node: Node, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const {
     id,
     assignment: { step },
@@ -60,6 +68,7 @@ export async function runAsTask(node: Node, attempt: Attempt): Promise<AttemptOu
       needs: step.needs ?? [],
       priority,
       attempts: 1,
+      ...(meta !== null && fitsTask(meta) && { meta }),
     };
     const { obstacle, result } = await (attempt.creation = tasks(node).create(wish));
     if (obstacle !== null)

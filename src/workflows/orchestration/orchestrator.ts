@@ -8,7 +8,9 @@ import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../mishaps.js";
 import type { Node } from "../../node/node.js";
+import { instrumentsOf } from "../../node/options/instruments.js";
 import type { WaitOptions } from "../../node/wait.js";
+import type { Meta } from "../../protocol/messages.js";
 import { Patience } from "../../services/client/patience.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -16,6 +18,7 @@ import type { Clock } from "../../time/clock.js";
 import { checkExecutors } from "../execution/agents.js";
 import type { Attempt } from "../execution/attempt.js";
 import { execute, type Executor } from "../execution/executor.js";
+import { endOfStep, stepActivity } from "../execution/measured-steps.js";
 import { type Children, runAsChild, runAsTask, runAtNode } from "../execution/remote.js";
 import { sleep, wallMs } from "../execution/waiting.js";
 import type { StateManager } from "../state/state-manager.js";
@@ -140,10 +143,17 @@ export class Orchestrator implements DriverPort, Children {
     return able[Math.floor(this.rules.random() * able.length)]?.id;
   }
 
-  perform(attempt: Attempt, { vertex: { kind, type } }: Step): Promise<AttemptOutcome> {
+  perform(attempt: Attempt, step: Step): Promise<AttemptOutcome> {
+    const instruments = instrumentsOf(this.node);
+    if (instruments === undefined) return this.#perform(attempt, step, null);
+    const activity = stepActivity(this.node.path, attempt.assignment);
+    return instruments.around(activity, (meta) => this.#perform(attempt, step, meta), endOfStep);
+  }
+
+  #perform(attempt: Attempt, { vertex: { kind, type } }: Step, meta: Meta | null): Promise<AttemptOutcome> {
     if (kind === "local") return execute(this.#executors.get(type) as Executor, attempt.assignment, attempt);
-    if (kind === "node") return runAtNode(this.node, attempt);
-    return kind === "task" ? runAsTask(this.node, attempt) : runAsChild(this.node, attempt, this);
+    if (kind === "node") return runAtNode(this.node, attempt, meta);
+    return kind === "task" ? runAsTask(this.node, attempt, meta) : runAsChild(this.node, attempt, this);
   }
 
   async startChild(attempt: Attempt): Promise<void> {

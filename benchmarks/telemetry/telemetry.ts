@@ -1,0 +1,43 @@
+/** Commands to another process over NATS, with telemetry at both ends. Each variant has its two processes to itself. */
+import { startNatsServer } from "../../test/support/nats-server.js";
+import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
+import { forkProgram, together } from "../child-process.js";
+import { CONTEXT, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
+
+const load = { label: "128 in flight", inFlight: 128, isStaggered: false };
+const RATE = `${load.label}, rate`;
+const GOAL: Goal = { of: "ratio", is: ">=", limit: 0.95 };
+
+export const telemetry: Bench = {
+  name: "telemetry",
+  question: "What do traces and metrics cost a command whose handler does nothing?",
+  runs: 13,
+  warmUps: 4,
+  baseline: NONE,
+  comparedWith: { [SAMPLED_IN_CONTEXT]: CONTEXT },
+  goals: { [`${SAMPLED}, ${RATE}`]: GOAL, [`${SAMPLED_IN_CONTEXT}, ${RATE}`]: GOAL },
+  chart: [RATE],
+  notes: [
+    "Spans go through OpenTelemetry's SDK and its batch processor to an exporter that drops them.",
+    "`context manager`: the SDK's AsyncLocalStorage is in use, which on Node 20 slows every promise of the process.",
+  ],
+  stage,
+};
+
+async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+  await using server = await startNatsServer();
+  const module = new URL("telemetry-process.ts", import.meta.url);
+  const pairs = Object.keys(VARIANTS).map((variant, place) => {
+    const fork = (path: string) => forkProgram(module, { servers: server.url, tree: `t${place}`, variant, path });
+    return { variant, caller: fork("bench"), worker: fork("bench.worker") };
+  });
+  const programs = pairs.flatMap(({ caller, worker }) => [caller, worker]);
+  await using _ = together(...programs);
+  await Promise.all(programs.map((program) => program.message()));
+  await measure(
+    pairs.map(({ variant, caller }) => ({
+      variant,
+      measure: async () => ((await caller.ask({ load, operations })) as Reading[]).filter((each) => each.case === RATE),
+    })),
+  );
+}

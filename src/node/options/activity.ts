@@ -1,0 +1,63 @@
+/** What `telemetry` hears of work: each activity begins once and ends once. */
+import type { Meta } from "../../protocol/messages.js";
+
+export type ActivityKind =
+  /** A command, request or call at its caller, with all its retries. */
+  | "call"
+  /** A fan-out as a whole, at its caller. */
+  | "fanOut"
+  /** A handler that answers a call, from its start until the answer. */
+  | "handler"
+  /** The creation of a task, until the board has it. */
+  | "taskCreation"
+  /** One attempt at a task, at its worker. */
+  | "task"
+  /** The creation of a workflow's run, until it is stored. */
+  | "runCreation"
+  /** One attempt at a step of a workflow, at the orchestrator. */
+  | "step"
+  /** The wait for locks. */
+  | "lock";
+
+/** Work that begins. */
+export interface Activity {
+  readonly kind: ActivityKind;
+  /** The command, the type of the task or step, the workflow's name or the lock's mode. The package's own commands begin with `ft-` or `ft.`. */
+  readonly name: string;
+  /** The node or client at which it happens. */
+  readonly path: string;
+  /** What it is about: the target of a call, the caller of a handler, the id of a task, run or step, the names of locks. Empty if unknown. */
+  readonly about: string;
+  /** The headers that came with the work, or that its caller gave: where a trace is continued from. */
+  readonly meta: Meta | null;
+  /** How long a handler or a task has waited for its turn, milliseconds. */
+  readonly queuedMs?: number;
+  /** Of a task or a step: 1 for the first. */
+  readonly attempt?: number;
+  /** Of a call or a fan-out: how many calls have led to it, each through the context of a handler. */
+  readonly hops?: number;
+}
+
+/** How an activity has ended. */
+export interface ActivityEnd {
+  /** `completed`, `failed`, or one of a few other words, such as the status of a call. */
+  readonly status: string;
+  /** Of the error; empty or absent without one. */
+  readonly code?: string;
+  readonly message?: string;
+}
+
+/** What a telemetry does about one activity. */
+export interface Measurement {
+  /** Headers to add to whatever follows from the activity, such as a `traceparent`. They are left out where they do not fit. */
+  readonly meta?: Meta;
+  /** Calls `work`, the user's handler or executor, at once: the place to enter an asynchronous context. */
+  run?(work: () => void): void;
+  /** Called once. The duration is by the node's clock, milliseconds. */
+  end?(end: ActivityEnd, durationMs: number): void;
+}
+
+export interface ActivityListener {
+  /** Work begins. Return nothing to hear no more of it. */
+  begin?(activity: Activity): Measurement | undefined;
+}

@@ -1,0 +1,63 @@
+/** Every metric. Names and labels are public: boards and alerts depend on them. */
+
+export interface Metric {
+  readonly type: "counter" | "gauge" | "histogram";
+  /** In OpenTelemetry's spelling. */
+  readonly unit: "s" | "By" | "";
+  /** `node` and `name` come from users and are bounded by `seriesMax`; the others have a few fixed values. */
+  readonly labels: readonly string[];
+  readonly help: string;
+}
+
+const metric =
+  (type: Metric["type"], unit: Metric["unit"] = "") =>
+  (help: string, ...labels: readonly string[]): Metric => ({ type, unit, help, labels: ["node", ...labels] });
+
+const [timing, counter, gauge] = [metric("histogram", "s"), metric("counter"), metric("gauge")];
+
+export const METRICS = {
+  "call.duration": timing("Calls at their caller, retries included.", "name", "status"),
+  "fan_out.duration": timing("Fan-outs until their last outcome.", "name", "status"),
+  "handler.duration": timing("Handlers from their start until their answer.", "name", "status"),
+  "handler.wait": timing("How long calls were queued before their handler started.", "name"),
+  "task.duration": timing("Attempts at tasks.", "name", "status"),
+  "task.wait": timing("How long tasks that were due waited for a worker.", "name"),
+  "step.duration": timing("Attempts at steps of workflows.", "name", "status"),
+  "lock.wait": timing("How long locks were waited for; the name is the mode.", "name", "status"),
+  restarts: counter("Restarts of children that a supervisor has decided."),
+  escalations: counter("Times that a supervisor has given up on a child and failed."),
+  child_deaths: counter("Children that were declared dead."),
+  state_changes: counter("States that nodes have entered.", "state"),
+  nodes: gauge("Nodes in this process.", "state"),
+  "nodes.disconnected": gauge("Nodes in this process whose transport is down."),
+  "handlers.running": gauge("Handlers that run."),
+  "handlers.queued": gauge("Calls that wait for a handler."),
+  "root.nodes": gauge("Nodes of the whole tree, as its root knows it."),
+  "root.available_nodes": gauge("Nodes of the whole tree that can work."),
+  "root.epoch": gauge("Epoch of the root: it changes with each takeover."),
+  "host.up": gauge("1 if the host of services answers, 0 if it cannot write its log."),
+  tasks: gauge("Tasks on the board.", "state"),
+  "tasks.unrunnable": gauge("Tasks that no registered worker can run."),
+  "tasks.longest_wait": metric("gauge", "s")("How long the oldest waiting task has waited."),
+  workers: gauge("Workers that are registered at the board."),
+  "workers.slots": gauge("Slots of all workers."),
+  "workers.used_slots": gauge("Slots in use."),
+  "store.keys": gauge("Keys in the store."),
+  "store.size": metric("gauge", "By")("What the latest values in the store take."),
+} as const;
+
+export type MetricName = keyof typeof METRICS;
+
+export const METRIC_NAMES = Object.keys(METRICS) as readonly MetricName[];
+
+const UNIT_SUFFIXES = { s: "_seconds", By: "_bytes", "": "" } as const;
+
+export function openTelemetryName(name: MetricName): string {
+  return `fractal_tree.${name}`;
+}
+
+/** By the rules with which OpenTelemetry's names are translated, so that one board fits both. */
+export function prometheusName(name: MetricName): string {
+  const { type, unit } = METRICS[name];
+  return `${openTelemetryName(name).replaceAll(".", "_")}${UNIT_SUFFIXES[unit]}${type === "counter" ? "_total" : ""}`;
+}

@@ -1,0 +1,38 @@
+/** Runs and steps as `telemetry` hears of them. The context of a trace is kept in the `context` of the run. */
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import type { Values } from "../../../machines/workflows/records.js";
+import type { Activity, ActivityEnd } from "../../node/options/activity.js";
+import type { Meta } from "../../protocol/messages.js";
+import type { Assignment } from "./executor.js";
+
+/** Those of W3C. All else in the context of a run is the user's own data. */
+const HEADERS: ReadonlySet<string> = new Set(["traceparent", "tracestate", "baggage"]);
+
+export function headersIn(context: Values): Meta | null {
+  const headers = Object.entries(context).filter(
+    (entry): entry is [string, string] =>
+      HEADERS.has(entry[0]) && typeof entry[1] === "string" && entry[1].isWellFormed(),
+  );
+  return headers.length === 0 ? null : Object.fromEntries(headers);
+}
+
+interface NewRun {
+  readonly id: string;
+  readonly workflow: { readonly name?: string };
+  readonly context?: Values;
+}
+
+export function runActivity(path: string, { id, workflow, context = {} }: NewRun): Activity {
+  return { kind: "runCreation", name: workflow.name ?? "workflow", path, about: id, meta: headersIn(context) };
+}
+
+export function stepActivity(path: string, { runId, stepId, step, attempt, workflowContext }: Assignment): Activity {
+  const meta = headersIn(workflowContext);
+  return { kind: "step", name: step.type ?? step.id, path, about: `${runId}/${stepId}`, meta, attempt };
+}
+
+export function endOfStep(outcome: AttemptOutcome): ActivityEnd {
+  const { status } = outcome;
+  if ("error" in outcome) return { status, code: outcome.error.code ?? "", message: outcome.error.message };
+  return "reason" in outcome ? { status, message: outcome.reason } : { status };
+}

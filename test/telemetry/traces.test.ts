@@ -1,0 +1,139 @@
+/** Traces as OpenTelemetry's own SDK records them. */
+import { context, propagation, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
+import {
+  InMemorySpanExporter,
+  NodeTracerProvider,
+  type ReadableSpan,
+  SimpleSpanProcessor,
+} from "@opentelemetry/sdk-trace-node";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type Commands, createNode } from "../../src/index.js";
+import { connectNats } from "../../src/nats.js";
+import { openTelemetryTraces } from "../../src/opentelemetry.js";
+import { locks, tasks } from "../../src/services.js";
+import { serveSteps, workflows, workSteps } from "../../src/workflows.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { measuredTree } from "./kit.js";
+
+const exporter = new InMemorySpanExporter();
+
+beforeEach(() => new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register());
+afterEach(() => {
+  for (const global of [context, propagation, trace]) global.disable();
+  exporter.reset();
+  vi.restoreAllMocks();
+});
+
+function within<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
+  return trace.getTracer("user").startActiveSpan(name, (span: Span) => work().finally(() => span.end()));
+}
+
+/** The ways to all spans that have no successor: `>` leads to a child, `~` along a link to another trace. */
+function ways(): readonly string[] {
+  const all = exporter.getFinishedSpans().map(wayTo);
+  return all.filter((way) => !all.some((other) => other.startsWith(`${way} `))).toSorted();
+}
+
+function wayTo(span: ReadableSpan): string {
+  const from = span.parentSpanContext ?? span.links[0]?.context;
+  const before = exporter.getFinishedSpans().find((each) => each.spanContext().spanId === from?.spanId);
+  if (before === undefined) return span.name;
+  return `${wayTo(before)} ${before.spanContext().traceId === span.spanContext().traceId ? ">" : "~"} ${span.name}`;
+}
+
+const query = (): Promise<void> => within("query", async () => {});
+const commands: Commands = {
+  order: (_, { call }) => within("check", () => call("shop.b", "stock")),
+  stock: query,
+  fail: () => Promise.reject(new Error("sold out")),
+  baggage: () => propagation.getActiveBaggage()?.getEntry("tenant")?.value,
+};
+
+test("a trace goes on from node to node, through the user's own spans", async () => {
+  const { world, shop } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.settle(within("GET", () => shop.command("a", "order")));
+  expect(ways()).toEqual(["GET > call order > handle order > check > call stock > handle stock > query"]);
+});
+
+test("without a context manager it goes on through the handler's context", async () => {
+  context.disable();
+  const { world, shop } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.settle(shop.command("a", "order"));
+  expect(ways()).toContain("call order > handle order > call stock > handle stock");
+});
+
+test("W3C headers that the caller gives are continued over NATS, baggage included", async () => {
+  await using server = await startNatsServer();
+  const transport = await connectNats({ servers: server.url, tree: "t" });
+  await using _ = { [Symbol.asyncDispose]: () => transport.close() };
+  await using shop = createNode({ path: "shop", transport, children: [{ id: "a" }], telemetry: openTelemetryTraces() });
+  await using a = createNode({ path: "shop.a", transport, commands, telemetry: openTelemetryTraces() });
+  await Promise.all([shop.start(), a.start(), shop.until("SYNCHRONIZED")]);
+  const traceId = "ab".repeat(16);
+  const meta = { traceparent: `00-${traceId}-${"cd".repeat(8)}-01`, baggage: "tenant=acme" };
+  expect(await shop.command("a", "baggage", null, { meta })).toBe("acme");
+  expect(exporter.getFinishedSpans().map((span) => span.spanContext().traceId)).toEqual([traceId, traceId]);
+  expect(ways()).toEqual(["call baggage > handle baggage"]);
+});
+
+test("a failure marks both ends", async () => {
+  const { world, shop } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.failure(shop.command("a", "fail"));
+  const status = { code: SpanStatusCode.ERROR, message: "sold out" };
+  expect(exporter.getFinishedSpans()).toMatchObject([
+    { status, attributes: { "error.type": "HANDLER_FAILED", "fractal_tree.caller": "shop", "rpc.method": "fail" } },
+    { status, attributes: { "fractal_tree.target": "shop.a" } },
+  ]);
+});
+
+test("a broadcast and a wait for a lock are children, and the package's own calls leave no span", async () => {
+  const { world, shop, a } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.settle(within("GET", () => Promise.all([shop.fanOut("*", "stock").outcomes, locks(a).acquire("x")])));
+  await world.run(20_000);
+  const handled = "GET > fan out stock > handle stock > query";
+  expect(ways()).toEqual([handled, handled, "GET > lock write"]);
+});
+
+test("tasks of one batch each link to their own creation", async () => {
+  const { world, shop, a } = await measuredTree(openTelemetryTraces());
+  await world.settle(tasks(a).work({ mail: query }));
+  const send = (name: string) => within(name, async () => (await tasks(shop).create({ type: "mail" })).result);
+  await world.settle(Promise.all([send("one"), send("two")]));
+  await world.run(10);
+  expect(ways()).toEqual(["one > send mail ~ process mail > query", "two > send mail ~ process mail > query"]);
+});
+
+test("steps link to the start of their run, wherever they are executed", async () => {
+  const { world, shop, a, b } = await measuredTree(openTelemetryTraces({ sampleRatio: 0 }));
+  serveSteps(a, { there: query });
+  await world.settle(workSteps(b, { queued: query }, { capabilities: ["gpu"] }));
+  const steps = [{ id: "here" }, { id: "there", node: "shop.a" }, { id: "queued", needs: ["gpu"] }];
+  const flows = workflows(shop, { executors: { here: query } });
+  await world.settle(within("POST", () => flows.run({ name: "order", steps })));
+  expect(ways()).toEqual([
+    "POST > start order ~ step here > query",
+    "POST > start order ~ step queued > send step:queued ~ process step:queued > query",
+    "POST > start order ~ step there > call steps@1.run > handle steps@1.run > query",
+  ]);
+});
+
+test("a call that is not traced does not slip into the trace of its neighbour in the queue", async () => {
+  const { world, shop } = await measuredTree(openTelemetryTraces({ sampleRatio: 0 }), { commands });
+  const calls = Promise.all([within("GET", () => shop.command("a", "stock")), shop.command("a", "stock")]);
+  // As in a real process, the batch is delivered in a context that is not its own.
+  await within("other", () => world.settle(calls));
+  expect(ways()).toEqual(["GET > call stock > handle stock > query", "other", "query"]);
+});
+
+test("sampleRatio draws once for a whole trace", async () => {
+  const relay: Commands = { first: (_, { call }) => call("shop.b", "second"), second: () => {} };
+  const { world, shop } = await measuredTree(openTelemetryTraces({ sampleRatio: 0.1 }), { commands: relay });
+  const random = vi.spyOn(Math, "random");
+  random.mockReturnValueOnce(0.11).mockReturnValue(0.01);
+  await world.settle(shop.command("a", "first"));
+  expect(ways()).toEqual([]);
+  random.mockReset().mockReturnValueOnce(0.09);
+  await world.settle(shop.command("a", "first"));
+  expect(ways()).toEqual(["call first > handle first > call second > handle second"]);
+  expect(() => openTelemetryTraces({ sampleRatio: 2 })).toThrow("sampleRatio must be a number from 0 to 1, got 2");
+});
