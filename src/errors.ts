@@ -72,6 +72,7 @@ export type CommandErrorCode =
   | "LOOP"
   | "UNAVAILABLE"
   | "NOT_READY"
+  | "NO_MEMBERS"
   | "INVALID_INPUT"
   | "INVALID_RESULT"
   | "CONTRACT_MISMATCH"

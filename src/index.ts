@@ -44,10 +44,21 @@ export { hostMachine } from "./log/host-machine.js";
 export { watchLeader } from "./log/leader.js";
 export { memoryLog } from "./log/memory-log.js";
 export { contract, operation } from "./node/options/contract.js";
+export { healthHandler, serveHealth } from "./node/health.js";
+export { pool } from "./node/pool.js";
+export { memberPath } from "./node/pools/member-path.js";
+export { poolAt } from "./node/pools/pool-at.js";
 export { failureOf } from "./node/options/failures.js";
 export { validated } from "./node/options/commands.js";
 export { createNode } from "./node/create-node.js";
-export { CHILD_DEFAULTS, NODE_DEFAULTS, RETRY_DEFAULTS, SUPERVISION_DEFAULTS } from "./node/options/defaults.js";
+export {
+  CHILD_DEFAULTS,
+  DETECTION_PRESETS,
+  NODE_DEFAULTS,
+  POOL_DEFAULTS,
+  RETRY_DEFAULTS,
+  SUPERVISION_DEFAULTS,
+} from "./node/options/defaults.js";
 export { stopOnSignals } from "./node/signals.js";
 export { watchNode } from "./watch/watch.js";
 export { childProcess } from "./supervision/child-process.js";
@@ -56,6 +67,12 @@ export { runChild } from "./supervision/run-child.js";
 export { workerThread } from "./supervision/worker-thread.js";
 export { memoryTransport } from "./transport/memory.js";
 
+export type { SpareOptions } from "../machines/pools/sparing.js";
+export type { HealthHandler, HealthServer, ServeHealthOptions } from "./node/health.js";
+export type { Health } from "./node/obstacles.js";
+export type { PoolOptions } from "./node/options/pool-options.js";
+export type { CallAllOptions, MemberOutcome, Pool } from "./node/pools/pool-at.js";
+export type { PoolMember, PoolStatus } from "./node/pools/pool-status.js";
 export type { AutoShutdown, ExitKind, RestartType, Shutdown, Strategy } from "../machines/child-spec.js";
 export type { SupervisedState } from "../machines/supervised-child.js";
 export type { FailureDirective, SupervisionDecision } from "../machines/supervision.js";

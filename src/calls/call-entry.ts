@@ -6,6 +6,8 @@ import type { Payload } from "../protocol/payload.js";
 
 /** What a call says to whomever it goes. */
 export interface CallContent {
+  /** The id that this node's user gave it; null if this node made one, and absent if the call is only passed on. */
+  readonly key?: string | null;
   readonly name: string;
   readonly input: Payload;
   /** Monotonic time at which it expires, milliseconds. */
@@ -31,6 +33,8 @@ export interface OutgoingCall {
   target: string;
   readonly content: CallContent;
   readonly sink: CallSink;
+  /** Other members of a pool can run it: it never waits for the next process of this link's path. */
+  readonly isPooled?: boolean;
   /** Set once its caller has given up: who waits for the same call instead; null for nobody. */
   heir?: OutgoingCall | null | undefined;
 }

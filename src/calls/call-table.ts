@@ -75,6 +75,7 @@ export class CallTable implements AlarmPort {
   /** Our executor leaves: it ends what it has begun, and another one gets the rest. */
   followedBy(follower: () => CallTable | undefined): void {
     this.#follower = follower;
+    this.recall("a newer process has taken the path");
     this.#passOn();
   }
 
@@ -194,6 +195,13 @@ export class CallTable implements AlarmPort {
     if (this.#open) return this.#pump();
     for (const entry of this.#entries.values()) {
       if (entry.state === "queued" && !entry.call.content.idempotent) this.#refuse(entry, why);
+    }
+  }
+
+  /** Gives a pool its calls back that were not sent yet. */
+  recall(why: string): void {
+    for (const entry of Array.from(this.#entries.values())) {
+      if (entry.call.isPooled === true && entry.state === "queued") this.#refuse(entry, why);
     }
   }
 
@@ -333,12 +341,13 @@ export class CallTable implements AlarmPort {
     }
   }
 
-  #refuse(entry: CallEntry, why: string): void {
+  #refuse(entry: CallEntry, why: string, code: "UNAVAILABLE" | "DRAINING" = "UNAVAILABLE"): void {
     this.#advance(entry, "command.refused");
-    this.#settle(entry, refused("UNAVAILABLE", why));
+    this.#settle(entry, refused(code, why));
   }
 
   #requeue(entry: CallEntry): void {
+    if (entry.call.isPooled === true) return this.#refuse(entry, "the member is leaving", "DRAINING");
     this.#advance(entry, "command.returned");
     this.#wait(entry.call);
   }

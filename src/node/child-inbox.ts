@@ -39,6 +39,8 @@ export interface ChildInboxPort {
   readonly phase: Phase;
   /** How many children are in which state has changed. */
   scheduleCounts(): void;
+  /** Of the node of a pool: a child may have begun to drain. */
+  membersChanged?(): void;
 }
 
 export class ChildInbox implements ChildrenPort {
@@ -167,7 +169,9 @@ export class ChildInbox implements ChildrenPort {
   /** A report repeats what READY says, so that losing that does no harm. */
   #reported(link: ChildLink, report: StatusReport): void {
     const before = link.report;
+    const wasDraining = link.refuses("");
     link.noteReport(report);
+    if (link.refuses("") !== wasDraining) this.#port.membersChanged?.();
     this.#ready(link, report.state);
     this.#port.work.childHas(link, report.syncVersion);
     if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();

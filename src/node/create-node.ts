@@ -31,6 +31,7 @@ import type { SyncedDocument } from "./routing/synchronizer.js";
 import { NodeRuntime } from "./runtime.js";
 import { type ChildView, childView, type NodeStatus } from "./views.js";
 import { untilState, type WaitOptions } from "./wait.js";
+import { type Health, healthOf } from "./obstacles.js";
 
 /**
  * Creates a node; `start` makes it take part.
@@ -93,6 +94,11 @@ class RunningNode implements Node {
 
   get synced(): SyncedDocument | null {
     return this.#runtime.work.received;
+  }
+
+  get health(): Health {
+    this.#runtime.settleCounts();
+    return healthOf(this.#runtime);
   }
 
   get status(): NodeStatus {

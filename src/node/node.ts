@@ -12,6 +12,7 @@ import type { ChildCount, ChildInfo } from "./owned-children/child-operations.js
 import type { SyncedDocument } from "./routing/synchronizer.js";
 import type { ChildView, NodeStatus } from "./views.js";
 import type { WaitOptions } from "./wait.js";
+import type { Health } from "./obstacles.js";
 
 export interface StopOptions {
   /** The absolute deadline, milliseconds from now. @default the node's shutdownTimeoutMs */
@@ -70,6 +71,8 @@ export interface Node extends Calls, AsyncDisposable {
   readonly clock: Clock;
   /** What the node knows of itself and its subtree. */
   readonly status: NodeStatus;
+  /** Whether the node lives and takes calls, and if not, why: see `serveHealth`. */
+  readonly health: Health;
   /** The document last received from a parent, with its age, also while there is none; null before the first. */
   readonly synced: SyncedDocument | null;
   /** Why the node ended; never rejects. Resolves after the hooks of `onStop`. */

@@ -12,6 +12,24 @@ export interface ObstaclesPort {
   readonly isStarted: boolean;
 }
 
+/** What health endpoints tell. */
+export interface Health {
+  /** It has not ended. A lost parent or server does not count: no restart of this process would mend that. */
+  readonly live: boolean;
+  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent, and neither drains nor stops. */
+  readonly ready: boolean;
+  /** Why it is not ready, for people; empty while it is. */
+  readonly why: string;
+}
+
+export function healthOf(node: ObstaclesPort & { readonly work: { readonly isDraining: boolean } }): Health {
+  const { core, coordinator, uplink, work } = node;
+  if (core.isOver) return { live: false, ready: false, why: "it has ended" };
+  if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
+  const ready = coordinator.isAvailable && core.options.transport.connected && uplink?.isOpen !== false;
+  return { live: true, ready, why: ready ? "" : obstaclesOf(node) };
+}
+
 /** Children that are named. */
 const NAMED_MAX = 5;
 

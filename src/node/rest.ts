@@ -102,6 +102,7 @@ export class Rest {
   #endCallsToAbsent(): void {
     const { core, children, uplink, work } = this.#port;
     for (const link of children.all()) {
+      link.pool?.reconsider();
       if (link.pending > 0 && !isReachable(link, core)) link.endCalls(`child ${link.id} is not there`);
     }
     if (uplink?.channel === null) work.endRequests("there is no parent");

@@ -40,6 +40,13 @@ import { ParentInbox } from "./parent-inbox.js";
 import { Uplink } from "./parent/uplink.js";
 import { Rest } from "./rest.js";
 import { Work } from "./work.js";
+import type { Starter } from "../supervision/starter.js";
+import type { ChildCounts } from "../../machines/thresholds.js";
+
+/** The starter of a pool, whose node works hand in hand with its parent. */
+export interface InnerStarter extends Starter {
+  within(parent: NodeRuntime, link: ChildLink): Starter;
+}
 
 export class NodeRuntime implements CoordinatorPort, CoreOwner {
   readonly core: NodeCore;
@@ -196,10 +203,15 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   // Coordination
 
+  /** The census by which the node's state is decided. */
+  get counts(): ChildCounts {
+    return this.children.counts;
+  }
+
   requestCoordination(budgetMs?: number): void {
     const budget = budgetMs === undefined ? {} : { budgetMs };
     this.children.expectAnew();
-    this.coordinator.send({ type: "coordination.requested", counts: this.children.counts, ...budget });
+    this.coordinator.send({ type: "coordination.requested", counts: this.counts, ...budget });
   }
 
   /** One event for the machine a turn, however many children changed. */
@@ -215,7 +227,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.#isCountScheduled = false;
     // Children that leave because we shut them down are not missed.
     if (this.phase !== "running") return;
-    this.coordinator.send({ type: "children.changed", counts: this.children.counts });
+    this.coordinator.send({ type: "children.changed", counts: this.counts });
     this.reporter.schedule();
   }
 
@@ -269,6 +281,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   // The children that the node starts, and rivals at its path
+
+  starterFor(id: string, declared: Starter | InnerStarter): Starter {
+    return "within" in declared ? declared.within(this, this.children.get(id) as ChildLink) : declared;
+  }
 
   /** Its significant children have ended. */
   finished(why: string): void {

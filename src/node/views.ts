@@ -77,7 +77,7 @@ export function childView(link: ChildLink, nowMs: number): ChildView {
     epoch: formatEpoch(link.epoch),
     status: report === null ? null : toStatus(report),
     ageMs: report === null ? null : nowMs - reportAtMs,
-    pending: link.pending,
+    pending: link.pending + (link.pool?.size ?? 0),
   };
 }
 

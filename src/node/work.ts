@@ -17,10 +17,12 @@ import { CallsHere } from "./routing/calls-here.js";
 import { CommandRouter, type CommandRouterPort } from "./routing/command-router.js";
 import { Requests } from "./routing/requests.js";
 import { type SyncedDocument, Synchronizer } from "./routing/synchronizer.js";
-import type { Destination } from "./routing/way.js";
+import type { Destination, Way } from "./routing/way.js";
 
 export interface WorkPort extends ExecutorPort, CommandRouterPort {
   readonly phase: Phase;
+  /** Of the node of a pool: it takes the calls for the node's own path. */
+  readonly pool?: Way;
 }
 
 export class Work implements Workload {
@@ -63,7 +65,7 @@ export class Work implements Workload {
   wayTo(path: string): Destination {
     const target = pathBelow(this.#port.core.path, path);
     if (target === null) return { way: this.requests, target: path, isElsewhere: true };
-    return { way: target === "" ? this.here : this.router, target, isElsewhere: false };
+    return { way: target === "" ? (this.#port.pool ?? this.here) : this.router, target, isElsewhere: false };
   }
 
   get requests(): Requests {

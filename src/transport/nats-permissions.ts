@@ -3,7 +3,7 @@
  * else. docs/security.md says what that prevents and what it does not.
  */
 import { InvalidOptionError } from "../errors.js";
-import { flag, record } from "../option-checks.js";
+import { flag, list, record } from "../option-checks.js";
 import { assertPath, assertToken, parentPath } from "../protocol/path.js";
 import {
   broadcastSubject,
@@ -27,6 +27,8 @@ export interface NatsPermissionsOptions {
   readonly namespace?: string;
   /** The user's process also holds nodes below the path, for example children that it starts itself. @default false */
   readonly subtree?: boolean;
+  /** Ids of the pools that the node declares: their nodes run in its process. @default none */
+  readonly pools?: readonly string[];
   /** Paths of nodes elsewhere whose end the process wants to learn by `watch(path)`. @default none */
   readonly watch?: readonly string[];
   /** Paths that the process watches with all nodes below, by `watch(path, { subtree: true })`. @default none */
@@ -50,6 +52,7 @@ export interface NatsPermissions {
 
 /**
  * The subjects that the user of a process may use which holds the node at `path`. Everything else is refused.
+ * For the members of a pool, whose ids are not known beforehand, the path ends with `.*`: `shop.orders.*`.
  *
  * @throws InvalidOptionError, InvalidPathError
  */
@@ -59,7 +62,9 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   }
   const { subtree = false, watch = [], watchSubtrees = [], logs = [], inboxPrefix = "_INBOX" } = options;
   const names = resolveNatsSettings(options);
-  assertPath("path", path);
+  assertPath("path", typeof path === "string" ? path.replace(/\.\*$/, "") : path);
+  for (const id of list("pools", options.pools ?? [])) assertToken("pools", id);
+  const pools = (options.pools ?? []).map((id) => `${path}.${id}`);
   for (const watched of watch) assertPath("watch", watched);
   for (const watched of watchSubtrees) assertPath("watchSubtrees", watched);
   for (const log of logs) assertPath("logs", log);
@@ -69,6 +74,7 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
     publish: {
       allow: [
         ...(subtree ? publishedBySubtree(names, path) : publishedByNode(names, path)),
+        ...pools.flatMap((pool) => publishedByNode(names, pool)),
         ...logs.flatMap((log) => publishedForLog(names, log)),
         ...(raft?.publish.allow ?? []),
       ],
@@ -76,6 +82,7 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
     subscribe: {
       allow: [
         ...(subtree ? heardBySubtree(names, path) : heardByNode(names, path)),
+        ...pools.flatMap((pool) => heardByNode(names, pool)),
         // Not secret: who ended, and why.
         endSubject(names, ">"),
         ...watch.flatMap((watched) => signsOfLife(names, watched)),

@@ -1,5 +1,6 @@
 /** Everything that `npm run simulate` can run: trees, or what a flag names. */
 import { shrink } from "fractal-tree/testing";
+import { POOLS } from "../pools/simulation/simulation.js";
 import { RAFT } from "../raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
@@ -41,6 +42,7 @@ export const TREES: Simulation = {
 
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
+  pools: POOLS,
   tasks: BOARDS,
   workstreams: WORKSTREAMS,
   agreement: {

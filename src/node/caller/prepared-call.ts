@@ -21,6 +21,7 @@ import type { NodeCore } from "../core/core.js";
 import type { CommandOptions, RetryOptions } from "../options/calls.js";
 import { assertCommandName } from "../options/commands.js";
 import { RETRY_DEFAULTS } from "../options/defaults.js";
+import { withKey } from "../options/pool-options.js";
 
 /** A call checked and encoded; the calls of a fan-out share one. */
 export interface PreparedCall extends CallContent {
@@ -39,8 +40,8 @@ export type Uncompleted = Exclude<CommandStatus, "completed">;
 
 /** What requests, and all other calls, may be given. */
 export const REQUEST_OPTIONS = ["timeoutMs", "signal", "idempotent", "onOverload", "urgent", "meta", "onProgress"];
-const COMMAND_OPTIONS = [...REQUEST_OPTIONS, "retry", "commandId", "minSyncVersion"];
-export const FAN_OUT_OPTIONS = [...REQUEST_OPTIONS, "retry", "minSyncVersion", "until"];
+const COMMAND_OPTIONS = [...REQUEST_OPTIONS, "retry", "key", "commandId", "minSyncVersion"];
+export const FAN_OUT_OPTIONS = [...REQUEST_OPTIONS, "retry", "key", "minSyncVersion", "until"];
 
 /**
  * Checks a call, which may have the options of these names, and encodes its input.
@@ -61,7 +62,8 @@ export function prepareCall(
   assertCommandName("name", name);
   const timeoutMs = delay("timeoutMs", options.timeoutMs ?? core.options.commandTimeoutMs);
   const { idempotent = false, minSyncVersion = 0 } = options;
-  const meta = copyMeta(options.meta ?? null);
+  const headers = options.meta ?? null;
+  const meta = copyMeta(options.key === undefined ? headers : withKey(headers, options.key));
   assertCommandId(options.commandId);
   if (options.signal !== undefined) abortSignal("signal", options.signal);
   if (!Number.isSafeInteger(minSyncVersion) || minSyncVersion < 0) {

@@ -13,6 +13,7 @@ import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOpti
 import type { ContextCalls } from "../options/commands.js";
 import { commandOf } from "../options/contract.js";
 import type { Caller } from "./caller.js";
+import { withoutKey } from "../options/pool-options.js";
 
 type Called = string | { readonly command: string };
 
@@ -89,7 +90,7 @@ export class ScopedCalls implements ContextCalls {
     const given = options.signal === undefined ? undefined : abortSignal("signal", options.signal);
     const inherited = {
       timeoutMs: Math.max(1, Math.min(timeoutMs, leftMs)),
-      ...headersOf(meta, options.meta),
+      ...headersOf(withoutKey(meta), options.meta),
     };
     // A handler that has answered may go on; its signal tells nothing any more.
     const signal = leftMs === 0 ? AbortSignal.abort(tooLate()) : this.#cause.signal;

@@ -89,7 +89,7 @@ export class Admission {
     if (!this.#port.isCoordinating()) return this.#noteWaiting(id, message);
     const version = Math.min(message.versionMax, PROTOCOL_VERSION_MAX);
     if (version < Math.max(message.versionMin, PROTOCOL_VERSION_MIN)) {
-      const why = `it speaks no protocol version from ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION_MAX}`;
+      const why = versionsApart(message, this.#core.path);
       return this.#refuse(id, message, { dropped: "protocol version", why });
     }
     if (compareEpochs(message.parentEpoch, this.#core.epoch) > 0) {
@@ -130,7 +130,10 @@ export class Admission {
     if (!acceptJoining || isFull()) {
       const { path } = this.#core;
       const refusal = acceptJoining
-        ? { dropped: "childrenMax reached", why: `${path} has ${childrenMax} children, its childrenMax` }
+        ? {
+            dropped: "childrenMax reached",
+            why: `${path} has ${childrenMax} children, its childrenMax (membersMax of a pool)`,
+          }
         : { dropped: "not a listed child", why: `${path} does not list it, and has acceptJoining: false` };
       this.#refuse(id, message, refusal);
       return null;
@@ -208,4 +211,10 @@ export class Admission {
       owned: this.#port.owns(link.id),
     });
   }
+}
+
+function versionsApart({ versionMin, versionMax }: ReadyAnnounce, parent: string): string {
+  const older = versionMin > PROTOCOL_VERSION_MAX ? parent : "the child";
+  const spoken = `${versionMin} to ${versionMax}, and ${parent} ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION_MAX}`;
+  return `it speaks protocol versions ${spoken}: update fractal-tree at ${older}`;
 }

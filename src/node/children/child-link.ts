@@ -26,6 +26,7 @@ import { toCommandRun } from "./command-run.js";
 import type { Offer } from "./offer.js";
 import type { Speaker } from "./speakers.js";
 import { Succession } from "./succession.js";
+import type { PoolEntrance } from "./pool-entrance.js";
 
 export interface ChildLinkPort {
   readonly core: NodeCore;
@@ -47,6 +48,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   isLocal = false;
   detector: Detector | null = null;
   #calls: CallTable | null = null;
+  /** Takes the calls for the child itself, if that is a pool. */
+  pool: PoolEntrance | null = null;
   broadcastAck = 0;
   /** Broadcasts that it missed and was last sent again at once. */
   refills = 0;
@@ -190,7 +193,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
     const succession = this.succession.passOn();
     const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
-    return Object.assign(next, known, { hasHadOthers: true });
+    return Object.assign(next, known, { hasHadOthers: true, pool: this.pool });
   }
 
   /** An older process of the path has left in order: it hears nothing that is broadcast, and need not be told that it was superseded. */

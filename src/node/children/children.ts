@@ -221,6 +221,7 @@ export class Children
   undeclare(link: ChildLink): void {
     const why = "the child is no longer declared";
     link.channel?.close();
+    link.pool?.close(why);
     link.endCalls(why);
     this.#remove(link);
     for (const former of this.#handovers?.all() ?? []) if (former.id === link.id) former.close("child.died", why);
@@ -269,7 +270,10 @@ export class Children
 
   /** Ends the calls that children have not answered. */
   endCalls(why: string): void {
-    for (const link of this.#links.values()) link.endCalls(why);
+    for (const link of this.#links.values()) {
+      link.pool?.close(why);
+      link.endCalls(why);
+    }
     for (const link of this.#handovers?.all() ?? []) link.endCalls(why);
   }
 

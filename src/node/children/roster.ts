@@ -34,6 +34,7 @@ export class Roster {
       link.succession.forgetOldOffer();
       if (link.succession.offer !== null || link.isOpen !== link.isAttached) return false;
       if (link.isAttached && link.calls.slack <= 0) return false;
+      if (link.pool !== null) return false;
       if (alone && link.isOverheard) return false;
     }
     return true;

@@ -63,6 +63,8 @@ export class Departure {
   #tree: Promise<void> | null = null;
   /** What was told to parent and children; empty before the end begins. */
   why = "";
+  /** Everything below is to end, too. */
+  isTree = false;
   #startedAtMs = 0;
   #deadlineAtMs = Infinity;
 
@@ -81,6 +83,7 @@ export class Departure {
     }
     if (this.#running === null) this.#startedAtMs = core.now();
     if (this.#running === null) this.why = options.why;
+    this.isTree ||= options.isTree;
     this.#setDeadline(options.timeoutMs);
     this.#running ??= this.#run(options).then(() => this.#end.untilEnded(0));
     this.#port.owned.halt();

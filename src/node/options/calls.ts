@@ -24,6 +24,11 @@ export interface CommandOptions {
   readonly retry?: Partial<RetryOptions>;
   /** Your own key, 1 to 64 characters: the executor runs one key once. @default one that no other call has */
   readonly commandId?: string;
+  /**
+   * Calls to a pool with the same key go to the same member, as long as that one takes them; 1 to 256 characters. It travels as
+   * the header `pool-key`. @default none: the least loaded member
+   */
+  readonly key?: string;
   /** The next node on the way runs it, or passes it on, only with at least this version of our document. @default 0 */
   readonly minSyncVersion?: number;
   /**
@@ -43,7 +48,7 @@ export interface CommandOptions {
 
 export type PathCallOptions = Omit<CommandOptions, "minSyncVersion">;
 
-export type RequestOptions = Omit<CommandOptions, "minSyncVersion" | "retry" | "commandId">;
+export type RequestOptions = Omit<CommandOptions, "minSyncVersion" | "retry" | "commandId" | "key">;
 
 /** How one command ended, as data. */
 export type CommandOutcome<Output = unknown, Errors = unknown> =

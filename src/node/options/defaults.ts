@@ -43,3 +43,19 @@ export const SUPERVISION_DEFAULTS = {
 } as const;
 
 export const RETRY_DEFAULTS = { attemptsMax: 10, baseMs: 100, maxMs: 5_000 } as const;
+
+export const POOL_DEFAULTS = {
+  membersMin: 1,
+  membersMax: 1_000,
+  whenEmpty: "wait",
+  serving: "all",
+  callsPerMemberMax: Infinity,
+  spare: { afterFailures: 5, forMs: 10_000 },
+} as const;
+
+/** What the option `detection` stands for. */
+export const DETECTION_PRESETS = {
+  patient: { heartbeat: NODE_DEFAULTS.heartbeat, failureDetector: NODE_DEFAULTS.failureDetector },
+  // A silent peer is asked within 0.6 s, and a server that stands still is found out 2 s later: before anybody is dead.
+  fast: { heartbeat: { minMs: 100, maxMs: 400 }, failureDetector: { pauseMs: 400, deadMs: 2_800 } },
+} as const;

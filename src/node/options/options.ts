@@ -107,6 +107,11 @@ export interface NodeOptions {
   /** Delays between attempts to coordinate again after FAILED. @default { baseMs: 200, maxMs: 30_000 } */
   readonly backoff?: Partial<BackoffOptions>;
   /**
+   * How soon silence means death; give all nodes of a tree the same. "patient": after 10 s, and stalls of 6 s are forgiven. "fast":
+   * within 3 s, and stalls of 1 s are forgiven. It sets the defaults of `heartbeat` and `failureDetector`. @default "patient"
+   */
+  readonly detection?: "patient" | "fast";
+  /**
    * Bounds of the adaptive heartbeat interval. Between nodes that share the memory transport of one thread it is 60 × `maxMs`
    * while there is nothing to tell. @default { minMs: 500, maxMs: 2_000 }
    */

@@ -22,7 +22,7 @@ import { steadyClock } from "../../time/steady-clock.js";
 import { assertTransport } from "../../transport/transport.js";
 import { assertProgress, resolveChildSpec, resolveSupervision } from "./child-options.js";
 import { assertCommands } from "./commands.js";
-import { NODE_DEFAULTS } from "./defaults.js";
+import { DETECTION_PRESETS, NODE_DEFAULTS } from "./defaults.js";
 import { GuardedLogger, guardedInspect, guardedRandom } from "./guarded.js";
 import { resolveTelemetry } from "./instruments.js";
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
@@ -48,6 +48,7 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry")[] = [
   "hopsMax",
   "shutdownTimeoutMs",
   "backoff",
+  "detection",
   "heartbeat",
   "failureDetector",
   "handoverMs",
@@ -135,16 +136,14 @@ function resolveChildren(
 
 function resolveTimes(options: NodeOptions) {
   const { recoveryTimeoutMs = NODE_DEFAULTS.recoveryTimeoutMs } = options;
+  const preset = DETECTION_PRESETS[oneOf("detection", options.detection ?? "patient", ["patient", "fast"])];
   const heartbeat = {
-    minMs: delay("heartbeat.minMs", options.heartbeat?.minMs ?? NODE_DEFAULTS.heartbeat.minMs),
-    maxMs: delay("heartbeat.maxMs", options.heartbeat?.maxMs ?? NODE_DEFAULTS.heartbeat.maxMs),
+    minMs: delay("heartbeat.minMs", options.heartbeat?.minMs ?? preset.heartbeat.minMs),
+    maxMs: delay("heartbeat.maxMs", options.heartbeat?.maxMs ?? preset.heartbeat.maxMs),
   };
   const failureDetector = {
-    pauseMs: delay(
-      "failureDetector.pauseMs",
-      options.failureDetector?.pauseMs ?? NODE_DEFAULTS.failureDetector.pauseMs,
-    ),
-    deadMs: delay("failureDetector.deadMs", options.failureDetector?.deadMs ?? NODE_DEFAULTS.failureDetector.deadMs),
+    pauseMs: delay("failureDetector.pauseMs", options.failureDetector?.pauseMs ?? preset.failureDetector.pauseMs),
+    deadMs: delay("failureDetector.deadMs", options.failureDetector?.deadMs ?? preset.failureDetector.deadMs),
   };
   return {
     initTimeoutMs: delay("initTimeoutMs", options.initTimeoutMs ?? NODE_DEFAULTS.initTimeoutMs),

@@ -19,6 +19,7 @@ import type { Fault, SupervisionEvent } from "../core/events.js";
 import type { OwnedChildSpec, ResolvedChildSpec, ResolvedOwnership } from "../options/child-options.js";
 import { directiveFor } from "./directive.js";
 import { ProgressWatch } from "./progress-watch.js";
+import type { Starter } from "../../supervision/starter.js";
 
 export interface OwnedChildrenPort {
   readonly core: NodeCore;
@@ -33,6 +34,8 @@ export interface OwnedChildrenPort {
   exited(link: ChildLink | undefined, boots: readonly string[]): void;
   /** The longest time that a child may take to end, milliseconds: the node's own is limited while it ends. */
   readonly childMs: number;
+  /** What starts a child that was declared with this starter. */
+  starterFor(id: string, declared: Starter): Starter;
 }
 
 /** How the node's end deals with its children. */
@@ -113,7 +116,7 @@ export class OwnedChildren {
   declare(id: string, owned: ResolvedOwnership, options?: { readonly isTrial: boolean }): void {
     (this.#ownerships ??= new Map()).set(id, owned);
     this.requiresProgress ||= owned.progress !== null;
-    this.supervision.declare(owned, options);
+    this.supervision.declare({ ...owned, starter: this.#port.starterFor(id, owned.starter) }, options);
   }
 
   /** How a child was declared; undefined for a remote one. */
@@ -157,6 +160,8 @@ export class OwnedChildren {
   linkChanged(link: ChildLink): void {
     const { id, state } = link;
     if (!this.has(id)) return;
+    // The node of a pool serves its own process alone: that of a rival is not adopted.
+    if (state === "opening" && link.pool !== null) return;
     const { supervision } = this;
     if (state === "opening") supervision.linkOpened(id);
     else if (state === "alive") supervision.linkReady(id);

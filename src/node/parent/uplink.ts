@@ -71,6 +71,9 @@ export interface CommandTaker {
   readonly credit: number;
 }
 
+/** Announcements after which the log says that nobody answers: some seconds. */
+const UNANSWERED_ATTEMPTS = 7;
+
 export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   readonly core: NodeCore;
   channel: Channel | null = null;
@@ -123,7 +126,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     if (this.#refusal !== "") return `${parent} refuses it: ${this.#refusal}`;
     if (this.session !== "") return `${parent} is gone, and no other has answered`;
     const { namespace, tree } = this.core.options.transport;
-    return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and uses the same server, tree (${tree}) and namespace (${namespace})`;
+    return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and uses the same server, tree (${tree}) and namespace (${namespace}); a pool must be declared by its parent`;
   }
 
   get #health(): number {
@@ -294,6 +297,10 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   }
 
   announce(attempt: number, parentEpoch = this.parentEpoch): void {
+    if (attempt === UNANSWERED_ATTEMPTS && this.session === "" && this.#refusal === "") {
+      const { log, path, outage } = this.core;
+      log.warn({ event: "parent.missing", path }, `${path} cannot join: ${outage || this.absence}`);
+    }
     this.tell({
       kind: "ready.announce",
       seq: 0,

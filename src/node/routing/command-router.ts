@@ -146,6 +146,7 @@ export class CommandRouter implements CallSink, Way {
   cancel(commandId: string, target: string, sink: CallSink): void {
     const { children } = this.#port;
     const link = children.get(splitTarget(target).childId);
+    link?.pool?.cancel(commandId, target, sink);
     if (link !== undefined) children.withCall(link, commandId).calls.cancel(commandId, sink);
   }
 
@@ -168,6 +169,9 @@ export class CommandRouter implements CallSink, Way {
 
   /** Hands a call to a child, for itself or for what is below it. */
   submitTo(link: ChildLink, call: OutgoingCall, rest = ""): void {
+    if (link.pool !== null && rest === "") {
+      return this.#port.isWithdrawn ? call.sink.settle(this.#port.notReady(), call.id) : link.pool.submit(call);
+    }
     const isComing = link.isAttached || link.state === "opening";
     if (!isComing && !call.content.idempotent && !link.keepsCalls()) {
       return call.sink.settle(refused("UNAVAILABLE", link.absence), call.id);

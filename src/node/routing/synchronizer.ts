@@ -64,6 +64,14 @@ export class Synchronizer {
     return this.#version;
   }
 
+  /** Gives the members of a pool the document of the pool's parent, under the same version. */
+  follow(parent: Synchronizer): void {
+    if (parent.#version <= this.#version) return;
+    this.#document = parent.#document;
+    this.#version = parent.#version;
+    this.#schedulePush();
+  }
+
   /** A child says what it has. */
   childHas(link: ChildLink, version: number): void {
     if (version < this.#version) this.#send(link);

@@ -1,0 +1,24 @@
+/** What a pool tells of itself, and the two calls that it answers without a member. */
+
+/** Answered at once with a `PoolStatus`. */
+export const POOL_STATUS = "ft.pool.status";
+/** Answered with a `PoolStatus` as soon as the pool is ready. */
+export const POOL_READY = "ft.pool.ready";
+
+export interface PoolStatus {
+  /** At least `membersMin` members are serving, standing by or spared. */
+  readonly ready: boolean;
+  /** Calls that wait in the pool for a member. */
+  readonly waiting: number;
+  /** In the order in which they joined. */
+  readonly members: readonly PoolMember[];
+}
+
+export interface PoolMember {
+  readonly id: string;
+  readonly path: string;
+  /** `starting`: its subtree is not ready yet. `standby`: another one serves a pool of one. `suspect`: it has fallen silent. */
+  readonly state: "starting" | "serving" | "standby" | "spared" | "draining" | "suspect";
+  /** Calls that the pool gave it, and that it has not answered. */
+  readonly pending: number;
+}
