@@ -27,6 +27,8 @@ export interface NatsPermissionsOptions {
   readonly namespace?: string;
   /** The user's process also holds nodes below the path, for example children that it starts itself. @default false */
   readonly subtree?: boolean;
+  /** The path is a pool's, and the user is for its members, whatever their ids: each can speak as any other. @default false */
+  readonly members?: boolean;
   /** Ids of the pools that the node declares: their nodes run in its process. @default none */
   readonly pools?: readonly string[];
   /** Paths of nodes elsewhere whose end the process wants to learn by `watch(path)`. @default none */
@@ -52,7 +54,6 @@ export interface NatsPermissions {
 
 /**
  * The subjects that the user of a process may use which holds the node at `path`. Everything else is refused.
- * For the members of a pool, whose ids are not known beforehand, the path ends with `.*`: `shop.orders.*`.
  *
  * @throws InvalidOptionError, InvalidPathError
  */
@@ -62,9 +63,10 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   }
   const { subtree = false, watch = [], watchSubtrees = [], logs = [], inboxPrefix = "_INBOX" } = options;
   const names = resolveNatsSettings(options);
-  assertPath("path", typeof path === "string" ? path.replace(/\.\*$/, "") : path);
+  assertPath("path", path);
+  const held = flag("members", options.members ?? false) ? `${path}.*` : path;
   for (const id of list("pools", options.pools ?? [])) assertToken("pools", id);
-  const pools = (options.pools ?? []).map((id) => `${path}.${id}`);
+  const pools = (options.pools ?? []).map((id) => `${held}.${id}`);
   for (const watched of watch) assertPath("watch", watched);
   for (const watched of watchSubtrees) assertPath("watchSubtrees", watched);
   for (const log of logs) assertPath("logs", log);
@@ -73,7 +75,7 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   return {
     publish: {
       allow: [
-        ...(subtree ? publishedBySubtree(names, path) : publishedByNode(names, path)),
+        ...(subtree ? publishedBySubtree(names, held) : publishedByNode(names, held)),
         ...pools.flatMap((pool) => publishedByNode(names, pool)),
         ...logs.flatMap((log) => publishedForLog(names, log)),
         ...(raft?.publish.allow ?? []),
@@ -81,7 +83,7 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
     },
     subscribe: {
       allow: [
-        ...(subtree ? heardBySubtree(names, path) : heardByNode(names, path)),
+        ...(subtree ? heardBySubtree(names, held) : heardByNode(names, held)),
         ...pools.flatMap((pool) => heardByNode(names, pool)),
         // Not secret: who ended, and why.
         endSubject(names, ">"),

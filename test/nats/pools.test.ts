@@ -24,7 +24,7 @@ import { authorization, openAs, speaker, TREE } from "./permission-stage.js";
 const USERS = {
   shop: natsPermissions("shop", { tree: TREE, pools: ["orders"] }),
   gate: natsPermissions("shop.gate", { tree: TREE }),
-  member: natsPermissions("shop.orders.*", { tree: TREE, subtree: true }),
+  member: natsPermissions("shop.orders", { tree: TREE, members: true, subtree: true }),
 };
 const UNHURRIED = { failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS }, commandTimeoutMs: PATIENCE_MS };
 const who = (_: unknown, { path }: HandlerContext): string => path;

@@ -151,8 +151,8 @@ describe("a member that keeps failing", () => {
   });
 
   it.each([
-    ["a code of the application", new HandlerError("OUT_OF_STOCK", "none left"), {}, 10],
-    ["a retryable code", new HandlerError("BUSY", "later", { retryable: true }), {}, 5],
+    ["a code of the application", new HandlerError("OUT_OF_STOCK"), {}, 10],
+    ["a retryable code", new HandlerError("BUSY", { retryable: true }), {}, 5],
     ["a code of the system", Object.assign(new Error("no database"), { code: "ECONNREFUSED" }), {}, 5],
     ["sparing switched off", new Error("broken"), { spare: false }, 10],
   ] as const)("with %s", async (_, error, options, failed) => {

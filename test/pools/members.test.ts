@@ -126,7 +126,7 @@ describe("bad input", () => {
   it.each([
     () => pool("shop.orders"),
     () => memberPath("shop.*"),
-    () => natsPermissions("shop.*.a", { tree: "t" }),
+    () => natsPermissions("shop.*", { tree: "t", members: true }),
     () => natsPermissions("shop", { tree: "t", pools: ["*"] }),
   ])("path %# is refused", (act) => {
     expect(act).toThrow(expect.objectContaining({ code: "INVALID_PATH" }));

@@ -172,7 +172,8 @@ export class Admission {
    */
   #epochFor(link: ChildLink, { childBoot, epoch }: ReadyAnnounce): Epoch | null {
     if (link.boot === childBoot && link.epoch.length > 0) return link.epoch;
-    if (epoch.length > 0) return compareEpochs(epoch, link.epoch) > 0 ? epoch : null;
+    // Of one that was forgotten only the epoch is left, by which it is known again.
+    if (epoch.length > 0) return compareEpochs(epoch, link.epoch) >= (link.boot === "" ? 0 : 1) ? epoch : null;
     if (link.succession.offer?.boot === childBoot) return link.succession.offer.epoch;
     return grantEpoch(this.#core.epoch, ++this.#grants);
   }

@@ -115,7 +115,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/node/children/admission.ts",
-        find: "return compareEpochs(epoch, link.epoch) > 0 ? epoch : null;",
+        find: 'return compareEpochs(epoch, link.epoch) >= (link.boot === "" ? 0 : 1) ? epoch : null;',
         replace: "return epoch;",
       },
     ],
