@@ -60,7 +60,7 @@ export async function serveHealth(
   options: ServeHealthOptions,
 ): Promise<HealthServer> {
   const answer = healthHandler(node);
-  withMethods("node.ended", node.ended, ["then"]);
+  void withMethods("node.ended", node.ended, ["then"]);
   assertAddress(options);
   const { createServer } = await import("node:http");
   const server = createServer((request, response) => void (answer(request, response) || response.writeHead(404).end()));

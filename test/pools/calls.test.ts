@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { HandlerError, type HandlerContext, pool, poolAt } from "../../src/index.js";
 import { Stage } from "./kit.js";
 
-const throwing = (error: Error) => ({ commands: { work: () => Promise.reject(error) } });
+const throwing = (reason: Error) => ({ commands: { work: () => Promise.reject(reason) } });
 const failures = (answers: string[]): number => answers.filter((answer) => answer.startsWith("failed")).length;
 
 describe("a call that has not started", () => {
