@@ -77,6 +77,8 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     available: 1_000,
     syncVersion: 3,
     progress: 123_456,
+    children: 10,
+    profile: 321_045_581,
   }),
   "status.progress": () => ({ commandId: call(), value: { done: 120, of: 4_000 } }),
   "status.leaving": () => ({ reason: "SIGTERM" }),

@@ -69,17 +69,23 @@ interface Part {
 /** As the codec packs: the annotation is wrong otherwise, and `hexBlock` notices. */
 const packr = new Packr({ useRecords: false, mapsAsObjects: true });
 
-function partsOf({ version, session, ack, broadcastAck, credit, messages }: KnownFrame): readonly Part[] {
+function partsOf({ version, session, ack, broadcastAck, credit, messages, writtenAtMs }: KnownFrame): readonly Part[] {
   const header = [version, session, ack, broadcastAck, credit];
   const names = ["version", "session", "ack", "broadcastAck", "credit"];
   const told = names.map((name, i) => `${name} ${JSON.stringify(header[i])}`).join(", ");
+  const time =
+    typeof writtenAtMs === "number" ? [{ bytes: pack(writtenAtMs), comment: `writtenAtMs ${writtenAtMs}` }] : [];
   return [
-    { bytes: concat([arrayHeader(6), ...header.map(pack)]), comment: `frame of 6: ${told}` },
+    {
+      bytes: concat([arrayHeader(6 + time.length), ...header.map(pack)]),
+      comment: `frame of ${6 + time.length}: ${told}`,
+    },
     {
       bytes: arrayHeader(messages.length),
       comment: messages.length === 1 ? "1 message" : `${messages.length} messages`,
     },
     ...messages.flatMap(messageParts),
+    ...time,
   ];
 }
 

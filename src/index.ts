@@ -50,6 +50,8 @@ export { memberPath } from "./node/pools/member-path.js";
 export { poolAt } from "./node/pools/pool-at.js";
 export { failureOf } from "./node/options/failures.js";
 export { validated } from "./node/options/commands.js";
+export { createClient } from "./node/client.js";
+export { clientName } from "./protocol/client-path.js";
 export { createNode } from "./node/create-node.js";
 export {
   CHILD_DEFAULTS,
@@ -116,6 +118,7 @@ export type {
 export type {
   ChildChange,
   ChildExited,
+  ClientChange,
   EndReason,
   NodeEvents,
   StateChange,
@@ -125,7 +128,7 @@ export type { Commands, Handler, HandlerContext, ValidatedHandler } from "./node
 export type { Contract, ServedOperation, ServiceHandlers } from "./node/options/contract.js";
 export type { FailedCall, Failure, UndeclaredCode } from "./node/options/failures.js";
 export type { Callable, Operation, Signature } from "./node/options/operation.js";
-export type { FailOptions, Node, NodeExtension, StopOptions } from "./node/node.js";
+export type { Endpoint, FailOptions, Node, NodeExtension, StopOptions } from "./node/node.js";
 export type {
   ChildFailure,
   ChildSpec,
@@ -168,3 +171,6 @@ export type {
 } from "./transport/transport.js";
 export type { Telemetry } from "./node/node.js";
 export type { Activity, ActivityEnd, ActivityKind, Measurement } from "./node/options/activity.js";
+export type { Client, ClientOptions } from "./node/client.js";
+export type { ClientView } from "./node/clients/client-desk.js";
+export type { TreeChange, TreeOptions, TreeRow, TreeView } from "./node/view/tree-view.js";

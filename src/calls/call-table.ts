@@ -49,6 +49,7 @@ export class CallTable implements AlarmPort {
   #isHeld = false;
   /** For the deadlines of those who wait. */
   readonly #alarm: Alarm;
+  #beside = 0;
 
   constructor(port: CallTablePort) {
     this.#port = port;
@@ -66,6 +67,17 @@ export class CallTable implements AlarmPort {
   /** Calls that can be sent without waiting. */
   get slack(): number {
     return this.#open && !this.#isHeld && this.#queue === null ? this.#credit - this.#sent : 0;
+  }
+
+  /** A call was sent past this table: the peer counts it in its credit all the same. */
+  sentBeside(): void {
+    this.#sent++;
+    this.#beside++;
+  }
+
+  /** Changes with each call that this table sends. */
+  get sentMark(): number {
+    return this.#sent - this.#beside;
   }
 
   has(id: string): boolean {

@@ -58,7 +58,7 @@ export class ChildInbox implements ChildrenPort {
       case "ready.subtree":
         return this.#ready(link, message.state);
       case "complete.command":
-        return link.calls.answered(message.commandId, completed(message.output));
+        return this.#answered(link, message.commandId, completed(message.output));
       case "error.command":
         return this.#commandFailed(link, message);
       case "status.progress":
@@ -99,6 +99,7 @@ export class ChildInbox implements ChildrenPort {
     core.emitter.emit("child.changed", change);
     ending.notices.linkChanged(link, { isOwned: owned.has(link.id), isJudging: !ending.hasGivenUp });
     owned.linkChanged(link);
+    this.#port.work.lane?.linkChanged(link);
     if (from === "opening" && link.state === "alive") core.onReady?.(link.id);
     if (link.state === "opening") {
       this.#port.children.isEstablished = true;
@@ -108,6 +109,7 @@ export class ChildInbox implements ChildrenPort {
   }
 
   formerEnded(link: ChildLink): void {
+    this.#port.work.lane?.linkChanged(link);
     const { notices } = this.#port.ending;
     if (link.state === "left") notices.linkChanged(link, { isOwned: false, isJudging: true });
     else notices.childEnded(link, { kind: "failed", reason: "fenced" });
@@ -177,11 +179,15 @@ export class ChildInbox implements ChildrenPort {
     if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();
   }
 
+  #answered(link: ChildLink, id: string, outcome: Outcome): void {
+    if (this.#port.work.lane?.answered(link, id, outcome) !== true) link.calls.answered(id, outcome);
+  }
+
   #commandFailed(link: ChildLink, message: Extract<Message, { kind: "error.command" }>): void {
     const status = STATUSES[message.status];
     if (status === undefined || status === "completed") return this.#port.core.drop(link.id, "bad status");
     const { code, message: text, commandId } = message;
-    link.calls.answered(commandId, uncompleted(status, code as Exclude<Outcome["code"], "">, text, message));
+    this.#answered(link, commandId, uncompleted(status, code as Exclude<Outcome["code"], "">, text, message));
   }
 
   #failed(link: ChildLink, { reason, dependencyDown }: ErrorNode): void {

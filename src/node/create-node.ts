@@ -8,6 +8,7 @@ import { encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../time/clock.js";
 import { type NodeWatch, watchNode, type WatchOptions } from "../watch/watch.js";
 import type { Caller } from "./caller/caller.js";
+import type { ClientView } from "./clients/client-desk.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
 import type { DepartureOptions } from "./ending/departure.js";
@@ -28,7 +29,9 @@ import type { NodeOptions } from "./options/options.js";
 import { resolveNodeOptions } from "./options/resolve-options.js";
 import type { ChildCount, ChildInfo } from "./owned-children/child-operations.js";
 import type { SyncedDocument } from "./routing/synchronizer.js";
+import type { TreeOptions, TreeRow, TreeView } from "./view/tree-view.js";
 import { NodeRuntime } from "./runtime.js";
+import { followTree, readTree } from "./view/viewer.js";
 import { type ChildView, childView, type NodeStatus } from "./views.js";
 import { untilState, type WaitOptions } from "./wait.js";
 import { type Health, healthOf } from "./obstacles.js";
@@ -55,7 +58,7 @@ export function createNode(options: NodeOptions & NodeExtension): Node {
 /** A command by its name, or an operation of a contract. */
 type Called = string | { readonly command: string };
 
-class RunningNode implements Node {
+export class RunningNode implements Node {
   readonly #runtime: NodeRuntime;
   #starting: Promise<void> | null = null;
 
@@ -274,6 +277,18 @@ class RunningNode implements Node {
   child(id: string): ChildView | undefined {
     const link = this.#runtime.children.get(id);
     return link === undefined ? undefined : childView(link, this.#runtime.core.now());
+  }
+
+  clients(): readonly ClientView[] {
+    return this.#runtime.clients?.list() ?? [];
+  }
+
+  tree(path: string, options: TreeOptions = {}): Promise<readonly TreeRow[]> {
+    return readTree(this.#runtime, path, options);
+  }
+
+  followTree(path: string, options: TreeOptions = {}): Promise<TreeView> {
+    return followTree(this.#runtime, path, options);
   }
 
   until(state: CoordinationState, options: WaitOptions = {}): Promise<void> {

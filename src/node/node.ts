@@ -2,6 +2,7 @@
 import type { CoordinationState } from "../../machines/coordination.js";
 import type { Clock } from "../time/clock.js";
 import type { NodeWatch, WatchOptions } from "../watch/watch.js";
+import type { ClientView } from "./clients/client-desk.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
 import type { ActivityListener } from "./options/activity.js";
@@ -10,6 +11,7 @@ import type { Contract, ServedOperation, ServiceHandlers } from "./options/contr
 import type { ChildSpec, DynamicChild } from "./options/child-options.js";
 import type { ChildCount, ChildInfo } from "./owned-children/child-operations.js";
 import type { SyncedDocument } from "./routing/synchronizer.js";
+import type { TreeOptions, TreeRow, TreeView } from "./view/tree-view.js";
 import type { ChildView, NodeStatus } from "./views.js";
 import type { WaitOptions } from "./wait.js";
 import type { Health } from "./obstacles.js";
@@ -58,6 +60,24 @@ export interface NodeExtension {
   /** Who measures the node: `prometheusMetrics()`, `openTelemetryTraces()`, your own, or several. Nodes may share one. @default nobody */
   readonly telemetry?: Telemetry | readonly Telemetry[];
 }
+
+/** What nodes and clients have in common. It is all that locks, the store, tasks and the other services need. */
+export type Endpoint = Pick<
+  Node,
+  | "path"
+  | "boot"
+  | "clock"
+  | "ended"
+  | "call"
+  | "request"
+  | "serve"
+  | "watch"
+  | "tree"
+  | "followTree"
+  | "on"
+  | "onStop"
+  | "stop"
+>;
 
 /** A node of the tree. Create with `createNode`, end with `stop`, `shutdownTree` or `await using`. */
 export interface Node extends Calls, AsyncDisposable {
@@ -210,6 +230,30 @@ export interface Node extends Calls, AsyncDisposable {
   /** The cached view of all children, with the age of each. */
   children(): readonly ChildView[];
   child(id: string): ChildView | undefined;
+  /** The clients that have a session with this root; none at other nodes. */
+  clients(): readonly ClientView[];
+  /**
+   * Lists the node at a path from the root and all below it: each before its children, siblings by id. A node further down that
+   * does not answer fails nothing: its row says so in `unseen`.
+   *
+   * @throws CommandError when the node at `path` does not answer; InvalidOptionError, InvalidPathError, NodeEndedError,
+   * WrongStateError, the signal's reason
+   *
+   * @example
+   * ```ts
+   * for (const { path, state } of await node.tree("shop", { depth: 2 })) console.log(path, state);
+   * ```
+   */
+  tree(path: string, options?: TreeOptions): Promise<readonly TreeRow[]>;
+  /**
+   * As `tree`, and keeps the rows up to date until the view is closed. Resolves once all have answered, and rejects as `tree` does.
+   *
+   * @example
+   * ```ts
+   * for await (const { changed, removed } of await node.followTree("shop")) console.log(changed, removed);
+   * ```
+   */
+  followTree(path: string, options?: TreeOptions): Promise<TreeView>;
 
   /**
    * Waits for a state, now or later. @throws WaitTimeoutError, NodeEndedError, the signal's reason

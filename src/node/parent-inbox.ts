@@ -1,7 +1,6 @@
 /** What comes of what the parent says within its session, and of the session's beginning and end. */
 import { type Epoch, formatEpoch } from "../../machines/epoch.js";
 import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
-import { parentPath } from "../protocol/path.js";
 import type { Coordinator } from "./coordination/coordinator.js";
 import type { NodeCore } from "./core/core.js";
 import type { Ending } from "./ending/ending.js";
@@ -65,7 +64,7 @@ export class ParentInbox implements UplinkPort {
   opened({ budgetMs, sameParent }: { readonly budgetMs: number; readonly sameParent: boolean }): void {
     const { core, coordinator, uplink, work } = this.#port;
     core.log.info({ event: "session.opened", path: core.path, epoch: formatEpoch(core.epoch) }, "session opened");
-    core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : parentPath(core.path);
+    core.commander = (uplink?.channel?.version ?? 0) < VERSION_WITH_ORIGINS ? null : core.parentPath;
     work.parentOpened({ sameParent });
     core.onReady?.("");
     // The first frame in the session is what makes it count; it also says that the subtree was ready all along.

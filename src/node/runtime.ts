@@ -8,9 +8,9 @@
 import type { Epoch } from "../../machines/epoch.js";
 import type { SupervisionDecision } from "../../machines/supervision.js";
 import { type Outcome, refused } from "../calls/call.js";
-import { parentPath } from "../protocol/path.js";
 import { noteBoots } from "../supervision/boots.js";
 import type { Subscription } from "../transport/transport.js";
+import { BUILT_INS } from "./built-ins.js";
 import { Caller } from "./caller/caller.js";
 import { tellExit } from "./caller/exits.js";
 import { ScopedCalls } from "./caller/scoped-calls.js";
@@ -20,6 +20,7 @@ import { Children } from "./children/children.js";
 import { RivalRoots } from "./children/rival-roots.js";
 import { Rivalry } from "./children/rivalry.js";
 import { storedEpoch } from "./children/root-epoch.js";
+import { ClientDesk } from "./clients/client-desk.js";
 import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js";
 import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
@@ -39,6 +40,7 @@ import { OwnedChildren } from "./owned-children/owned-children.js";
 import { ParentInbox } from "./parent-inbox.js";
 import { Uplink } from "./parent/uplink.js";
 import { Rest } from "./rest.js";
+import type { BuiltInContext } from "./routing/built-in-lane.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
 import type { ChildCounts } from "../../machines/thresholds.js";
@@ -61,6 +63,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   readonly lease: Lease;
   readonly pulse: Pulse;
   readonly children: Children;
+  /** Null unless it is a root. */
+  readonly clients: ClientDesk | null;
   readonly owned: OwnedChildren;
   readonly reporter: Reporter;
   /** What its user has it do at its start and end; null for nothing. */
@@ -77,8 +81,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.core = new NodeCore(path, options);
     noteBoots([this.core.boot]);
     const { core } = this;
-    const parent = parentPath(core.path);
-    this.children = new Children(core, new ChildInbox(this));
+    const parent = core.parentPath;
+    const inbox = new ChildInbox(this);
+    this.children = new Children(core, inbox);
+    this.clients = parent === null ? new ClientDesk(core, inbox) : null;
     this.owned = new OwnedChildren(this);
     this.uplink = parent === null ? null : new Uplink(core, parent, new ParentInbox(this));
     this.work = new Work(this);
@@ -156,6 +162,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     return name === DESCRIBE ? () => describeHandlers(handlers) : undefined;
   }
 
+  builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined {
+    return BUILT_INS[name]?.bind(null, this);
+  }
+
   /** Work was done, for a parent that requires progress. */
   progressed(): void {
     this.core.progress++;
@@ -166,23 +176,28 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   /** May be called again when the epoch store made it fail. */
   async start(): Promise<void> {
-    const { transport } = this.core.options;
     if (this.hooks !== null) await this.#callHooks(this.hooks);
     if (this.phase !== "created") return;
     if (this.uplink === null) this.core.epoch = Object.freeze([await this.#rootEpoch()]); // N1
-    if (this.phase !== "created") return;
+    if (this.phase === "created") this.begin();
+  }
+
+  /** All of the start that need not be waited for. */
+  begin(): void {
+    const { transport } = this.core.options;
     this.phase = "running";
     transport.locals?.add(this.core.boot);
     this.core.ownedBy(this);
     this.#connection = transport.onConnection(this.#connectionChanged.bind(this));
-    this.children.listen();
+    if (!this.core.isClient) this.children.listen();
+    this.clients?.links.listen();
+    this.uplink?.listen();
     this.coordinator.start();
     this.pulse.quicken();
     if (this.uplink === null) {
       this.#rivalRoots = new RivalRoots(this);
       return this.requestCoordination();
     }
-    this.uplink.listen();
     this.uplink.seek();
   }
 
@@ -271,6 +286,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     if (!connected) this.core.probeTransport();
     this.core.troubled();
     this.pulse.forgive(this.core.now());
+    this.clients?.connectionChanged(connected);
     if (!connected || this.phase !== "running") return;
     this.owned.reconnected();
     for (const link of this.children.open()) link.channel?.reconnected();
@@ -353,6 +369,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   endCalls(why: string): void {
     this.work.endCalls(why);
     this.children.endCalls(why);
+    this.clients?.links.endCalls(why);
   }
 
   /** Ends every part; returns false if that was done before. */
@@ -367,6 +384,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.work.close("the node has ended");
     this.children.endCalls("the node has ended");
     this.children.close();
+    this.clients?.close("the root has ended");
     this.uplink?.close();
     this.#rivalRoots?.close();
     this.coordinator.stop();

@@ -2,15 +2,9 @@
 import type { CoordinationState, DegradedReason } from "../../machines/coordination.js";
 import { formatEpoch } from "../../machines/epoch.js";
 import type { LinkState } from "../../machines/link.js";
-import {
-  REASON_CHILDREN,
-  REASON_DRAINING,
-  REASON_LEAVING,
-  REASON_UPLINK,
-  STATES,
-  type StatusReport,
-} from "../protocol/messages.js";
+import { REASON_DRAINING, REASON_LEAVING, STATES, type StatusReport } from "../protocol/messages.js";
 import type { ChildLink } from "./children/child-link.js";
+import { reasonsOf } from "./heartbeat/reporter.js";
 
 export interface ChildView {
   readonly id: string;
@@ -85,7 +79,7 @@ function toStatus(report: StatusReport): ChildStatus {
   const { running, queued, nodes, available, localHealth, syncVersion } = report;
   return {
     state: STATES[report.state] ?? "DISCONNECTED",
-    reasons: fromBits(report.reasons),
+    reasons: reasonsOf(report.reasons),
     draining: (report.reasons & (REASON_DRAINING | REASON_LEAVING)) !== 0,
     running,
     queued,
@@ -94,11 +88,4 @@ function toStatus(report: StatusReport): ChildStatus {
     localHealth,
     syncVersion,
   };
-}
-
-function fromBits(bits: number): readonly DegradedReason[] {
-  const reasons: DegradedReason[] = [];
-  if ((bits & REASON_CHILDREN) !== 0) reasons.push("children");
-  if ((bits & REASON_UPLINK) !== 0) reasons.push("uplink");
-  return reasons;
 }

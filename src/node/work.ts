@@ -6,20 +6,23 @@
 import { InvalidOptionError } from "../errors.js";
 import type { UpMessage } from "../protocol/messages.js";
 import { pathBelow } from "../protocol/path.js";
+import { type Profile, profileNumber } from "../protocol/view.js";
 import type { ChildLink } from "./children/child-link.js";
 import type { Phase } from "./core/core.js";
 import { Executor, type ExecutorPort } from "./handlers/executor.js";
 import { handlersOf, serviceOf } from "./handlers/prepared-handlers.js";
 import type { Workload } from "./heartbeat/reporter.js";
 import type { Commands } from "./options/commands.js";
-import type { Contract, ServiceHandlers } from "./options/contract.js";
+import { type Contract, contractsOf, type ServiceHandlers } from "./options/contract.js";
+import { BuiltInLane, type BuiltInLanePort, isBuiltIn } from "./routing/built-in-lane.js";
 import { CallsHere } from "./routing/calls-here.js";
 import { CommandRouter, type CommandRouterPort } from "./routing/command-router.js";
 import { Requests } from "./routing/requests.js";
 import { type SyncedDocument, Synchronizer } from "./routing/synchronizer.js";
 import type { Destination, Way } from "./routing/way.js";
 
-export interface WorkPort extends ExecutorPort, CommandRouterPort {
+export interface WorkPort extends ExecutorPort, CommandRouterPort, BuiltInLanePort {
+  readonly pulse: { enliven(): void };
   readonly phase: Phase;
   /** Of the node of a pool: it takes the calls for the node's own path. */
   readonly pool?: Way;
@@ -33,6 +36,9 @@ export class Work implements Workload {
   #here: CallsHere | null = null;
   #requests: Requests | null = null;
   #synchronizer: Synchronizer | null = null;
+  /** Null until a built-in operation comes by. */
+  lane: BuiltInLane | null = null;
+  #profileNumber: number | null = null;
 
   constructor(port: WorkPort) {
     this.#port = port;
@@ -61,10 +67,30 @@ export class Work implements Workload {
     return (this.#here ??= new CallsHere(this.#port, this.executor));
   }
 
-  /** The way from here to a path from the root. */
-  wayTo(path: string): Destination {
+  needLane(): BuiltInLane {
+    return (this.lane ??= new BuiltInLane(this.#port));
+  }
+
+  get profile(): Profile {
+    const { version, commands } = this.#port.core.options;
+    return { version, serves: contractsOf(this.#executor?.names ?? Object.keys(commands)) };
+  }
+
+  get profileNumber(): number {
+    return (this.#profileNumber ??= profileNumber(this.profile));
+  }
+
+  /** The parent learns it with the next beat. */
+  #profileChanged(): void {
+    this.#profileNumber = null;
+    if (this.#port.core.isCalm) this.#port.pulse.enliven();
+  }
+
+  /** The way of a call of this name from here to a path from the root. */
+  wayTo(path: string, name: string): Destination {
     const target = pathBelow(this.#port.core.path, path);
     if (target === null) return { way: this.requests, target: path, isElsewhere: true };
+    if (isBuiltIn(name)) return { way: this.needLane(), target, isElsewhere: false };
     return { way: target === "" ? (this.#port.pool ?? this.here) : this.router, target, isElsewhere: false };
   }
 
@@ -157,8 +183,10 @@ export class Work implements Workload {
       if (this.executor.serves(name)) throw new InvalidOptionError("contract", name, "one that is not served yet");
     }
     for (const executor of executors) executor.serve(service);
+    this.#profileChanged();
     return () => {
       for (const executor of executors) executor.withdraw(service);
+      this.#profileChanged();
     };
   }
 
@@ -182,6 +210,7 @@ export class Work implements Workload {
     this.#router?.closeParking(why);
     this.executor.close(why);
     this.#here?.close(why);
+    this.lane?.close(why);
     this.requesting.close(why);
   }
 
@@ -210,7 +239,7 @@ export class Work implements Workload {
       takesRequests: () => this.#port.phase !== "leaving",
       sendUp,
       parentVersion: () => uplink?.channel?.version ?? 0,
-      wayTo: (path) => this.wayTo(path),
+      wayTo: (path, name) => this.wayTo(path, name),
       absence: () => core.outage || (uplink?.absence ?? ""),
     });
     // The session may have been opened long before the first request.

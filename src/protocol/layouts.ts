@@ -151,6 +151,8 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ["available", "uint"],
     ["syncVersion", "uint"],
     ["progress", "uint"],
+    ["children", "uint", "optional"],
+    ["profile", "uint", "optional"],
   ]),
   "status.progress": up(Type.STATUS, 1, [
     ["commandId", "id"],

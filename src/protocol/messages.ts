@@ -212,6 +212,10 @@ export interface StatusReport extends Sequenced {
   readonly syncVersion: number;
   /** Grows with each call that ended, and with each step that the node itself reported. */
   readonly progress: number;
+  /** Children that it knows of, also those that are not there. */
+  readonly children: number;
+  /** Stands for its version and what it serves: see `profileNumber`. */
+  readonly profile: number;
 }
 
 export interface StatusProgress extends Sequenced {

@@ -50,6 +50,11 @@ export function parentPath(path: string): string | null {
   return dot === -1 ? null : path.slice(0, dot);
 }
 
+/** The first token. */
+export function rootOf(path: string): string {
+  return splitTarget(path).childId;
+}
+
 /** Where `path` lies from `ancestor`: empty for itself, null when it is not below it. */
 export function pathBelow(ancestor: string, path: string): string | null {
   if (path === ancestor) return "";

@@ -2,6 +2,7 @@
  * Subjects carry identity: direction and sender are tokens, so that the server's permissions keep nodes honest and a
  * wildcard observes a subtree. The payload never names its sender.
  */
+import { CLIENTS_ID, isAmongClients } from "./client-path.js";
 import { lastToken } from "./path.js";
 
 /** The first two tokens of every subject, as a `Transport` has them. */
@@ -10,23 +11,32 @@ interface Names {
   readonly tree: string;
 }
 
+/** Clients have subjects of their own, which no permission or watch for a subtree covers: `ask` upward, `reply` downward. */
+function clientSubject(names: Names, way: "ask" | "reply", path: string): string {
+  return `${names.namespace}.${names.tree}.${way}.${path.replace(`.${CLIENTS_ID}`, "")}`;
+}
+
 /** What the node at `path` tells its parent. */
 export function upSubject(names: Names, path: string): string {
+  if (isAmongClients(path)) return clientSubject(names, "ask", path);
   return `${names.namespace}.${names.tree}.up.${path}`;
 }
 
 /** What all children of `path` tell it. */
 export function childrenSubject(names: Names, path: string): string {
+  if (isAmongClients(path)) return clientSubject(names, "ask", `${path}.>`);
   return `${names.namespace}.${names.tree}.up.${path}.*`;
 }
 
 /** What the parent of `path` tells that node. */
 export function downSubject(names: Names, path: string): string {
+  if (isAmongClients(path)) return clientSubject(names, "reply", path);
   return `${names.namespace}.${names.tree}.down.${path}`;
 }
 
 /** What `path` tells all its children at once. */
 export function broadcastSubject(names: Names, path: string): string {
+  if (isAmongClients(path)) return clientSubject(names, "reply", path);
   return `${names.namespace}.${names.tree}.all.${path}`;
 }
 

@@ -30,7 +30,8 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
   "ack.shutdown": { write() {}, read: (_, seq) => ({ kind: "ack.shutdown", seq }) },
 
   "status.report": {
-    write(writer, message) {
+    optionals: ({ children, profile }) => (profile > 0 ? 2 : Number(children > 0)),
+    write(writer, message, optionals) {
       writer.int(message.nextInMs);
       writer.int(message.localHealth);
       writer.int(message.state);
@@ -41,8 +42,10 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
       writer.int(message.available);
       writer.int(message.syncVersion);
       writer.int(message.progress);
+      if (optionals > 0) writer.int(message.children);
+      if (optionals > 1) writer.int(message.profile);
     },
-    read: (reader, seq) => ({
+    read: (reader, seq, optionals) => ({
       kind: "status.report",
       seq,
       nextInMs: reader.uint(),
@@ -55,6 +58,8 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
       available: reader.uint(),
       syncVersion: reader.uint(),
       progress: reader.uint(),
+      children: optionals > 0 ? reader.uint() : 0,
+      profile: optionals > 1 ? reader.uint() : 0,
     }),
   },
 

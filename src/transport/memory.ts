@@ -75,6 +75,9 @@ interface Audience {
   readonly tails: readonly Listeners[];
 }
 
+/** Patterns with `>` that are sooner tried one by one than looked up. */
+const FEW_TAILS = 4;
+
 const NONE: readonly Listeners[] = [];
 
 /** What was published. */
@@ -179,9 +182,15 @@ class MemoryTransport implements Transport {
   }
 
   tailsOf(subject: string): readonly Listeners[] {
-    if (this.#tails.size === 0) return NONE;
+    // Mostly the only one is that on which the root hears its clients.
+    if (this.#tails.size <= FEW_TAILS && !this.#hasTailOf(subject)) return NONE;
     const sets = Array.from(tailPatternsOf(subject), (pattern) => this.#tails.get(pattern));
     return sets.filter((set) => set !== undefined);
+  }
+
+  #hasTailOf(subject: string): boolean {
+    for (const pattern of this.#tails.keys()) if (subject.startsWith(pattern.slice(0, -1))) return true;
+    return false;
   }
 
   subscribe(subject: string, listener: MessageListener): Subscription {

@@ -3,7 +3,8 @@
  * else. docs/security.md says what that prevents and what it does not.
  */
 import { InvalidOptionError } from "../errors.js";
-import { flag, list, record } from "../option-checks.js";
+import { flag, known, list, record } from "../option-checks.js";
+import { assertNotReserved, clientsPath } from "../protocol/client-path.js";
 import { assertPath, assertToken, parentPath } from "../protocol/path.js";
 import {
   broadcastSubject,
@@ -61,14 +62,13 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   if (typeof options !== "object" || options === null) {
     throw new InvalidOptionError("options", options, "an object with at least the tree's name");
   }
-  const { subtree = false, watch = [], watchSubtrees = [], logs = [], inboxPrefix = "_INBOX" } = options;
+  const { subtree = false, logs = [], inboxPrefix = "_INBOX" } = options;
   const names = resolveNatsSettings(options);
   assertPath("path", path);
+  assertNotReserved("path", path);
   const held = flag("members", options.members ?? false) ? `${path}.*` : path;
   for (const id of list("pools", options.pools ?? [])) assertToken("pools", id);
   const pools = (options.pools ?? []).map((id) => `${held}.${id}`);
-  for (const watched of watch) assertPath("watch", watched);
-  for (const watched of watchSubtrees) assertPath("watchSubtrees", watched);
   for (const log of logs) assertPath("logs", log);
   assertPath("inboxPrefix", inboxPrefix);
   const raft = options.raftMember === undefined ? null : raftPermissions({ ...names, member: options.raftMember });
@@ -87,13 +87,41 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
         ...pools.flatMap((pool) => heardByNode(names, pool)),
         // Not secret: who ended, and why.
         endSubject(names, ">"),
-        ...watch.flatMap((watched) => signsOfLife(names, watched)),
+        ...heardByWatcher(names, options),
         ...(logs.length === 0 ? [] : [`${inboxPrefix}.>`]),
-        ...watchSubtrees.flatMap((top) => [...signsOfLife(names, top), ...signsOfLife(names, `${top}.>`)]),
         ...(raft?.subscribe.allow ?? []),
       ],
     },
   };
+}
+
+export interface ClientPermissionsOptions extends Pick<
+  NatsPermissionsOptions,
+  "tree" | "namespace" | "watch" | "watchSubtrees"
+> {
+  /** As for `createClient`. */
+  readonly root: string;
+  /** As for `createClient`: the user serves all replicas of this name, which trust each other. */
+  readonly name: string;
+}
+
+/**
+ * The subjects of the clients of one name: they speak with the root alone, and as nobody else. What they may call is for the
+ * root's `authorize` to say.
+ *
+ * @throws InvalidOptionError, InvalidPathError
+ */
+export function clientPermissions(options: ClientPermissionsOptions): NatsPermissions {
+  known("options", record("options", options), ["tree", "namespace", "root", "name", "watch", "watchSubtrees"]);
+  const names = resolveNatsSettings(options);
+  const { root, name } = options;
+  assertToken("root", root);
+  assertToken("name", name);
+  const replicas = `${clientsPath(root)}.${name}.*`;
+  const fromRoot = [downSubject(names, replicas), broadcastSubject(names, clientsPath(root)), rootSubject(names, root)];
+  const watched = heardByWatcher(names, options);
+  const ends = watched.length === 0 ? [] : [endSubject(names, ">")];
+  return { publish: { allow: [upSubject(names, replicas)] }, subscribe: { allow: [...fromRoot, ...ends, ...watched] } };
 }
 
 export interface RaftPermissionsOptions extends Pick<NatsPermissionsOptions, "tree" | "namespace"> {
@@ -149,9 +177,11 @@ function publishedBySubtree(names: Names, path: string): string[] {
   ];
 }
 
-/** A root has nobody above, but maybe others that claim its path. */
+/** A root has nobody above, but clients, and maybe others that claim its path. */
 function upward(names: Names, path: string): string[] {
-  return [parentPath(path) === null ? rootSubject(names, path) : upSubject(names, path)];
+  if (parentPath(path) !== null) return [upSubject(names, path)];
+  const clients = clientsPath(path);
+  return [rootSubject(names, path), broadcastSubject(names, clients), downSubject(names, `${clients}.*.*`)];
 }
 
 function heardByNode(names: Names, path: string): string[] {
@@ -171,7 +201,8 @@ function heardBySubtree(names: Names, path: string): string[] {
 
 function heardFromAbove(names: Names, path: string): string[] {
   const parent = parentPath(path);
-  return parent === null ? [rootSubject(names, path)] : [downSubject(names, path), broadcastSubject(names, parent)];
+  if (parent === null) return [rootSubject(names, path), childrenSubject(names, clientsPath(path))];
+  return [downSubject(names, path), broadcastSubject(names, parent)];
 }
 
 /** Its records, and of JetStream what concerns its stream alone. */
@@ -180,6 +211,12 @@ function publishedForLog(names: Names, log: string): string[] {
   const requests = ["STREAM.INFO", "STREAM.CREATE", "STREAM.MSG.GET", "STREAM.PURGE", "CONSUMER.CREATE"];
   const api = requests.map((request) => `$JS.API.${request}.${stream}`);
   return [`${logSubject(names, log)}.*`, ...api, `$JS.FC.${stream}.>`];
+}
+
+function heardByWatcher(names: Names, { watch = [], watchSubtrees = [] }: NatsPermissionsOptions): string[] {
+  for (const watched of list("watch", watch)) assertPath("watch", watched);
+  for (const watched of list("watchSubtrees", watchSubtrees)) assertPath("watchSubtrees", watched);
+  return [...watch, ...watchSubtrees.flatMap((top) => [top, `${top}.>`])].flatMap((path) => signsOfLife(names, path));
 }
 
 function signsOfLife(names: Names, watched: string): string[] {

@@ -3,7 +3,7 @@ import { type RunChange, snapshotOf } from "../../machines/workflows/records.js"
 import { Run } from "../../machines/workflows/run.js";
 import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
 import { InvalidOptionError } from "../errors.js";
-import type { Node } from "../node/node.js";
+import type { Endpoint } from "../node/node.js";
 import { tasks } from "../services/tasks/tasks.js";
 import { checkName } from "./definition/json.js";
 import { attemptId } from "./execution/assignment.js";
@@ -29,7 +29,7 @@ export async function loadVersion(state: StateManager, id: string, version: numb
   return run;
 }
 
-export async function explainRun(node: Node, state: StateManager, id: string): Promise<RunExplanation> {
+export async function explainRun(node: Endpoint, state: StateManager, id: string): Promise<RunExplanation> {
   const run = await loadRun(state, id);
   run.nowMs = wallMs(node.clock);
   const explained = explain(
@@ -40,7 +40,7 @@ export async function explainRun(node: Node, state: StateManager, id: string): P
 }
 
 /** Says where an attempt is, and what the board knows of its task. */
-async function withPlace(node: Node, run: Run, told: StepExplanation): Promise<StepExplanation> {
+async function withPlace(node: Endpoint, run: Run, told: StepExplanation): Promise<StepExplanation> {
   const step = run.steps.byId.get(told.id);
   if (step?.isAtWork !== true) return told;
   const at = (place: string): StepExplanation => ({ ...told, explanation: `${told.explanation} ${place}` });

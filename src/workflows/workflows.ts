@@ -21,7 +21,7 @@ import {
   OrchestrationError,
   WrongStateError,
 } from "../errors.js";
-import type { Node } from "../node/node.js";
+import type { Endpoint } from "../node/node.js";
 import { instrumentsOf } from "../node/options/instruments.js";
 import type { WaitOptions } from "../node/wait.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
@@ -43,7 +43,7 @@ import { explainRun, loadRun, loadVersion } from "./reading.js";
 import { replan } from "./replanning.js";
 import type { Retention, RunQuery, StateManager } from "./state/state-manager.js";
 
-const services = new WeakMap<Node, WorkflowsOfNode>();
+const services = new WeakMap<Endpoint, WorkflowsOfNode>();
 
 /**
  * Makes the node an orchestrator of workflows: it runs those that it starts, and those that others have left. Later calls without options return
@@ -56,7 +56,7 @@ const services = new WeakMap<Node, WorkflowsOfNode>();
  * const { output } = await flows.run([{ id: "greet", input: variable("name") }], { variables: { name: "Ada" } });
  * ```
  */
-export function workflows(node: Node, options?: WorkflowsOptions): Workflows {
+export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows {
   const present = services.get(withMethods("node", node, ["onStop", "call"]));
   if (present !== undefined && options === undefined) return present;
   if (present?.isOpen === true)
@@ -72,12 +72,12 @@ type Decide<Options> = (run: Run, options: Options) => string | null;
 class WorkflowsOfNode implements Workflows {
   /** Among those that its node has had. */
   readonly number: number;
-  readonly #node: Node;
+  readonly #node: Endpoint;
   readonly #orchestrator: Orchestrator;
   readonly #state: StateManager;
   #created = 0;
 
-  constructor(node: Node, options: WorkflowsOptions, number: number) {
+  constructor(node: Endpoint, options: WorkflowsOptions, number: number) {
     this.number = number;
     this.#node = node;
     this.#orchestrator = new Orchestrator(`${node.path}@${node.boot}${number}`, node, resolveOptions(node, options));

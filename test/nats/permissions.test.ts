@@ -96,6 +96,9 @@ const BESIDE = ["ft.another.up.shop.a", `other.${TREE}.up.shop.a`, "_INBOX.x", `
 const MAY_PUBLISH: Readonly<Record<string, readonly string[]>> = {
   shop: [
     "ask.shop",
+    "reply.shop",
+    "reply.shop.a.x",
+    "reply.shop.b.y",
     "down.shop.a",
     "down.shop.b",
     "down.shop.c",
@@ -112,7 +115,15 @@ const MAY_PUBLISH: Readonly<Record<string, readonly string[]>> = {
 
 const ENDS = PLACES.map((path) => `end.${path}`);
 const MAY_HEAR: Readonly<Record<string, readonly string[]>> = {
-  shop: ["ask.shop", "up.shop.a", "up.shop.b", "up.shop.c", ...ENDS],
+  shop: [
+    ...PATHS.map((path) => `ask.${path}`),
+    "ask.shop.a.x.z",
+    "ask.shop.c",
+    "up.shop.a",
+    "up.shop.b",
+    "up.shop.c",
+    ...ENDS,
+  ],
   "shop.a": ["up.shop.a.x", "down.shop.a", "all.shop", ...ENDS],
   "shop.a.x": ["up.shop.a.x.z", "down.shop.a.x", "all.shop.a", ...ENDS],
   subtree: ["up.shop.b.y", "down.shop.b", "down.shop.b.y", "all.shop", "all.shop.b", "all.shop.b.y", ...ENDS],

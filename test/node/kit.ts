@@ -1,7 +1,11 @@
 /** A whole tree in one process and in virtual time: nothing sleeps, nothing depends on speed. */
 import { expect } from "vitest";
 import {
+  type Client,
+  type ClientOptions,
   type Commands,
+  createClient,
+  type Endpoint,
   createNode,
   type Logger,
   memoryTransport,
@@ -37,7 +41,7 @@ export class World {
   readonly broker;
   /** Everything that any process published. */
   readonly wire: Publication[] = [];
-  readonly #processes = new Map<Node, Process>();
+  readonly #processes = new Map<Endpoint, Process>();
   readonly #connected = new Map<Transport, Process>();
 
   constructor({ seed = 1, tree = "local" }: WorldOptions = {}) {
@@ -72,13 +76,22 @@ export class World {
     return node;
   }
 
-  processOf(node: Node): Process {
+  /** Creates a client of `shop` in a process of its own. */
+  client(options: Partial<ClientOptions> = {}): Client {
+    const process = this.process();
+    const { clock, transport } = process;
+    const client = createClient({ root: "shop", name: "web", random: this.random, clock, transport, ...options });
+    this.#processes.set(client, process);
+    return client;
+  }
+
+  processOf(node: Endpoint): Process {
     const process = this.#processes.get(node);
     if (process === undefined) throw new Error(`${node.path} is not of this world`);
     return process;
   }
 
-  kill(node: Node): void {
+  kill(node: Endpoint): void {
     this.processOf(node).kill();
   }
 
@@ -119,7 +132,7 @@ export class World {
   }
 
   /** Ends nodes; all promises that this involves are settled afterwards. */
-  async end(...nodes: readonly Node[]): Promise<void> {
+  async end(...nodes: readonly Endpoint[]): Promise<void> {
     await this.settle(Promise.all(nodes.map((node) => node.stop({ timeoutMs: 100 }))));
   }
 

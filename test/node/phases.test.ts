@@ -16,7 +16,7 @@ describe("phases", () => {
     await world.settle(Promise.all([shop.start(), shop.start()]), 0);
     await world.settle(shop.start(), 0);
     expect(shop.state).toBe("SYNCHRONIZED");
-    expect(world.processOf(shop).subscriptions).toBe(3);
+    expect(world.processOf(shop).subscriptions).toBe(4);
   });
 
   test("before the start", async () => {

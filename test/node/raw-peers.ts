@@ -109,9 +109,9 @@ export class RawChild {
     if (this.session !== "") this.send(this.#report(), UNKNOWN);
   }
 
-  /** nextInMs, localHealth, state SYNCHRONIZED, reasons, running, queued, nodes, available, syncVersion, progress */
+  /** nextInMs, localHealth, state SYNCHRONIZED, reasons, running, queued, nodes, available, syncVersion, progress, children, profile */
   #report(): RawMessage {
-    return [7, 0, 0, 2 * BEAT_MS, 0, 2, 0, 0, 0, 1, 1, 0, 0];
+    return [7, 0, 0, 2 * BEAT_MS, 0, 2, 0, 0, 0, 1, 1, 0, 0, 0, 0];
   }
 
   #receive(payload: Uint8Array): void {

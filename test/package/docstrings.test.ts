@@ -10,7 +10,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const EXAMPLE = /^ *\* ```ts\n([\s\S]*?)^ *\* ```$/gm;
 
 /** What the examples take for granted. */
-const PREAMBLE = `import { type ChildFailure, type Commands, contract, createNode, elect, failureOf, HandlerError, hostMachine, type LogMachine, memoryLog, memoryTransport, type Node, operation, type Term, watchLeader } from "fractal-tree";
+const PREAMBLE = `import { type ChildFailure, type Commands, contract, clientName, createClient, createNode, elect, failureOf, HandlerError, hostMachine, type LogMachine, memoryLog, memoryTransport, type Node, operation, type Term, watchLeader } from "fractal-tree";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { barriers, elections, guardRequests, guardTransaction, hosting, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
 import { raftLog, raftOperator } from "fractal-tree/raft";

@@ -7,6 +7,7 @@ import { tellServices } from "../services/simulation/tell.js";
 import { BOARDS } from "../services/tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
+import { CLIENTS } from "./clients/simulation.js";
 import { explain } from "./explain.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
@@ -55,4 +56,5 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   },
   workflows: WORKFLOWS,
   raft: RAFT,
+  clients: CLIENTS,
 };

@@ -27,25 +27,27 @@ describe("natsPermissions", () => {
       publish: {
         allow: [
           "ft.prod.ask.shop",
+          "ft.prod.reply.shop",
+          "ft.prod.reply.shop.*.*",
           "ft.prod.down.shop.*",
           "ft.prod.all.shop",
           "ft.prod.end.shop",
           "ft.prod.end.shop.*",
         ],
       },
-      subscribe: { allow: ["ft.prod.ask.shop", "ft.prod.up.shop.*", "ft.prod.end.>"] },
+      subscribe: { allow: ["ft.prod.ask.shop", "ft.prod.ask.shop.>", "ft.prod.up.shop.*", "ft.prod.end.>"] },
     });
   });
 
   test("adds what a watcher hears", () => {
     const { publish, subscribe } = natsPermissions("shop", { tree: "prod", watch: ["shop.a.x"] });
     expect(publish).toEqual(natsPermissions("shop", { tree: "prod" }).publish);
-    expect(subscribe.allow.slice(3)).toEqual(["ft.prod.up.shop.a.x", "ft.prod.all.shop.a.x"]);
+    expect(subscribe.allow.slice(4)).toEqual(["ft.prod.up.shop.a.x", "ft.prod.all.shop.a.x"]);
   });
 
   test("adds what a watcher of a subtree hears", () => {
     const { subscribe } = natsPermissions("shop", { tree: "prod", watchSubtrees: ["shop.a"] });
-    expect(subscribe.allow.slice(3)).toEqual([
+    expect(subscribe.allow.slice(4)).toEqual([
       "ft.prod.up.shop.a",
       "ft.prod.all.shop.a",
       "ft.prod.up.shop.a.>",
@@ -55,8 +57,8 @@ describe("natsPermissions", () => {
 
   test("adds what JetStream needs to keep a log, for its stream alone", () => {
     const { publish, subscribe } = natsPermissions("shop", { tree: "prod", logs: ["acme.shop"], inboxPrefix: "mine" });
-    expect(subscribe.allow.slice(3)).toEqual(["mine.>"]);
-    expect(publish.allow.slice(5)).toEqual([
+    expect(subscribe.allow.slice(4)).toEqual(["mine.>"]);
+    expect(publish.allow.slice(7)).toEqual([
       "ft.prod.log.acme.shop.*",
       "$JS.API.STREAM.INFO.ft-prod-log-acme=shop",
       "$JS.API.STREAM.CREATE.ft-prod-log-acme=shop",

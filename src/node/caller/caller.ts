@@ -10,6 +10,7 @@ import type { Children } from "../children/children.js";
 import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore, Phase } from "../core/core.js";
 import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOptions } from "../options/calls.js";
+import { assertCommandName } from "../options/commands.js";
 import type { CommandRouter } from "../routing/command-router.js";
 import type { Requests } from "../routing/requests.js";
 import type { Destination, Way } from "../routing/way.js";
@@ -35,7 +36,7 @@ export interface CallerPort {
   readonly work: {
     readonly router: CommandRouter;
     readonly requests: Requests;
-    wayTo(path: string): Destination;
+    wayTo(path: string, name: string): Destination;
   };
   readonly phase: Phase;
   /** After FAILED, until it tries again: the children get nothing new. */
@@ -147,7 +148,8 @@ export class Caller implements DispatchPort {
   ): Promise<Output> {
     return new Promise((resolve: (value: Output) => void, reject) => {
       assertPath("path", path);
-      const { way, target, isElsewhere } = this.#port.work.wayTo(path);
+      assertCommandName("name", name);
+      const { way, target, isElsewhere } = this.#port.work.wayTo(path, name);
       const taker = new ValuePromise(this, resolve, reject, options.signal);
       if (way === this.#port.work.router) return this.#command(target, name, input, options, origin, taker);
       const call = prepareCall(this.core, path, name, input, options, origin);
@@ -267,7 +269,8 @@ class WayPort implements DispatchPort {
   }
 
   addressOf(target: string): string {
-    return target === "" ? this.core.path : target;
+    if (target === "") return this.core.path;
+    return this.#isUp ? target : this.#caller.addressOf(target);
   }
 
   /** Begins with a dot, as no child's does: it goes on when the parent is there. */

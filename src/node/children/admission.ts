@@ -11,7 +11,6 @@ import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, type ReadyAnnounce } from "
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { randomId } from "../../time/clock.js";
 import type { NodeCore } from "../core/core.js";
-import type { Absentees } from "./absentees.js";
 import type { Broadcaster } from "./broadcaster.js";
 import type { ChildLink } from "./child-link.js";
 import type { Offer } from "./offer.js";
@@ -21,6 +20,12 @@ import type { Voice } from "./voice.js";
 const WAITING_TTL_MS = 12_000;
 /** Joined children that left whose epochs are remembered. */
 const FORMER_MAX = 1_000;
+
+/** Why a process gets no session: as it is counted, and for people. */
+export interface Refusal {
+  readonly dropped: string;
+  readonly why: string;
+}
 
 interface Waiting {
   readonly message: ReadyAnnounce;
@@ -46,10 +51,9 @@ export interface AdmissionPort {
 /** The children that are there, to which admission adds. */
 export interface AdmissionHost {
   readonly core: NodeCore;
-  readonly size: number;
   readonly broadcaster: Broadcaster;
   readonly voice: Voice;
-  readonly absentees: Absentees | null;
+  refusalOf(id: string): Refusal | null;
   get(id: string): ChildLink | undefined;
   /** Adds a child that nobody declared. */
   join(id: string): ChildLink;
@@ -116,7 +120,7 @@ export class Admission {
   }
 
   /** Tells whoever waits at either end why there is no session. */
-  #refuse(id: string, { childBoot }: ReadyAnnounce, refusal: { readonly dropped: string; readonly why: string }): void {
+  #refuse(id: string, { childBoot }: ReadyAnnounce, refusal: Refusal): void {
     const { dropped, why } = refusal;
     this.#core.drop(id, dropped);
     const link = this.#host.get(id);
@@ -125,16 +129,8 @@ export class Admission {
   }
 
   #join(id: string, message: ReadyAnnounce): ChildLink | null {
-    const { acceptJoining, childrenMax } = this.#core.options;
-    const isFull = (): boolean => this.#host.size >= childrenMax && this.#host.absentees?.makeRoom() !== true; // A3
-    if (!acceptJoining || isFull()) {
-      const { path } = this.#core;
-      const refusal = acceptJoining
-        ? {
-            dropped: "childrenMax reached",
-            why: `${path} has ${childrenMax} children, its childrenMax (membersMax of a pool)`,
-          }
-        : { dropped: "not a listed child", why: `${path} does not list it, and has acceptJoining: false` };
+    const refusal = this.#host.refusalOf(id); // A3
+    if (refusal !== null) {
       this.#refuse(id, message, refusal);
       return null;
     }

@@ -35,6 +35,8 @@ interface Sent {
 /** The children whose session is open. */
 export interface BroadcasterPort {
   readonly core: NodeCore;
+  /** Below which they stand. */
+  readonly path: string;
   readonly openCount: number;
   open(): Iterable<ChildLink>;
 }
@@ -58,7 +60,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
     this.#core = core;
     this.#port = port;
     this.session = randomId(core.options.random, 8);
-    this.#outlet = core.outlet(broadcastSubject(core.options.transport, core.path));
+    this.#outlet = core.outlet(broadcastSubject(core.options.transport, port.path));
   }
 
   get clock(): Clock {

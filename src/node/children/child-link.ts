@@ -30,6 +30,8 @@ import type { PoolEntrance } from "./pool-entrance.js";
 
 export interface ChildLinkPort {
   readonly core: NodeCore;
+  /** Below which the child stands. */
+  readonly path: string;
   deliver(link: ChildLink, message: Message | UnknownMessage): void;
   changed(link: ChildLink, from: LinkState): void;
   /** What a channel owes is due at this time, unless something else tells it. */
@@ -91,11 +93,14 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   hasReported = false;
   /** The process that was last given calls. */
   #callsBoot = "";
+  #sentMarkAtReport = 0;
+  /** Processes that had the path before the latest one. */
+  restarts = 0;
 
   constructor(port: ChildLinkPort, id: string, options: { readonly critical: boolean; readonly listed: boolean }) {
     this.#port = port;
     this.id = id;
-    this.path = `${port.core.path}.${id}`;
+    this.path = `${port.path}.${id}`;
     this.critical = options.critical;
     this.listed = options.listed;
     this.succession = new Succession(port.core);
@@ -152,6 +157,10 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     return this.#calls?.size ?? 0;
   }
 
+  get wasCalledSinceReport(): boolean {
+    return (this.#calls?.sentMark ?? 0) !== this.#sentMarkAtReport;
+  }
+
   get lastSentMs(): number {
     return this.channel?.lastSentMs ?? NEVER_MS;
   }
@@ -193,7 +202,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
     const succession = this.succession.passOn();
     const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
-    return Object.assign(next, known, { hasHadOthers: true, pool: this.pool });
+    return Object.assign(next, known, { hasHadOthers: true, pool: this.pool, restarts: this.restarts });
   }
 
   /** An older process of the path has left in order: it hears nothing that is broadcast, and need not be told that it was superseded. */
@@ -212,6 +221,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.hasHadOthers ||= boot !== offer.boot && (this.isOpen || this.#mayLinger) && !this.#hasEnded;
     this.#mayLinger = false;
     this.session = offer.session;
+    if (boot !== "" && boot !== offer.boot) this.restarts++;
     this.boot = offer.boot;
     this.attempt = offer.attempt;
     this.epoch = offer.epoch;
@@ -272,6 +282,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     // No health beyond what there is.
     this.report = { ...report, localHealth: Math.min(LOCAL_HEALTH_MAX, report.localHealth) };
     this.hasReported = true;
+    this.#sentMarkAtReport = this.#calls?.sentMark ?? 0;
     this.reportAtMs = this.#port.core.now();
     if (this.detector !== null) {
       promise(this.detector, report.nextInMs, this.#port.core.options.failureDetector);

@@ -10,12 +10,13 @@
 import type { LinkState } from "../../../machines/link.js";
 import { type ChildCounts, NO_CHILDREN } from "../../../machines/thresholds.js";
 import type { DownMessage, Message, UnknownMessage } from "../../protocol/messages.js";
-import { childrenSubject } from "../../protocol/subjects.js";
+import { CLIENTS_ID } from "../../protocol/client-path.js";
+import { childrenSubject, senderId } from "../../protocol/subjects.js";
 import type { Channel } from "../../session/channel.js";
 import type { Subscription } from "../../transport/transport.js";
 import type { NodeCore } from "../core/core.js";
 import { Absentees, type AbsenteesHost } from "./absentees.js";
-import { Admission, type AdmissionHost, type AdmissionPort } from "./admission.js";
+import { Admission, type AdmissionHost, type AdmissionPort, type Refusal } from "./admission.js";
 import { Broadcaster } from "./broadcaster.js";
 import { ChildLink, type ChildLinkPort } from "./child-link.js";
 import { ChildTally } from "./child-tally.js";
@@ -59,10 +60,34 @@ export class Children
   #strangers: Strangers | null = null;
   #subscription: Subscription | null = null;
 
-  constructor(core: NodeCore, port: ChildrenPort) {
+  constructor(core: NodeCore, port: ChildrenPort, listed = core.options.children) {
     this.core = core;
     this.#port = port;
-    for (const { id, critical } of core.options.children) this.#add(id, { critical, listed: true });
+    for (const { id, critical } of listed) this.#add(id, { critical, listed: true });
+  }
+
+  /** Below which they stand. */
+  get path(): string {
+    return this.core.path;
+  }
+
+  /** Who speaks on a subject. */
+  idOn(subject: string): string {
+    return senderId(subject);
+  }
+
+  /** Why one that nobody declared cannot join; null when it can. */
+  refusalOf(id: string): Refusal | null {
+    const { path } = this;
+    const { acceptJoining, childrenMax } = this.core.options;
+    if (id === CLIENTS_ID) return { dropped: "reserved id", why: `the id ${id} is reserved for clients` };
+    if (!acceptJoining)
+      return { dropped: "not a listed child", why: `${path} does not list it, and has acceptJoining: false` };
+    if (this.size < childrenMax || this.#absentees?.makeRoom() === true) return null;
+    return {
+      dropped: "childrenMax reached",
+      why: `${path} has ${childrenMax} children, its childrenMax (membersMax of a pool)`,
+    };
   }
 
   get counts(): ChildCounts {
@@ -81,7 +106,7 @@ export class Children
 
   /** What is said outside of sessions. */
   get voice(): Voice {
-    return (this.#voice ??= new Voice(this.core));
+    return (this.#voice ??= new Voice(this.core, this.path));
   }
 
   /** Who may become a child. */
@@ -155,7 +180,7 @@ export class Children
   }
 
   listen(): void {
-    const subject = childrenSubject(this.core.options.transport, this.core.path);
+    const subject = childrenSubject(this.core.options.transport, this.path);
     this.#subscription ??= this.core.listen(subject, (carried, spokenOn) => {
       (this.#reception ??= new Reception(this)).hear(carried, spokenOn);
     });

@@ -1,7 +1,6 @@
 /** What arrives from below: finds who speaks, in whose session, and gives it to them. */
 import type { Decoded } from "../../protocol/codec.js";
 import type { Frame, ReadyAnnounce } from "../../protocol/messages.js";
-import { senderId } from "../../protocol/subjects.js";
 import { type Carried, decodeCarried } from "../../session/frame-letter.js";
 import type { NodeCore } from "../core/core.js";
 import type { Admission } from "./admission.js";
@@ -17,6 +16,7 @@ export interface ReceptionHost {
   readonly strangers: Strangers;
   /** Null while no path was taken over. */
   readonly handovers: Handovers | null;
+  idOn(subject: string): string;
   get(id: string): ChildLink | undefined;
   /** A process uses the session that it was offered: returns its link, or null if it comes too late. */
   accept(holder: ChildLink, offer: Offer): ChildLink | null;
@@ -32,7 +32,7 @@ export class Reception {
 
   hear(carried: Carried, subject: string): void {
     const link = this.#speakers.expected(subject) ?? this.#speakerOn(subject);
-    this.#receive(decodeCarried(carried, "up"), link?.id ?? senderId(subject), link);
+    this.#receive(decodeCarried(carried, "up"), link?.id ?? this.#host.idOn(subject), link);
   }
 
   /** This link is not that of its path any more. */
@@ -41,7 +41,7 @@ export class Reception {
   }
 
   #speakerOn(subject: string): ChildLink | undefined {
-    const link = this.#host.get(senderId(subject));
+    const link = this.#host.get(this.#host.idOn(subject));
     if (link !== undefined) this.#speakers.note(link, subject);
     return link;
   }

@@ -13,13 +13,17 @@ import type { ChildLink } from "./child-link.js";
 
 export class Voice {
   readonly #core: NodeCore;
+  /** Below which the children stand. */
+  readonly #path: string;
 
-  constructor(core: NodeCore) {
+  constructor(core: NodeCore, path: string) {
+    this.#path = path;
     this.#core = core;
   }
 
   /** Asks whoever is there to announce itself, and other roots of our path to give way. */
   probe(): void {
+    if (this.#core.isClient) return;
     this.#probeOn(broadcastSubject(this.#core.options.transport, this.#core.path));
     if (parentPath(this.#core.path) === null) this.claimRoot();
   }
@@ -42,7 +46,7 @@ export class Voice {
   /** Tells one child something outside the present session. */
   tell(id: string, message: DownMessage, { session = "", ack = 0 } = {}): void {
     const { transport } = this.#core.options;
-    const outlet = this.#core.outlet(downSubject(transport, `${this.#core.path}.${id}`));
+    const outlet = this.#core.outlet(downSubject(transport, `${this.#path}.${id}`));
     this.#core.publish(outlet, frameApart([message], session, ack));
   }
 

@@ -5,6 +5,8 @@ import { improve, worsen } from "../../../machines/local-health.js";
 import { codeOf, surface, textOf, toError } from "../../mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
+import { isAmongClients } from "../../protocol/client-path.js";
+import { parentPath, rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import { randomId } from "../../time/clock.js";
@@ -85,6 +87,16 @@ export class NodeCore {
     this.boot = randomId(options.random, 12);
     this.log = options.logger ?? SILENT;
     this.emitter = new NodeEmitter(this);
+  }
+
+  /** It is no node of the tree: it speaks with the root, and to nobody else. */
+  get isClient(): boolean {
+    return isAmongClients(this.path);
+  }
+
+  /** With whom it has its session; null for a root. */
+  get parentPath(): string | null {
+    return this.isClient ? rootOf(this.path) : parentPath(this.path);
   }
 
   /** Something of the user's has failed: a listener, for example. The node goes on; whoever runs it learns why. */

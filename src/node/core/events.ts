@@ -41,6 +41,15 @@ export interface ChildChange {
   readonly epoch: string;
 }
 
+export interface ClientChange {
+  /** Monotonic time of the node's clock, milliseconds. */
+  readonly atMs: number;
+  readonly path: string;
+  readonly name: string;
+  readonly from: LinkState;
+  readonly state: LinkState;
+}
+
 export interface SupervisionEvent extends SupervisionDecision {
   /** Monotonic time of the node's clock, milliseconds. */
   readonly atMs: number;
@@ -60,6 +69,8 @@ export interface ChildExited {
 export interface NodeEvents {
   "state.changed": StateChange;
   "child.changed": ChildChange;
+  /** At a root: a client came, fell silent or went. */
+  "client.changed": ClientChange;
   /** What was decided about a child that this node starts itself: each start, restart and end, with its reason. */
   "supervision.decided": SupervisionEvent;
   /**

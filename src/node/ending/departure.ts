@@ -214,7 +214,8 @@ export class Departure {
   async #takeLeave(reason: EndReason, why: string): Promise<void> {
     const { core, children, uplink } = this.#port;
     for (const link of children.open()) link.channel?.flush();
-    if (this.#tree === null) children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });
+    if (this.#tree === null && !core.isClient)
+      children.broadcaster.publish({ kind: "shutdown.leaving", seq: 0, reason: why });
     uplink?.retire();
     if (!uplink?.channel) return;
     const isOwing = uplink.channel.acknowledgedSeq < uplink.channel.sentSeq;

@@ -90,7 +90,7 @@ export class EndNotices {
     this.#told.clear();
     if (this.#timer !== null) this.#core.options.clock.clearTimeout(this.#timer);
     this.#timer = null;
-    if (epoch.length === 0 || end === "duplicatePath") return;
+    if (epoch.length === 0 || end === "duplicatePath" || this.#core.isClient) return;
     const { kind, reason } = exitOfOwnEnd(end, texts);
     this.#publish({ path, notice: { epoch, kind, reason, speaker: "node", ...sessions }, atMs }, atMs);
   }

@@ -34,6 +34,7 @@ export interface Workload {
   readonly isDraining: boolean;
   /** The version of the parent's document that is here; 0 for none. */
   readonly receivedVersion: number;
+  readonly profileNumber: number;
 }
 
 export class Reporter {
@@ -91,10 +92,15 @@ export class Reporter {
   }
 
   #report(): StatusReport {
+    this.#toldProgress = this.#port.core.progress;
+    return this.present;
+  }
+
+  /** What a report would say now. */
+  get present(): StatusReport {
     const { coordinator, children, core, work } = this.#port;
     const { running, queued, receivedVersion, isDraining } = work;
     const closing = (isDraining ? REASON_DRAINING : 0) | (core.isLeaving ? REASON_LEAVING : 0);
-    this.#toldProgress = core.progress;
     return {
       kind: "status.report",
       seq: 0,
@@ -107,8 +113,17 @@ export class Reporter {
       ...countSubtree(children, coordinator.isAvailable),
       syncVersion: receivedVersion,
       progress: core.progress,
+      children: children.size,
+      profile: work.profileNumber,
     };
   }
+}
+
+export function reasonsOf(bits: number): readonly DegradedReason[] {
+  const reasons: DegradedReason[] = [];
+  if ((bits & REASON_CHILDREN) !== 0) reasons.push("children");
+  if ((bits & REASON_UPLINK) !== 0) reasons.push("uplink");
+  return reasons;
 }
 
 function toBits(reasons: readonly DegradedReason[]): number {

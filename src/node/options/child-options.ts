@@ -4,6 +4,7 @@ import type { AutoShutdown, ChildPlan, RestartType, Shutdown, Strategy } from ".
 import type { FailureDirective, SupervisorOptions } from "../../../machines/supervision.js";
 import { InvalidOptionError } from "../../errors.js";
 import { atLeast, callable, delay, flag, known, oneOf, record } from "../../option-checks.js";
+import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertToken } from "../../protocol/path.js";
 import { inProcess, type NodeFactory } from "../../supervision/in-process.js";
 import type { Starter } from "../../supervision/starter.js";
@@ -164,6 +165,7 @@ const SUPERVISION_OPTIONS = [
 export function resolveChildSpec(option: string, spec: ChildSpec, autoShutdown: AutoShutdown): ResolvedChildSpec {
   const { id, critical = CHILD_DEFAULTS.critical } = record(option, spec);
   assertToken(`${option}.id`, id);
+  assertNotReserved(`${option}.id`, id);
   flag(`${option}.critical`, critical);
   if (spec.start === undefined) {
     assertRemote(option, spec);
@@ -196,6 +198,7 @@ export function resolveDynamicChild(
   autoShutdown: AutoShutdown,
 ): ResolvedChildSpec {
   assertToken("id", id);
+  assertNotReserved("id", id);
   flag("supervision.template.critical", template.critical ?? CHILD_DEFAULTS.critical);
   const owned = resolveOwnership("supervision.template", template, { id, args, isDynamic: true, autoShutdown });
   return { id, critical: template.critical ?? CHILD_DEFAULTS.critical, owned };

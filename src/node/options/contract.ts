@@ -142,3 +142,8 @@ export function otherVersions(command: string, served: Iterable<string>): readon
   const others = versions.filter((each) => each.startsWith(`${contractName}@`) && !command.startsWith(`${each}.`));
   return [...new Set(others)].toSorted();
 }
+
+/** The contracts that commands belong to (`orders@1`), and those that belong to none, sorted. */
+export function contractsOf(commands: Iterable<string>): readonly string[] {
+  return [...new Set(Array.from(commands, (command) => /^[\w-]+@\d+(?=\.)/.exec(command)?.[0] ?? command))].toSorted();
+}

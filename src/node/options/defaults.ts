@@ -2,6 +2,8 @@
 export const NODE_DEFAULTS = {
   acceptJoining: true,
   childrenMax: 10_000,
+  clientsMax: 10_000,
+  version: "",
   forgetJoinedAfterMs: 300_000,
   thresholds: { degraded: { count: 1 }, failed: { fraction: 1 } },
   initTimeoutMs: 10_000,

@@ -76,13 +76,18 @@ export interface NodeOptions {
    * as a new one if it comes back. @default 300_000
    */
   readonly forgetJoinedAfterMs?: number;
+  /** Most clients that a root has at one time; 0 refuses all. @default 10_000 */
+  readonly clientsMax?: number;
+  /** Which release of your program this is, up to 64 characters: `tree` shows it. @default "" */
+  readonly version?: string;
   /** Handlers of commands by name. @default {} */
   readonly commands?: Commands;
   /** Handlers of requests that nodes below ask upward, by name. @default {} */
   readonly requests?: Commands;
   /**
    * Whether a call of another branch may pass this node, to itself or to a node below it, and one from below to another branch.
-   * Calls of ancestors, and requests, are not asked for. A rule that throws lets nothing pass. @default everything may pass
+   * Calls of ancestors, and requests of nodes, are not asked for; a root is asked for all that a client calls or requests.
+   * A rule that throws lets nothing pass. @default everything may pass
    */
   readonly authorize?: (call: PassingCall) => boolean;
   /** Tells deployments apart that share a tree name by accident: nodes of another tree id are ignored. @default the transport's tree */
@@ -163,6 +168,8 @@ export interface ResolvedNodeOptions {
   readonly acceptJoining: boolean;
   readonly childrenMax: number;
   readonly forgetJoinedAfterMs: number;
+  readonly clientsMax: number;
+  readonly version: string;
   readonly commands: Commands;
   readonly requests: Commands;
   readonly authorize: ((call: PassingCall) => boolean) | null;

@@ -16,6 +16,7 @@ import {
   record,
   withMethods,
 } from "../../option-checks.js";
+import { assertNotReserved } from "../../protocol/client-path.js";
 import { assertPath } from "../../protocol/path.js";
 import { realClock } from "../../time/real-clock.js";
 import { steadyClock } from "../../time/steady-clock.js";
@@ -36,6 +37,8 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry")[] = [
   "acceptJoining",
   "childrenMax",
   "forgetJoinedAfterMs",
+  "clientsMax",
+  "version",
   "commands",
   "requests",
   "authorize",
@@ -81,6 +84,7 @@ export function resolveNodeOptions(options: NodeOptions): ResolvedNodeOptions {
   const shared = sharedOptions(options);
   if (shared === undefined) known("options", options, OPTION_NAMES);
   assertPath("path", path);
+  assertNotReserved("path", path);
   return shared ?? resolveAnew(options);
 }
 
@@ -95,6 +99,7 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     commands: { ...options.commands },
     requests: { ...options.requests },
     authorize: options.authorize === undefined ? null : callable("authorize", options.authorize),
+    version: resolveVersion(options),
     treeId: options.treeId ?? transport.tree,
     ...resolveTimes(options),
     ...resolveBounds(options),
@@ -134,6 +139,11 @@ function resolveChildren(
   };
 }
 
+function resolveVersion({ version = NODE_DEFAULTS.version }: NodeOptions): string {
+  if (typeof version === "string" && version.length <= 64 && version.isWellFormed()) return version;
+  throw new InvalidOptionError("version", version, "a well-formed string of at most 64 characters");
+}
+
 function resolveTimes(options: NodeOptions) {
   const { recoveryTimeoutMs = NODE_DEFAULTS.recoveryTimeoutMs } = options;
   const preset = DETECTION_PRESETS[oneOf("detection", options.detection ?? "patient", ["patient", "fast"])];
@@ -164,6 +174,8 @@ function resolveTimes(options: NodeOptions) {
 
 function resolveBounds(options: NodeOptions) {
   return {
+    clientsMax:
+      options.clientsMax === 0 ? 0 : positiveInteger("clientsMax", options.clientsMax ?? NODE_DEFAULTS.clientsMax),
     hopsMax: positiveInteger("hopsMax", options.hopsMax ?? NODE_DEFAULTS.hopsMax),
     concurrency: positiveInteger("concurrency", options.concurrency ?? NODE_DEFAULTS.concurrency),
     queueMax: positiveInteger("queueMax", options.queueMax ?? NODE_DEFAULTS.queueMax),

@@ -29,7 +29,8 @@ import {
   type UnknownMessage,
   type UpMessage,
 } from "../../protocol/messages.js";
-import { broadcastSubject, downSubject, upSubject } from "../../protocol/subjects.js";
+import { clientsPath } from "../../protocol/client-path.js";
+import { broadcastSubject, downSubject, rootSubject, upSubject } from "../../protocol/subjects.js";
 import { ackIn } from "../../session/acknowledger.js";
 import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
 import {
@@ -94,6 +95,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   readonly #announcer: Announcer;
   #down: Subscription | null = null;
   #broadcasts: Subscription | null = null;
+  /** Of a client: it learns of a new root as other roots do. */
+  #roots: Subscription | null = null;
   /** The latest session, also when it is over. */
   session = "";
   #parentHealth = 0;
@@ -120,13 +123,16 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
 
   /** Why there is no parent that answers, for people; empty while there is one. */
   get absence(): string {
-    const parent = `its parent ${this.#parentPath}`;
+    const parent = `${this.core.isClient ? "the root" : "its parent"} ${this.#parentPath}`;
     if (this.isOpen) return silenceOf(parent, this.channel);
     if (this.channel !== null) return `${parent} has fallen silent`;
     if (this.#refusal !== "") return `${parent} refuses it: ${this.#refusal}`;
     if (this.session !== "") return `${parent} is gone, and no other has answered`;
     const { namespace, tree } = this.core.options.transport;
-    return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and uses the same server, tree (${tree}) and namespace (${namespace}); a pool must be declared by its parent`;
+    const same = `uses the same server, tree (${tree}) and namespace (${namespace})`;
+    if (this.core.isClient)
+      return `${parent} has never answered: check that it runs and ${same}, and that this user has its clientPermissions`;
+    return `${parent} has never answered: check that it runs, has a parent itself unless it is the root, and ${same}; a pool must be declared by its parent`;
   }
 
   get #health(): number {
@@ -145,10 +151,12 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   }
 
   listen(): void {
-    const { path, options } = this.core;
+    const { path, options, isClient } = this.core;
     this.#down = this.core.listen(downSubject(options.transport, path), this.#receive.bind(this));
-    const all = broadcastSubject(options.transport, this.#parentPath);
-    this.#broadcasts = this.core.listen(all, this.#receiveBroadcast.bind(this));
+    const all = broadcastSubject(options.transport, isClient ? clientsPath(this.#parentPath) : this.#parentPath);
+    const hear = this.#receiveBroadcast.bind(this);
+    this.#broadcasts = this.core.listen(all, hear);
+    if (isClient) this.#roots = this.core.listen(rootSubject(options.transport, this.#parentPath), hear);
   }
 
   // Of the channel and of the announcer
@@ -267,6 +275,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.#isSilent = false;
     this.#isParentBack = false;
     this.isLocal = false;
+    // No root raises its epoch on the word of a client, which would refuse for ever one whose clock is behind.
+    if (this.core.isClient) this.parentEpoch = [];
     this.#port.closed();
   }
 
@@ -285,7 +295,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.#announcer.stop();
     this.#down?.unsubscribe();
     this.#broadcasts?.unsubscribe();
-    this.#down = this.#broadcasts = null;
+    this.#roots?.unsubscribe();
+    this.#down = this.#broadcasts = this.#roots = null;
     this.channel?.close();
     this.channel = null;
     this.#detector = null;

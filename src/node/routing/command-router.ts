@@ -4,6 +4,7 @@ import { callCountIn } from "../../calls/call-ids.js";
 import { type CallSink, type Outcome, refused, uncompleted, withFittingDetails } from "../../calls/call.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
+import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { estimateBytes } from "../../protocol/codec.js";
 import { type CommandRun, STATUSES, type UpMessage } from "../../protocol/messages.js";
 import { splitTarget } from "../../protocol/path.js";
@@ -16,6 +17,7 @@ import type { NodeCore } from "../core/core.js";
 import type { Executor } from "../handlers/executor.js";
 import type { Uplink } from "../parent/uplink.js";
 import { isFromAbove, refusalBy } from "./authorization.js";
+import { type BuiltInLane, isBuiltIn } from "./built-in-lane.js";
 import { Parking } from "./parking.js";
 import type { Synchronizer } from "./synchronizer.js";
 import type { Way } from "./way.js";
@@ -24,6 +26,9 @@ import type { Way } from "./way.js";
 export interface CommandRouterPort {
   readonly core: NodeCore;
   readonly children: Children;
+  /** Null unless the node is a root. */
+  readonly clients: { readonly links: Children } | null;
+  readonly work: { readonly lane: BuiltInLane | null; needLane(): BuiltInLane };
   readonly uplink: Uplink | null;
   /** Null when the node can work; otherwise why not. */
   refusal(): Outcome | null;
@@ -98,6 +103,7 @@ export class CommandRouter implements CallSink, Way {
 
   receive(message: CommandRun): void {
     this.#taken++;
+    if (isBuiltIn(message.name)) return this.#receiveBuiltIn(message);
     if (this.#isKnown(message)) return;
     // Too large to be sent again, it has no name and asks for no document: the whole one is here.
     if (message.name === "" && this.#parking.has(message.commandId)) return;
@@ -110,6 +116,12 @@ export class CommandRouter implements CallSink, Way {
     this.#parking.park(message, this, (deadlineMs) => {
       if (!this.#isKnown(message)) this.#start(message, deadlineMs);
     });
+  }
+
+  #receiveBuiltIn(message: CommandRun): void {
+    const refusal = this.#refusalBy(message);
+    if (refusal !== null) return this.settle(refusal, message.commandId);
+    this.#port.work.needLane().submit(this.#asCall(message, message.deadlineMs, this), message.target);
   }
 
   /** The user's rule is asked for calls that may be of another branch. */
@@ -135,6 +147,7 @@ export class CommandRouter implements CallSink, Way {
   }
 
   receiveCancel(commandId: string): void {
+    if (this.#port.work.lane?.cancel(commandId, "", this) === true) return;
     if (this.#parking.answer(commandId, CANCELLED)) return;
     const relayed = this.#relayed.get(commandId);
     if (relayed !== undefined) return this.cancel(commandId, relayed.link.id, relayed.sink);
@@ -145,7 +158,7 @@ export class CommandRouter implements CallSink, Way {
   /** The caller gives up a command that was submitted. */
   cancel(commandId: string, target: string, sink: CallSink): void {
     const { children } = this.#port;
-    const link = children.get(splitTarget(target).childId);
+    const link = children.get(splitTarget(target).childId) ?? this.#clientAt(target);
     link?.pool?.cancel(commandId, target, sink);
     if (link !== undefined) children.withCall(link, commandId).calls.cancel(commandId, sink);
   }
@@ -163,8 +176,22 @@ export class CommandRouter implements CallSink, Way {
     if (child !== undefined) return this.submitTo(child, call);
     const { childId, rest } = splitTarget(target);
     const link = this.#port.children.get(childId);
-    if (link === undefined) return call.sink.settle(refused("UNKNOWN_CHILD", `there is no child ${childId}`), call.id);
+    if (link === undefined) return this.#submitToClient(call, target);
     this.submitTo(link, call, rest);
+  }
+
+  #clientAt(target: string): ChildLink | undefined {
+    const { childId, rest } = splitTarget(target);
+    return childId === CLIENTS_ID ? this.#port.clients?.links.get(rest) : undefined;
+  }
+
+  /** No child leads to the target. */
+  #submitToClient(call: OutgoingCall, target: string): void {
+    const client = this.#clientAt(target);
+    if (client !== undefined) return this.submitTo(client, call);
+    const { childId, rest } = splitTarget(target);
+    const missing = childId === CLIENTS_ID ? `client ${rest}` : `child ${childId}`;
+    call.sink.settle(refused("UNKNOWN_CHILD", `there is no ${missing}`), call.id);
   }
 
   /** Hands a call to a child, for itself or for what is below it. */
@@ -209,7 +236,19 @@ export class CommandRouter implements CallSink, Way {
     const { core, children } = this.#port;
     const { childId } = splitTarget(message.target);
     const link = children.get(childId);
-    const call: OutgoingCall = {
+    const call = this.#asCall(message, deadlineMs, this.#relaySink(message));
+    if (estimateBytes(toCommandRun(call, core)) > core.maxBodyBytes()) {
+      const why = `${core.path} cannot pass on a message of this size`;
+      return this.settle(refused("TOO_LARGE_FOR_HOP", why), message.commandId);
+    }
+    if (this.#relayed === NOTHING_RELAYED) this.#relayed = new Registry();
+    if (link !== undefined) this.#relayed.add(message.commandId, { link, sink: call.sink, session: this.#session });
+    this.submit(call, message.target);
+  }
+
+  #asCall(message: CommandRun, deadlineMs: number, sink: CallSink): OutgoingCall {
+    const { core } = this.#port;
+    return {
       id: message.commandId,
       target: "",
       content: {
@@ -223,15 +262,8 @@ export class CommandRouter implements CallSink, Way {
         urgent: message.urgent,
         origin: message.origin ?? { caller: core.commander, correlationId: message.commandId, hops: 0 },
       },
-      sink: this.#relaySink(message),
+      sink,
     };
-    if (estimateBytes(toCommandRun(call, core)) > core.maxBodyBytes()) {
-      const why = `${core.path} cannot pass on a message of this size`;
-      return this.settle(refused("TOO_LARGE_FOR_HOP", why), message.commandId);
-    }
-    if (this.#relayed === NOTHING_RELAYED) this.#relayed = new Registry();
-    if (link !== undefined) this.#relayed.add(message.commandId, { link, sink: call.sink, session: this.#session });
-    this.submit(call, message.target);
   }
 
   #relaySink({ commandId, target }: CommandRun): CallSink {

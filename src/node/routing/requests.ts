@@ -16,6 +16,7 @@ import {
 } from "../../calls/call.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
+import { isAmongClients } from "../../protocol/client-path.js";
 import { estimateBytes } from "../../protocol/codec.js";
 import {
   type CommandReply,
@@ -27,6 +28,7 @@ import {
   VERSION_WITH_ORIGINS,
 } from "../../protocol/messages.js";
 import { isPath, pathBelow } from "../../protocol/path.js";
+import { VIEW } from "../../protocol/view.js";
 import { randomId } from "../../time/clock.js";
 import { reserveMs } from "../../time/reserve.js";
 import type { ChildLink } from "../children/child-link.js";
@@ -47,7 +49,7 @@ export interface RequestsPort {
   /** Of the protocol that the parent speaks; 0 while there is no session with it. */
   parentVersion(): number;
   /** The way to a path from the root. */
-  wayTo(path: string): Destination;
+  wayTo(path: string, name: string): Destination;
   /** Why the parent is not there, for people; empty while it is. */
   absence(): string;
 }
@@ -70,6 +72,8 @@ export class Requests implements Way {
   /** Requests of children passed on, by child and id. */
   readonly #relayed = new Registry<Relayed>();
   readonly #memory: RelayMemory;
+  /** Of those, questions of views: nobody waits for them, and their answers are not worth keeping. */
+  #looks = 0;
 
   constructor(port: RequestsPort) {
     this.#port = port;
@@ -115,12 +119,20 @@ export class Requests implements Way {
     const key = requestKey(link, requestId);
     // Wherever it is: what is served here may have changed since it came first.
     if (this.#isKnown(link, requestId, sink) || executor.rejoin(key, sink)) return;
+    const refusal = hasUplink ? null : this.#refusalOfClient(link, name);
+    if (refusal !== null) return sink.settle(refusal, requestId);
     // One without a name was too large to be sent again.
     const isOurs = name === "" || !hasUplink || executor.serves(name);
     if (isOurs) return executor.acceptNew(key, asCall(link, message), sink, message.deadlineMs);
     // Siblings may use one id: upward each gets one of its own.
     const id = randomId(this.#port.core.options.random, 16);
     this.#passOn(link, message, sink, { id, to: { way: this, target: "", isElsewhere: true } });
+  }
+
+  #refusalOfClient({ path: caller }: ChildLink, name: string): Outcome | null {
+    const { core } = this.#port;
+    if (core.options.authorize === null || name === "" || !isAmongClients(caller)) return null;
+    return refusalBy(core, { caller, path: core.path, name }); // CD2
   }
 
   /** A child calls a node that is not below it: this one, one below, or one elsewhere. */
@@ -132,7 +144,7 @@ export class Requests implements Way {
     const { core } = this.#port;
     const refusal = name === "" ? TOO_LARGE : refusalBy(core, { caller: originOf(link, message).caller, path, name });
     if (refusal !== null) return sink.settle(refusal, requestId);
-    const to = this.#port.wayTo(path);
+    const to = this.#port.wayTo(path, name);
     this.#passOn(link, message, sink, { id: idWithin(to.isElsewhere ? link.id : link.path, requestId), to });
   }
 
@@ -143,7 +155,7 @@ export class Requests implements Way {
 
   /** Requests of children that were passed on are under way. */
   get isRelaying(): boolean {
-    return this.#relayed.size > 0;
+    return this.#relayed.size > this.#looks;
   }
 
   /** Sent again over a new session: it is answered, or will be. */
@@ -169,11 +181,14 @@ export class Requests implements Way {
       const why = `${core.path} cannot pass on a message of this size`;
       return sink.settle(refused("TOO_LARGE_FOR_HOP", why), requestId);
     }
+    const isLook = call.name === VIEW;
+    if (isLook) this.#looks++;
     const askers = new Set([link]);
     const relayed: CallSink = {
       progress: () => {},
       settle: (outcome) => {
-        this.#memory.note(key, outcome, this.#relayed.get(key)?.session ?? sessionOf(link));
+        if (isLook) this.#looks--;
+        else this.#memory.note(key, outcome, this.#relayed.get(key)?.session ?? sessionOf(link));
         this.#relayed.delete(key);
         for (const asker of askers) this.#replyDown(asker, requestId).settle(outcome, requestId);
       },

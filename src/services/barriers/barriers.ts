@@ -9,7 +9,7 @@ import type {
 } from "../../../machines/barriers/requests.js";
 import { BarrierBrokenError, WrongStateError } from "../../errors.js";
 import { known } from "../../option-checks.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
@@ -83,7 +83,7 @@ const serviceOf = perHost((client) => new BarriersOfNode(client));
  * await loaded.arrive();
  * ```
  */
-export function barriers(node: Node, options?: ServiceOptions): Barriers {
+export function barriers(node: Endpoint, options?: ServiceOptions): Barriers {
   return serviceOf(node, options);
 }
 

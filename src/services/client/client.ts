@@ -1,18 +1,18 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError } from "../../errors.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { clientContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
 import { HostCalls } from "./host-calls.js";
 import { UsedLease } from "./used-lease.js";
 
 /** The clients of one node, by the paths of their hosts. */
 class Clients {
-  readonly #node: Node;
+  readonly #node: Endpoint;
   readonly #root: string;
   readonly #byHost = new Map<string, ServiceClient>();
 
-  constructor(node: Node) {
+  constructor(node: Endpoint) {
     this.#node = node;
     this.#root = node.path.split(".", 1).join();
     node.serve(clientContract, {
@@ -27,17 +27,17 @@ class Clients {
   }
 }
 
-const byNode = new WeakMap<Node, Clients>();
+const byNode = new WeakMap<Endpoint, Clients>();
 
 /** `host` is a path; without one it is the root. */
-export function clientOf(node: Node, host?: string): ServiceClient {
+export function clientOf(node: Endpoint, host?: string): ServiceClient {
   let clients = byNode.get(node);
   if (clients === undefined) byNode.set(node, (clients = new Clients(node)));
   return clients.of(host);
 }
 
 export class ServiceClient {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly #calls: HostCalls;
   readonly #listeners = new Map<string, (content: unknown) => void>();
   /** Aborts when the node ends. */
@@ -47,7 +47,7 @@ export class ServiceClient {
   #lease: UsedLease | null = null;
   #opening: Promise<UsedLease> | null = null;
 
-  constructor(node: Node, host: string) {
+  constructor(node: Endpoint, host: string) {
     this.node = node;
     this.#calls = new HostCalls(node, host);
     node.onStop(host.includes(".") ? `services at ${host}` : "services", ({ signal }) => this.#leave(signal));

@@ -6,7 +6,7 @@
  */
 import { NotHostedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import type { RequestOptions } from "../../node/options/calls.js";
 import type { Callable, Given } from "../../node/options/operation.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -53,12 +53,12 @@ const HOPELESS: ReadonlySet<string> = new Set([
 
 export class HostCalls {
   readonly contract: ReturnType<typeof hostContractAt>;
-  readonly #node: Node;
+  readonly #node: Endpoint;
   readonly #host: string;
   /** How long the slowest attempt took lately, answered or not, milliseconds. */
   #slowestMs = 0;
 
-  constructor(node: Node, host: string) {
+  constructor(node: Endpoint, host: string) {
     this.contract = hostContractAt(host);
     this.#node = node;
     this.#host = host;

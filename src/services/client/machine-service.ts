@@ -2,7 +2,7 @@
 import type { LogMachine } from "../../../machines/log-machine.js";
 import { callUser, surface } from "../../mishaps.js";
 import { callable } from "../../option-checks.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "./answers.js";
 import { clientOf, type ServiceClient } from "./client.js";
 import type { UsedLease } from "./used-lease.js";
@@ -46,7 +46,7 @@ export interface MachineService<Request, Answer, Told> extends Disposable {
  * ```
  */
 export function useMachine<Request, Answer, Told = never>(
-  node: Node,
+  node: Endpoint,
   { name: service }: Pick<LogMachine<Request, Answer, Told>, "name" | "decide">,
 ): MachineService<Request, Answer, Told> {
   return new UsedMachine(clientOf(node), service);

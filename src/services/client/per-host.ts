@@ -1,5 +1,5 @@
 /** One object of a service for each node and host. */
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { known } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
 import { clientOf, type ServiceClient } from "./client.js";
@@ -12,7 +12,7 @@ export interface ServiceOptions {
 /** The returned function throws InvalidOptionError and InvalidPathError. */
 export function perHost<Service>(create: (client: ServiceClient) => Service) {
   const services = new WeakMap<ServiceClient, Service>();
-  return (node: Node, options?: ServiceOptions): Service => {
+  return (node: Endpoint, options?: ServiceOptions): Service => {
     if (options !== undefined) known("options", options, ["at"]);
     if (options?.at !== undefined) assertPath("at", options.at);
     const client = clientOf(node, options?.at);

@@ -8,7 +8,7 @@ import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.
 import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { LeaseLostError } from "../../errors.js";
 import { callUser, surface } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
 import type { Asked, Gone, Outcome, Outcomes, Proposal } from "../host/host-contract.js";
@@ -16,7 +16,7 @@ import type { HostCalls } from "./host-calls.js";
 import { Proposals } from "./proposals.js";
 
 export interface UsedLeasePort {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly calls: HostCalls;
   /** Something that this process waits for has happened. */
   notified(notice: Told): void;

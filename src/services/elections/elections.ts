@@ -8,7 +8,7 @@ import type {
 import { EventStream } from "../../event-stream.js";
 import { codeOf } from "../../mishaps.js";
 import { abortSignal, known } from "../../option-checks.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
@@ -64,7 +64,7 @@ const serviceOf = perHost((client) => new ElectionsOfNode(client));
  * }
  * ```
  */
-export function elections(node: Node, options?: ServiceOptions): Elections {
+export function elections(node: Endpoint, options?: ServiceOptions): Elections {
   return serviceOf(node, options);
 }
 

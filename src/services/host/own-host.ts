@@ -1,23 +1,23 @@
 /** The host that a node has itself. A node that stops takes no calls, not even its own, while its hooks still have things to give back. */
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 
 /** By the names of the operations; they need nothing of a call but its caller. */
 type Handlers = Readonly<Record<string, (input: never, context: never) => unknown>>;
 
-const hosts = new WeakMap<Node, Handlers>();
+const hosts = new WeakMap<Endpoint, Handlers>();
 
 /** Until the host closes. */
-export function setOwnHost(node: Node, handlers: Handlers | null): void {
+export function setOwnHost(node: Endpoint, handlers: Handlers | null): void {
   if (handlers === null) hosts.delete(node);
   else hosts.set(node, handlers);
 }
 
-export function hasOwnHost(node: Node): boolean {
+export function hasOwnHost(node: Endpoint): boolean {
   return hosts.has(node);
 }
 
 /** As a call of the node to itself, with copies both ways; null if it has no host that is open. */
-export function askOwnHost(node: Node, command: string, input: unknown): Promise<unknown> | null {
+export function askOwnHost(node: Endpoint, command: string, input: unknown): Promise<unknown> | null {
   const handler = hosts.get(node)?.[command.slice(command.lastIndexOf(".") + 1)];
   if (handler === undefined) return null;
   const answer = handler(structuredClone(input) as never, { caller: node.path } as never);

@@ -11,7 +11,7 @@ import { WaitTimeoutError } from "../../errors.js";
 import type { Activity } from "../../node/options/activity.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import { delay, known, positiveInteger } from "../../option-checks.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -68,7 +68,7 @@ const serviceOf = perHost((client) => new LocksOfNode(client));
  * await using held = await locks(node).acquire("stock/A1", { timeoutMs: 2_000 });
  * ```
  */
-export function locks(node: Node, options?: ServiceOptions): Locks {
+export function locks(node: Endpoint, options?: ServiceOptions): Locks {
   return serviceOf(node, options);
 }
 

@@ -1,5 +1,5 @@
 /** The way of news between members: calls of the tree, in parts that fit into messages. */
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { contract, operation } from "../../node/options/contract.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import type { Reception, ReplicaNews } from "./replica-teller.js";
@@ -20,7 +20,7 @@ export const replicaContract = contract("ft-replicas", 1, {
 });
 
 export interface ReplicaPostOptions {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly replica: string;
   readonly receive: (news: ReplicaNews) => Reception;
 }

@@ -6,7 +6,7 @@ import { Replica, type ReplicaOptions } from "../../../machines/conflicts/replic
 import type { ConflictStrategy, Reading } from "../../../machines/conflicts/strategies.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import { callUser, surface } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { callable, known, list, record } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
@@ -46,7 +46,7 @@ export interface Replicas {
   open(name: string, options: ReplicaOfTreeOptions): ReplicaOfTree;
 }
 
-const services = new WeakMap<Node, ReplicasOfNode>();
+const services = new WeakMap<Endpoint, ReplicasOfNode>();
 
 /**
  * Values that some nodes of a tree share, and write also while they are cut off: see `ConflictStrategy` for what becomes of it then.
@@ -58,17 +58,17 @@ const services = new WeakMap<Node, ReplicasOfNode>();
  * tags.put("tags/A1", ["new"]);
  * ```
  */
-export function replicas(node: Node): Replicas {
+export function replicas(node: Endpoint): Replicas {
   let service = services.get(node);
   if (service === undefined) services.set(node, (service = new ReplicasOfNode(node)));
   return service;
 }
 
 class ReplicasOfNode implements Replicas {
-  readonly #node: Node;
+  readonly #node: Endpoint;
   readonly #open = new Map<string, OpenReplica>();
 
-  constructor(node: Node) {
+  constructor(node: Endpoint) {
     this.#node = node;
     node.serve(replicaContract, { tell: (part, { caller }) => this.#told(part, caller) });
     node.on("state.changed", ({ state }) => {
@@ -101,7 +101,7 @@ class OpenReplica implements ReplicaOfTree {
   readonly name: string;
   readonly post: ReplicaPost;
   readonly teller: ReplicaTeller;
-  readonly #node: Node;
+  readonly #node: Endpoint;
   readonly #options: Pick<ReplicaOptions, "name" | "members" | "strategies">;
   #replica: Replica;
   readonly #listeners = new Set<(keys: readonly string[]) => void>();
@@ -109,7 +109,7 @@ class OpenReplica implements ReplicaOfTree {
   readonly #surfaced = new Set<string>();
 
   constructor(
-    node: Node,
+    node: Endpoint,
     name: string,
     members: readonly string[],
     strategies: Readonly<Record<string, ConflictStrategy>>,

@@ -10,7 +10,7 @@ import type {
   StoreVersion,
 } from "../../../machines/store/requests.js";
 import { callable, known, list, positiveInteger } from "../../option-checks.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -142,7 +142,7 @@ const serviceOf = perHost((client) => new StoreOfNode(client));
  * console.log((await stores(node).get("shop/open"))?.value);
  * ```
  */
-export function stores(node: Node, options?: ServiceOptions): Store {
+export function stores(node: Endpoint, options?: ServiceOptions): Store {
   return serviceOf(node, options);
 }
 

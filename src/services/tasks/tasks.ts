@@ -8,7 +8,7 @@ import type {
 } from "../../../machines/tasks/descriptions.js";
 import type { Page, PageWish, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import type { ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -116,7 +116,7 @@ const serviceOf = perHost((client) => new TasksOfNode(client));
  * console.log(await result); // 3
  * ```
  */
-export function tasks(node: Node, options?: ServiceOptions): Tasks {
+export function tasks(node: Endpoint, options?: ServiceOptions): Tasks {
   return serviceOf(node, options);
 }
 

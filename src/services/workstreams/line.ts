@@ -1,7 +1,7 @@
 /** A node's line to the machine of the workstreams: typed requests, and notices for whoever listens. */
 import type { AnswerTo, FieldsOf, RequestType, WorkstreamNotice } from "../../../machines/workstreams/requests.js";
 import { codeOf, propertyOf, surface } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import { clientOf, type ServiceClient } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -19,11 +19,11 @@ export async function propose<Type extends RequestType>(
 }
 
 export class Line {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly #client: ServiceClient;
   readonly #listeners = new Set<(notice: WorkstreamNotice) => void>();
 
-  constructor(node: Node) {
+  constructor(node: Endpoint) {
     this.node = node;
     this.#client = clientOf(node);
     this.#client.listen(SERVICE, (notice) =>

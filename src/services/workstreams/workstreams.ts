@@ -2,7 +2,7 @@
 import { availableParallelism, hostname, totalmem } from "node:os";
 import type { Amounts, AttemptNews, GroupSummary, Supply } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError } from "../../errors.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { callable, known, record } from "../../option-checks.js";
 import type { RunningTask } from "../tasks/claimed-task.js";
 import type { WorkOptions } from "../tasks/task-options.js";
@@ -55,7 +55,7 @@ export interface Workstreams {
   list(): Promise<readonly GroupSummary[]>;
 }
 
-const services = new WeakMap<Node, Workstreams>();
+const services = new WeakMap<Endpoint, Workstreams>();
 
 /**
  * The workstreams of the tree that a node is in; its root hosts them, see `hosting`.
@@ -67,7 +67,7 @@ const services = new WeakMap<Node, Workstreams>();
  * console.log(await group.converge()); // { unit: 12, integration: 3 }
  * ```
  */
-export function workstreams(node: Node): Workstreams {
+export function workstreams(node: Endpoint): Workstreams {
   let service = services.get(node);
   if (service === undefined) services.set(node, (service = new WorkstreamsOfNode(new Line(node))));
   return service;

@@ -4,6 +4,7 @@
  */
 import { InvalidOptionError } from "../../errors.js";
 import type { Clock, Random } from "../../time/clock.js";
+import type { Client } from "../../node/client.js";
 import type { Node } from "../../node/node.js";
 import { exitOfEnd } from "../../supervision/exit.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "../../supervision/starter.js";
@@ -39,6 +40,8 @@ export interface ShakeOptions {
   readonly longestMs?: number;
   /** @default all */
   readonly faults?: readonly WorldFault[];
+  /** Names of the processes that are harmed. @default all */
+  readonly processes?: readonly string[];
   /** What must always hold: called after every step; whatever it throws ends the run. */
   readonly check?: () => void;
 }
@@ -52,6 +55,13 @@ interface Place {
 interface Member extends Place {
   readonly name: string;
   readonly build: (here: Here) => Node;
+}
+
+/** A process that `shake` may harm: that of a node, or of a client. */
+interface Victim {
+  readonly name: string;
+  readonly host: SimulatedHost;
+  readonly restart: () => void;
 }
 
 const ALL_FAULTS: readonly WorldFault[] = ["kill", "pause", "disconnect", "hold", "isolate"];
@@ -70,6 +80,8 @@ export class SimulatedWorld {
   readonly #members = new Map<string, Member>();
   /** Where each node runs, also those that starters brought to life. */
   readonly #places: Place[] = [];
+  readonly #victims = new Map<string, Victim>();
+  readonly #hostNames: string[] = [];
   readonly #undo = new Set<() => void>();
 
   constructor({ seed, network = {} }: SimulatedWorldOptions) {
@@ -84,9 +96,17 @@ export class SimulatedWorld {
     const host = this.#host(name);
     const node = build(hereOf(host));
     this.#members.set(name, { name, build, host, node });
+    this.#victims.set(name, { name, host, restart: () => void this.restart(name) });
     this.#places.push({ node, host });
     void node.start();
     return node;
+  }
+
+  /** Adds a process with a client; `shake` calls `build` again after it has killed it. */
+  client(name: string, build: (here: Here) => Client): Client {
+    const host = this.#host(name);
+    this.#victims.set(name, { name, host, restart: () => void this.client(name, build) });
+    return build(hereOf(host));
   }
 
   /** The node that runs, or ran last, in a process; one that a starter started is named by its path. */
@@ -96,7 +116,7 @@ export class SimulatedWorld {
 
   /** Kills a process like SIGKILL. */
   kill(name: string): void {
-    this.#place(name).host.kill();
+    this.host(name).kill();
   }
 
   /** Starts a process again that was killed or whose node has ended. */
@@ -108,7 +128,7 @@ export class SimulatedWorld {
 
   /** The process as the network sees it: to pause, disconnect, or kill it at a certain message. */
   host(name: string): SimulatedHost {
-    return this.#place(name).host;
+    return (this.#victims.get(name) ?? this.#place(name)).host;
   }
 
   /** A starter for children in simulated processes of their own, in place of `childProcess` or `workerThread`. */
@@ -135,10 +155,11 @@ export class SimulatedWorld {
     intervalMs = 500,
     longestMs = 10_000,
     faults = ALL_FAULTS,
+    processes,
     check,
   }: ShakeOptions): Promise<void> {
     for (const untilMs = this.clock.now() + forMs; this.clock.now() < untilMs;) {
-      this.#harm(faults, 50 + this.random() ** 3 * longestMs);
+      this.#harm(faults, 50 + this.random() ** 3 * longestMs, processes);
       await this.#watch(intervalMs, check);
     }
     this.heal();
@@ -171,11 +192,13 @@ export class SimulatedWorld {
   }
 
   #host(name: string): SimulatedHost {
-    return this.network.host(`${name}@${this.#places.length}`);
+    const host = this.network.host(`${name}@${this.#hostNames.length}`);
+    this.#hostNames.push(host.name);
+    return host;
   }
 
-  #harm(faults: readonly WorldFault[], forMs: number): void {
-    const members = [...this.#members.values()];
+  #harm(faults: readonly WorldFault[], forMs: number, names = [...this.#victims.keys()] as readonly string[]): void {
+    const members = names.map((name) => this.#victims.get(name) ?? unknown(name));
     const member = members[Math.floor(this.random() * members.length)];
     const fault = faults[Math.floor(this.random() * faults.length)];
     if (member === undefined || fault === undefined) return;
@@ -189,10 +212,10 @@ export class SimulatedWorld {
   }
 
   /** Each does one harm, and returns what undoes it. */
-  readonly #acts: Readonly<Record<WorldFault, (member: Member) => () => void>> = {
-    kill: ({ name, host }) => {
+  readonly #acts: Readonly<Record<WorldFault, (victim: Victim) => () => void>> = {
+    kill: ({ name, host, restart }) => {
       host.kill();
-      return () => void (this.host(name).isAlive || this.restart(name));
+      return () => (this.host(name).isAlive ? undefined : restart());
     },
     pause: ({ host }) => {
       host.pause();
@@ -207,7 +230,7 @@ export class SimulatedWorld {
   };
 
   #isolate(host: SimulatedHost): () => void {
-    const others = this.#places.map((place) => place.host.name).filter((name) => name !== host.name);
+    const others = this.#hostNames.filter((name) => name !== host.name);
     this.network.partition([host.name], others);
     return () => this.network.heal();
   }

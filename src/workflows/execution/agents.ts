@@ -2,7 +2,7 @@
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import { WrongStateError } from "../../errors.js";
 import { callUser } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { contract, operation } from "../../node/options/contract.js";
 import { callable, record } from "../../option-checks.js";
 import type { TaskHandler, TaskWorker } from "../../services/tasks/task-worker.js";
@@ -31,7 +31,7 @@ export const taskTypeOf = (type: string): string => `step:${type}`;
  * serveSteps(node, { resize: ({ input }) => `small-${String(input)}` });
  * ```
  */
-export function serveSteps(node: Node, executors: Executors): () => void {
+export function serveSteps(node: Endpoint, executors: Executors): () => void {
   const byType = checkExecutors(executors);
   return node.serve(stepsContract, { run: (message, call) => answer(node, byType, message, call) });
 }
@@ -45,7 +45,7 @@ export function serveSteps(node: Node, executors: Executors): () => void {
  * ```
  */
 export async function workSteps(
-  node: Node,
+  node: Endpoint,
   executors: Executors,
   options: Omit<WorkOptions, "types"> = {},
 ): Promise<TaskWorker> {
@@ -67,7 +67,7 @@ interface Carrier {
 }
 
 async function answer(
-  node: Node,
+  node: Endpoint,
   executors: ReadonlyMap<string, Executor>,
   message: unknown,
   carrier: Carrier,

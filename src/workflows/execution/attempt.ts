@@ -3,14 +3,14 @@ import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { WrongStateError } from "../../errors.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
 import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
 import type { Assignment, Surroundings } from "./executor.js";
 
 export interface AttemptPort {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly state: StateManager;
   readonly valueBytesMax: number;
   progressed(attempt: Attempt, value: unknown): void;

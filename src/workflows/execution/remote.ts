@@ -5,7 +5,7 @@ import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { CommandError, ExecutionError, TaskFailedError } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import type { Meta } from "../../protocol/messages.js";
 import { fitsTask } from "../../services/tasks/task-options.js";
 import { tasks } from "../../services/tasks/tasks.js";
@@ -33,7 +33,7 @@ const ABSENT: ReadonlySet<string> = new Set([
   "NODE_ENDED",
 ]);
 
-export async function runAtNode(node: Node, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
+export async function runAtNode(node: Endpoint, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const onProgress = (value: unknown): void => report(attempt, value);
   const options = {
     timeoutMs: CALL_MS,
@@ -53,7 +53,7 @@ export async function runAtNode(node: Node, attempt: Attempt, meta: Meta | null)
   }
 }
 
-export async function runAsTask(node: Node, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
+export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
   const {
     id,
     assignment: { step },
@@ -92,7 +92,7 @@ function taskFailed(error: TaskFailedError): AttemptOutcome {
   return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
 }
 
-async function followProgress(node: Node, attempt: Attempt, signal: AbortSignal): Promise<void> {
+async function followProgress(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {
   for (let last: unknown; ;) {
     await sleep(node.clock, PROGRESS_MS, signal);
     if (signal.aborted || attempt.isOver) return;
@@ -109,7 +109,7 @@ export interface Children {
   ended(id: string, options: { readonly signal: AbortSignal }): Promise<WorkflowState>;
 }
 
-export async function runAsChild(node: Node, attempt: Attempt, children: Children): Promise<AttemptOutcome> {
+export async function runAsChild(node: Endpoint, attempt: Attempt, children: Children): Promise<AttemptOutcome> {
   const { id, signal } = attempt;
   for (let failures = 1; ; failures += 1) {
     try {

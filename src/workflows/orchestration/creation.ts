@@ -3,7 +3,7 @@ import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machin
 import type { RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { OrchestrationError } from "../../errors.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
 import { boundedJson } from "../definition/json.js";
@@ -13,7 +13,7 @@ import type { ResolvedOptions, RunOptions } from "./options.js";
 import type { Operation } from "./run-writer.js";
 
 interface Creator {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly options: ResolvedOptions;
 }
 

@@ -2,7 +2,7 @@
 import type { Values } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
 import { surface } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../option-checks.js";
 import type { Random } from "../../time/clock.js";
 import { anything, count, duration, fields } from "../definition/fields.js";
@@ -69,7 +69,7 @@ const check = fields({
 });
 
 /** @throws InvalidOptionError */
-export function resolveOptions(node: Node, options: WorkflowsOptions): ResolvedOptions {
+export function resolveOptions(node: Endpoint, options: WorkflowsOptions): ResolvedOptions {
   check("options", options);
   const { state = storeState(node), retention = state.retention, executors = {}, random = Math.random } = options;
   const {

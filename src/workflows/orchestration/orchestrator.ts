@@ -7,7 +7,7 @@ import type { Step } from "../../../machines/workflows/step.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import type { WaitOptions } from "../../node/wait.js";
 import type { Meta } from "../../protocol/messages.js";
@@ -39,7 +39,7 @@ const LEAVE_MS = 2_000;
 
 export class Orchestrator implements DriverPort, Children {
   readonly id: string;
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly clock: Clock;
   readonly state: StateManager;
   readonly options: ResolvedOptions;
@@ -61,7 +61,7 @@ export class Orchestrator implements DriverPort, Children {
   #complainedMs = -Infinity;
   #endsSincePruning = 0;
 
-  constructor(id: string, node: Node, options: ResolvedOptions) {
+  constructor(id: string, node: Endpoint, options: ResolvedOptions) {
     const { state, interruptionsMax, random, valueBytesMax, executors } = options;
     this.#executors = new Map(checkExecutors(executors));
     this.id = id;

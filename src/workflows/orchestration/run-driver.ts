@@ -20,7 +20,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { Recall, RunChange } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { Alarm } from "../../time/alarm.js";
 import { attemptId } from "../execution/assignment.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
@@ -29,7 +29,7 @@ import { pauseAfterMs, sleep, wallMs } from "../execution/waiting.js";
 import { type Operation, RunWriter, type WriterListener, type WriterPort } from "./run-writer.js";
 
 export interface DriverPort extends WriterPort {
-  readonly node: Node;
+  readonly node: Endpoint;
   readonly rules: AttemptRules;
   readonly valueBytesMax: number;
   /** `draining`: nothing begins any more. `leaving`: what has not ended is given up. */

@@ -4,7 +4,7 @@ import type { StoreOperation, StoreVersion } from "../../../machines/store/reque
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
-import type { Node } from "../../node/node.js";
+import type { Endpoint } from "../../node/node.js";
 import { storeOperation } from "../../services/client/request-checks.js";
 import { type Store, stores } from "../../services/store/store.js";
 import { GroupCommit } from "./group-commit.js";
@@ -52,10 +52,10 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "TOO_LARGE_FOR_HOP",
 ]);
 
-const states = new WeakMap<Node, StoreState>();
+const states = new WeakMap<Endpoint, StoreState>();
 
 /** The state that `workflows(node)` has by default: keys below `ft/workflows/` in the store that the root hosts. */
-export function storeState(node: Node): StateManager {
+export function storeState(node: Endpoint): StateManager {
   let state = states.get(node);
   if (state === undefined) states.set(node, (state = new StoreState(node)));
   return state;
@@ -73,7 +73,7 @@ class StoreState implements StateManager {
     write: (all) => this.#write(all),
   });
 
-  constructor(node: Node) {
+  constructor(node: Endpoint) {
     let count = 0;
     this.#store = stores(node);
     this.#unique = () => `${node.boot}.${++count}`;

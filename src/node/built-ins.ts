@@ -1,0 +1,18 @@
+/** The operations that every node has. They are called by `call`, and travel as `routing/built-in-lane.ts` says. */
+import { PROFILE, VIEW } from "../protocol/view.js";
+import type { BuiltInContext } from "./routing/built-in-lane.js";
+import { censusOf, type CensusPort } from "./view/census.js";
+import type { Work } from "./work.js";
+
+/** The parts of the node that they read, or act on. */
+export interface BuiltInsPort extends CensusPort {
+  readonly work: Work;
+}
+
+/** Its input is whatever the caller sent. */
+type BuiltIn = (node: BuiltInsPort, input: unknown, context: BuiltInContext) => unknown;
+
+export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
+  [VIEW]: (node, input, context) => censusOf(node).answer(input, context),
+  [PROFILE]: ({ work }) => work.profile,
+};

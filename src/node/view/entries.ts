@@ -1,0 +1,71 @@
+/** What a node tells of itself and of each child to whoever looks: all of it is known to it anyway. */
+import { sendableText } from "../../protocol/fields.js";
+import { STATES } from "../../protocol/messages.js";
+import type { ViewEntry } from "../../protocol/view.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { Coordinator } from "../coordination/coordinator.js";
+import type { NodeCore } from "../core/core.js";
+import type { Reporter } from "../heartbeat/reporter.js";
+import type { OwnedChildren } from "../owned-children/owned-children.js";
+
+export interface EntriesPort {
+  readonly core: NodeCore;
+  readonly coordinator: Coordinator;
+  readonly reporter: Reporter;
+  readonly owned: OwnedChildren;
+}
+
+/** Finer steps would make a change of every beat that is a little late. */
+const LAG_STEP_MS = 100;
+
+const NOTHING_REPORTED = {
+  reasons: 0,
+  running: 0,
+  queued: 0,
+  progress: 0,
+  localHealth: 0,
+  nodes: 1,
+  available: 0,
+  children: 0,
+};
+const ABSENT = { ...NOTHING_REPORTED, state: STATES.indexOf("DISCONNECTED") };
+const FAILED = { ...NOTHING_REPORTED, state: STATES.indexOf("FAILED") };
+
+export function ownEntry({ core, coordinator, reporter }: EntriesPort): ViewEntry {
+  const { profile, children, state, reasons, running, queued, progress, localHealth, nodes, available } =
+    reporter.present;
+  const problem = coordinator.isAvailable ? "" : sendableText(coordinator.failure ?? "");
+  const load = [running, queued, 0, progress, 0, localHealth] as const;
+  return ["", "alive", core.epoch, problem, profile, children, state, reasons, 0, ...load, nodes, available];
+}
+
+export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: number): ViewEntry {
+  const report = (link.isOpen && link.hasReported ? link.report : null) ?? (link.state === "failed" ? FAILED : ABSENT);
+  // A start that fails before its first session is known to the supervisor alone.
+  const starts = owned.has(link.id) ? (owned.supervision.machine.get(link.id)?.generation ?? 0) : 0;
+  return [
+    link.id,
+    link.state,
+    link.epoch,
+    link.isOpen ? "" : sendableText(link.endedWhy || `nobody has announced itself as ${link.path}`),
+    link.report?.profile ?? 0,
+    report.children,
+    report.state,
+    report.reasons,
+    Math.max(link.restarts, starts - 1),
+    report.running,
+    report.queued,
+    link.pending,
+    report.progress,
+    lagMsOf(link, nowMs),
+    report.localHealth,
+    report.nodes,
+    report.available,
+  ];
+}
+
+function lagMsOf({ detector, isLocal }: ChildLink, nowMs: number): number {
+  if (detector === null || isLocal) return 0;
+  const overdueMs = nowMs - detector.lastHeardMs - detector.promisedMs;
+  return overdueMs < LAG_STEP_MS ? 0 : Math.floor(overdueMs / LAG_STEP_MS) * LAG_STEP_MS;
+}
