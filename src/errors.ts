@@ -426,7 +426,7 @@ export class RaftMemberError extends FractalTreeError {
   }
 }
 
-/** The beginning of a log is missing: nobody can know its state. */
+/** Records of a log are missing, as after a purge of its stream: nobody can know its state. */
 export class LogDamagedError extends FractalTreeError {
   override readonly name = "LogDamagedError";
   readonly log: string;
@@ -434,7 +434,7 @@ export class LogDamagedError extends FractalTreeError {
   constructor(log: string) {
     super(
       "LOG_DAMAGED",
-      `the first records of the log ${log} are missing, so that nobody knows its state; restore it from a backup, or delete it to begin anew`,
+      `records of the log ${log} are missing, so that nobody knows its state; restore it from a backup, or delete it (a purge is not enough) to begin anew`,
     );
     this.log = log;
   }

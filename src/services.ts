@@ -21,6 +21,7 @@ export type { Hosting } from "./services/host/hosting.js";
 export type { HostingOptions } from "./services/host/hosting-options.js";
 export type { HeldLock } from "./services/locks/held-lock.js";
 export type { AcquireOptions, Lockable, Locks } from "./services/locks/locks.js";
+export type { HostWaitOptions } from "./services/client/client.js";
 export type { ServiceOptions } from "./services/client/per-host.js";
 export type { MachineService } from "./services/client/machine-service.js";
 export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas/replicas.js";

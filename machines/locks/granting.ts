@@ -53,7 +53,7 @@ export function withdraw(book: Book, waiter: Waiter, why: "timeout" | Cycle, fac
   const reason = why === "timeout" ? "timeout" : "deadlock";
   const message = why === "timeout" ? sayWhy(book, waiter, facts) : `the wait would never end: ${describeCycle(why)}`;
   stopWaiting(book, waiter);
-  book.tell(lease, { type: "lock.withdrawn", owner, id, reason, message });
+  book.tell(lease, { type: "lock.withdrawn", owner, id, reason, message, ...(why !== "timeout" && { cycle: why }) });
   promote(book, namesOf(locks), facts);
 }
 

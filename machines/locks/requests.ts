@@ -71,6 +71,8 @@ export type LockNotice =
       readonly reason: "timeout" | "deadlock";
       /** For people: who was before it. */
       readonly message: string;
+      /** Of a deadlock. */
+      readonly cycle?: readonly LockBlocker[];
     };
 
 /** A flow of control within a client; it waits for one thing at a time. */

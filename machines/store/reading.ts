@@ -23,6 +23,11 @@ class Page {
     return this.versions.length >= this.#limits.pageMax || this.#bytes >= this.#limits.pageBytesMax;
   }
 
+  /** Not even the rest of a revision may make it so large, unless that is all there is. */
+  get isOverfull(): boolean {
+    return this.#bytes > 2 * this.#limits.pageBytesMax;
+  }
+
   add({ version, bytes }: Row): void {
     this.versions.push(version);
     this.#bytes += bytes;
@@ -81,15 +86,21 @@ export function changesSince(
     return { type: "store.changes", after, revision: until, changes: page.versions, isComplete };
   };
   let revision = after;
+  let whole = { revision, count: 0 };
   for (let place = start; place <= progress.last; place += 1) {
     const row = rowAt(tables, place);
     if (row === undefined) continue;
     if (row.version.revision !== revision) {
       const isEnough = page.isFull || place - start >= LOOKED_AT_MAX;
       if (isEnough) return toAnswer(revision, false);
+      whole = { revision, count: page.versions.length };
       revision = row.version.revision;
     }
     if (row.version.key.startsWith(prefix)) page.add(row);
+    if (page.isOverfull && whole.count > 0) {
+      page.versions.length = whole.count;
+      return toAnswer(whole.revision, false);
+    }
   }
   return toAnswer(progress.revision, true);
 }

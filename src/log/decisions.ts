@@ -6,11 +6,11 @@
  */
 import type { Change, Facts, Tables } from "../../machines/log-machine.js";
 import type { LogTables } from "../../machines/log/log-tables.js";
-import { LogBusyError, PayloadTooLargeError } from "../errors.js";
+import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../errors.js";
 import { encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../time/clock.js";
 import { DECISION_OVERHEAD_BYTES, RECORD_OVERHEAD_BYTES } from "./record-codec.js";
-import { toEncoded } from "./replica.js";
+import { CONTINUED, toEncoded } from "./replica.js";
 
 /** One decision: a function of the state and of what the host knows. It may be wrong by the time it returns, and then never counts. */
 export type Decide<Result> = (tables: Tables, facts: Facts) => Decided<Result>;
@@ -19,6 +19,8 @@ export interface Decided<Result> {
   /** None by default. */
   readonly changes?: readonly Change[];
   readonly result: Result;
+  /** Changes that are too many for one record go into several, which count together or not at all. @default false: they are refused */
+  readonly maySpanRecords?: boolean;
 }
 
 /** Whoever waits until a decision counts. */
@@ -73,8 +75,10 @@ export class Decisions {
   decide<Result>(decide: Decide<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#refuseIfBusy();
-      const { changes = [], result } = decide(this.#port.tables, this.#facts());
-      if (changes.length > 0) this.#change(changes);
+      const decided = decide(this.#port.tables, this.#facts());
+      if (decided instanceof Promise) throw new InvalidOptionError("decide", decide, "a function that is not async");
+      const { changes = [], result } = decided;
+      if (changes.length > 0) this.#change(changes, decided);
       this.#waiting.push({ settle: () => resolve(result), fail: reject });
       this.#schedule();
     });
@@ -119,20 +123,36 @@ export class Decisions {
     return { nowMs: this.#now(), token: this.#nextToken };
   }
 
-  #change(changes: readonly Change[]): void {
-    const bytes = encodePayload(changes.map(toEncoded), "changes");
+  #change(changes: readonly Change[], decided: Decided<unknown>): void {
+    const pieces = this.#encode(changes, decided);
+    const bytes = pieces.pop() as Uint8Array;
+    for (const piece of pieces) this.#writeAhead(piece);
     this.#makeRoom(bytes.length + DECISION_OVERHEAD_BYTES);
     const index = this.#port.nextIndex();
     for (const change of changes) this.#port.tables.apply(change, index);
     this.#decisions.push(bytes);
   }
 
-  #makeRoom(bytes: number): void {
+  /** In pieces that fit into a record each. */
+  #encode(changes: readonly Change[], decided: Decided<unknown>): Uint8Array[] {
     const { recordBytesMax } = this.#port;
-    if (RECORD_OVERHEAD_BYTES + bytes > recordBytesMax) {
-      throw new PayloadTooLargeError(RECORD_OVERHEAD_BYTES + bytes, recordBytesMax);
-    }
-    if (this.#bytes + bytes > recordBytesMax) this.#port.flush();
+    const piece = encodePayload(changes.map(toEncoded), "changes");
+    const bytes = RECORD_OVERHEAD_BYTES + DECISION_OVERHEAD_BYTES + piece.length;
+    if (bytes <= recordBytesMax) return [piece];
+    if (decided.maySpanRecords !== true || changes.length === 1) throw new PayloadTooLargeError(bytes, recordBytesMax);
+    const half = changes.length >> 1;
+    return [changes.slice(0, half), changes.slice(half)].flatMap((some) => this.#encode(some, decided));
+  }
+
+  /** In a record that nobody waits for: it changes nothing unless the rest follows. */
+  #writeAhead(piece: Uint8Array): void {
+    if (!this.isEmpty) this.#port.flush();
+    this.#decisions.push(piece, CONTINUED);
+    this.#port.flush();
+  }
+
+  #makeRoom(bytes: number): void {
+    if (this.#bytes + bytes > this.#port.recordBytesMax) this.#port.flush();
     this.#bytes += bytes;
   }
 

@@ -17,7 +17,7 @@ export interface ElectOptions {
   readonly id?: string;
   /** Ends the candidacy, and the present term with it. */
   readonly signal?: AbortSignal;
-  /** Records from one snapshot to the next, at least. @default 1_000 */
+  /** Records from one snapshot to the next: fewer if they take 16 MiB, more while they take less than the snapshot. @default 1_000 */
   readonly snapshotEvery?: number;
   /** Decisions that may wait for the log at a time; more are refused. @default 65_536 */
   readonly decisionsMax?: number;

@@ -1,11 +1,12 @@
 /** Hosts a pure machine of the user's own on any log. */
-import type { AlarmChange, Facts, LogMachine, Notice, Tables } from "../../machines/log-machine.js";
-import { RequestRefusedError, TermOverError } from "../errors.js";
+import type { AlarmChange, LogMachine, Notice } from "../../machines/log-machine.js";
+import { RequestRefusedError } from "../errors.js";
 import { callUser, surface } from "../mishaps.js";
 import { known, withMethods } from "../option-checks.js";
-import type { Clock, Timer } from "../time/clock.js";
+import type { Clock } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
-import type { Decided } from "./decisions.js";
+import type { Decide } from "./decisions.js";
+import { MachineAlarms } from "./machine-alarms.js";
 import { MachineSteps, type Step } from "./machine-steps.js";
 import type { Term } from "./term.js";
 
@@ -74,14 +75,18 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
   readonly #steps: MachineSteps<Request, Answer, Told>;
   readonly #term: Term;
   readonly #onNotice: (notice: Notice<Told>) => void;
-  readonly #clock: Clock;
-  readonly #alarms = new Map<string, Timer>();
+  readonly #alarms: MachineAlarms<AlarmChange>;
 
   constructor(steps: MachineSteps<Request, Answer, Told>, term: Term, options: HostMachineOptions<Told>) {
     this.#steps = steps;
     this.#term = term;
     this.#onNotice = options.onNotice ?? (() => {});
-    this.#clock = options.clock ?? realClock;
+    this.#alarms = new MachineAlarms({
+      clock: options.clock ?? realClock,
+      term,
+      nameOf: ({ key }) => key,
+      ring: ({ key }) => this.#decide((tables, facts) => steps.rang(tables, key, facts)),
+    });
     this.#begin();
   }
 
@@ -98,51 +103,24 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
 
   #begin(): void {
     let failure: unknown = null;
-    const begun = this.#term.decide((tables, facts) => {
+    const begin: Decide<readonly AlarmChange[]> = (tables, facts) => {
       try {
         return this.#steps.begin(this.#term.log, tables, facts);
       } catch (error) {
         failure = error;
         throw error;
       }
-    });
-    begun.then(
-      (alarms) => this.#setAlarms(alarms),
-      () => {},
-    );
+    };
+    this.#alarms.decide(begin, (alarms) => alarms).catch(() => {});
     if (failure !== null) throw failure;
-    void this.#term.ended.then(() =>
-      this.#setAlarms(Array.from(this.#alarms.keys(), (key) => ({ key, afterMs: null }))),
-    );
+    void this.#term.ended.then(() => this.#alarms.close());
   }
 
-  async #decide(step: (tables: Tables, facts: Facts) => Decided<Step<Answer, Told>>): Promise<Step<Answer, Told>> {
-    const decided = await this.#term.decide(step);
-    this.#setAlarms(decided.alarms);
+  async #decide(step: Decide<Step<Answer, Told>>): Promise<Step<Answer, Told>> {
+    const decided = await this.#alarms.decide(step, ({ alarms }) => alarms);
     for (const notice of decided.notices) {
       callUser(this.#onNotice, notice, (thrown) => surface(thrown, "onNotice of a hosted machine failed"));
     }
     return decided;
-  }
-
-  #setAlarms(alarms: readonly AlarmChange[]): void {
-    for (const { key, afterMs } of alarms) {
-      const present = this.#alarms.get(key);
-      if (present !== undefined) this.#clock.clearTimeout(present);
-      this.#alarms.delete(key);
-      if (afterMs !== null)
-        this.#alarms.set(
-          key,
-          this.#clock.setTimeout(() => this.#ring(key), afterMs),
-        );
-    }
-  }
-
-  #ring(key: string): void {
-    this.#alarms.delete(key);
-    this.#decide((tables, facts) => this.#steps.rang(tables, key, facts)).catch((error: unknown) => {
-      // The next host rings it.
-      if (!(error instanceof TermOverError)) surface(error, "an alarm of a hosted machine failed");
-    });
   }
 }

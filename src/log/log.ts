@@ -43,6 +43,8 @@ export interface Author {
 export interface LogReader {
   /** `sequence` grows from one to the next. The bytes are the reader's. */
   record(bytes: Uint8Array, sequence: number, author?: Author): void;
+  /** Before the first record, if any: earlier ones were removed. For engines where others than a holder can do that. */
+  shortened?(): void;
   /** An author may have become sure, unsure or gone. */
   reconsider?(): void;
   /** Whether it holds the log: an engine with a leader of its own moves that here. */

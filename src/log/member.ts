@@ -143,6 +143,10 @@ export class Member implements LogReader {
     this.#look();
   }
 
+  shortened(): void {
+    this.#replica.expectSnapshot();
+  }
+
   reconsider(): void {
     if (!this.#isStale) this.#look();
   }
@@ -198,6 +202,7 @@ export class Member implements LogReader {
 
   #changeHolder(lost: readonly Sent<Outgoing>[]): void {
     const isWrong = lost.length > 0 || this.#holder?.decisions.isEmpty === false;
+    this.#replica.dropPieces();
     this.#holder?.end(lost, "notStarted");
     this.#holder = null;
     // The state has what was decided last, which does not count.

@@ -5,7 +5,7 @@
  *      is still the one that was read, which grows.
  * JS3. What is written while there is no connection is dropped: the client would send it late.
  */
-import { LogUnavailableError, TransportClosedError } from "../errors.js";
+import { LogDamagedError, LogUnavailableError, TransportClosedError } from "../errors.js";
 import { propertyOf, surface, textOf, toError } from "../mishaps.js";
 import { logSubject, streamOfLog } from "../protocol/subjects.js";
 import { type Clock, type Random, randomId, type Timer } from "../time/clock.js";
@@ -63,6 +63,10 @@ export class OpenJetStreamLog implements OpenLog {
   #failures = 0;
   /** How often the stream has seemed to be shorter than what was read of it. */
   #shortened = 0;
+  /** How often the record after the last one was missing. */
+  #gaps = 0;
+  /** Why the server took no record lately; empty while it does. */
+  #refusal = "";
   #isOpening = false;
   /** Something is wrong again with what is being opened. */
   #isAskedAgain = false;
@@ -139,8 +143,18 @@ export class OpenJetStreamLog implements OpenLog {
     const after = this.#writtenAfter ?? 0;
     this.#writtenAfter = null;
     // Without a stream the server answers with nothing.
-    const sequence = data.length === 0 ? 0 : Number(propertyOf(parse(data), "seq") ?? 0);
-    if (sequence <= after) this.#follow(); // JS2
+    const answer = parse(data);
+    this.#tellRefusal(propertyOf(propertyOf(answer, "error"), "description"));
+    if (Number(propertyOf(answer, "seq") ?? 0) <= after) this.#follow(); // JS2
+  }
+
+  /** Each reason once, until a record is taken again. */
+  #tellRefusal(reason: unknown): void {
+    const before = this.#refusal;
+    this.#refusal = typeof reason === "string" ? reason : "";
+    if (this.#refusal === "" || this.#refusal === before) return;
+    const error = new Error(`${this.#refusal}; look at the limits of ${this.#stream}, and at the server's storage`);
+    surface(error, `the log ${this.#options.name} waits for JetStream to take its records`);
   }
 
   /** Reads on through a new consumer, from where it was if the stream is still the same. */
@@ -186,7 +200,9 @@ export class OpenJetStreamLog implements OpenLog {
     this.#listen(deliverTo);
     const from = this.#reading.last?.sequence ?? Math.max(1, state.first);
     await this.#api.consume({ stream: this.#stream, deliverTo, from, heartbeatMs: this.#heartbeatMs });
-    if (state.isEmpty && !this.#isClosed) this.#caughtUp(state.ageMs);
+    if (!state.isEmpty || this.#isClosed) return;
+    if (state.last > 0 && this.#reading.last === null) this.#options.reader.shortened?.();
+    this.#caughtUp(state.ageMs);
   }
 
   /** Decides whether what was read is still what the stream has. */
@@ -241,10 +257,13 @@ export class OpenJetStreamLog implements OpenLog {
 
   #take(message: ConsumerMessage): void {
     this.#heardMs = this.#options.clock.now();
+    const isFirst = this.#reading.last === null;
     const found = this.#reading.take(message);
     if (found === "gap" || found === "strange" || found === "replaced") return this.#misses(found);
     if (found === "known") return this.#lookForEnd();
     if ("answerTo" in found) return this.#answer(found.answerTo);
+    this.#gaps = 0;
+    if (isFirst && found.sequence > 1) this.#options.reader.shortened?.();
     this.#options.reader.record(found.bytes, found.sequence);
     this.#lookForEnd();
   }
@@ -253,7 +272,8 @@ export class OpenJetStreamLog implements OpenLog {
     if (found === "replaced") this.#tellLoss();
     if (found !== "gap") this.#findStrange();
     this.#consumer?.unsubscribe();
-    this.#follow();
+    if (++this.#gaps > FAILURES_BORNE) this.#options.reader.failed(new LogDamagedError(this.#options.name));
+    else this.#follow();
   }
 
   #answer(subject: string): void {

@@ -17,10 +17,15 @@ interface Late {
 /** Snapshots hold what was set before any record that is left. */
 const BEFORE_ALL = 0;
 
+/** After a piece of a decision: it goes on in the next record. */
+export const CONTINUED = new Uint8Array(0);
+
 export class Replica {
   readonly tables = new LogTables();
   /** What was decided since the snapshot began which is being read; null when none is. */
   #late: Late[] | null = null;
+  /** Of a decision whose last record has not come. */
+  #pieces: Uint8Array[] = [];
 
   /** Whether this is the state that the log had once, and not a part of it. */
   get isWhole(): boolean {
@@ -30,6 +35,12 @@ export class Replica {
   clear(): void {
     this.tables.clear();
     this.#late = null;
+    this.dropPieces();
+  }
+
+  /** Their holder will not write the rest. */
+  dropPieces(): void {
+    this.#pieces = [];
   }
 
   /** What follows begins with a snapshot. */
@@ -38,7 +49,9 @@ export class Replica {
   }
 
   /** Carries out what the record of this index says. */
-  apply({ decisions, snapshot }: Content, index: number): void {
+  apply({ decisions: own, snapshot }: Content, index: number): void {
+    if (own.at(-1)?.length === CONTINUED.length) return void this.#pieces.push(...own.slice(0, -1));
+    const decisions = this.#pieces.length === 0 ? own : [...this.#pieces.splice(0), ...own];
     if (this.#late === null) return this.#decided(decisions, index);
     if (decisions.length > 0) this.#late.push({ index, decisions });
     if (snapshot !== null) this.#load(snapshot, this.#late);

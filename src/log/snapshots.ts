@@ -13,6 +13,9 @@ import { toEncoded } from "./replica.js";
 /** A part takes about so many bytes at most, unless a single value is larger: its making holds the event loop for about a millisecond. */
 const PART_BYTES_MAX = 65_536;
 
+/** Records that take so many bytes are worth a snapshot, however few they are. */
+const WORTHWHILE_BYTES = 16_777_216;
+
 interface Complete {
   /** Of its first part. */
   readonly sequence: number;
@@ -29,7 +32,7 @@ export class SnapshotHistory {
   readonly #every: number;
   #latest: Complete = { sequence: 0, bytes: 0 };
   #begun: Begun | null = null;
-  /** What was written since the latest one began. */
+  /** What was written since the latest one began, without its own parts. */
   #records = 0;
   #bytes = 0;
 
@@ -40,13 +43,16 @@ export class SnapshotHistory {
 
   /** Writing snapshots takes at most as much as writing what they replace. */
   get isDue(): boolean {
-    return this.#begun === null && this.#records >= this.#every && this.#bytes >= this.#latest.bytes;
+    const isMuch = this.#records >= this.#every || this.#bytes >= WORTHWHILE_BYTES;
+    return this.#begun === null && isMuch && this.#bytes >= this.#latest.bytes;
   }
 
   /** A record that counts. Returns the sequence before which nothing is needed any more, or null. */
   read(part: SnapshotPart | null, { sequence, bytes, term }: Begun): number | null {
-    this.#records++;
-    this.#bytes += bytes;
+    if (part === null) {
+      this.#records++;
+      this.#bytes += bytes;
+    }
     if (part?.step === "first") this.#begin({ sequence, bytes: 0, term });
     if (this.#begun?.term !== term) this.#begun = null;
     if (part === null || this.#begun === null) return null;

@@ -1,6 +1,7 @@
 /** One holding of a log, as its user has it. */
 import { TermOverError } from "../errors.js";
 import { callUser, surface } from "../mishaps.js";
+import { assertToken } from "../protocol/path.js";
 import type { Subscription } from "../transport/transport.js";
 import type { Decide } from "./decisions.js";
 import type { Member } from "./member.js";
@@ -101,6 +102,7 @@ export class HeldTerm implements Term {
   }
 
   resign({ to = "" }: ResignOptions = {}): void {
+    if (to !== "") assertToken("to", to);
     if (this.#isHeld) this.#member.resign(to);
   }
 

@@ -26,6 +26,9 @@ export interface GroupOptions extends Omit<RaftOptions, "id" | "random"> {
 
 export type Proposed = Position & Proposal;
 
+/** Entries that take so many bytes are worth a snapshot, however few they are: they are in memory, and in each checkpoint. */
+const WORTHWHILE_BYTES = 16_777_216;
+
 export abstract class Group implements TurnTaker {
   readonly name: string;
   readonly raft: Raft;
@@ -36,6 +39,8 @@ export abstract class Group implements TurnTaker {
   #ledTerm = 0;
   /** As its leader, it has found the members as they are wanted. */
   #isInShape = false;
+  /** Since the latest snapshot. */
+  #appliedBytes = 0;
 
   constructor(port: GroupPort, { name, saved, ...rest }: GroupOptions) {
     const { member, settings, random, clock } = port.options;
@@ -131,9 +136,13 @@ export abstract class Group implements TurnTaker {
     for (const entry of committed) {
       if (entry.type === "noop" || entry.type === "configuration") continue;
       if (this.proposals.committed(entry)) this.touch();
+      this.#appliedBytes += entry.data.length;
       this.apply(entry);
     }
-    if (this.raft.isSnapshotDue) this.raft.compact(this.state());
+    if (this.raft.isSnapshotDue || this.#appliedBytes >= WORTHWHILE_BYTES) {
+      this.#appliedBytes = 0;
+      this.raft.compact(this.state());
+    }
     for (const read of reads) this.reads.answered(read);
     this.reads.applied(this.raft.log.applied);
   }

@@ -3,11 +3,13 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { connect as connectClient, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { elect, type Election, type Term, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { candidatePort, type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
 
 const SILENCE_MS = 900;
 
@@ -56,6 +58,50 @@ describe("a server that cannot keep the log", () => {
       code: "LOG_UNAVAILABLE",
       message: expect.stringContaining("ask for one"),
     });
+  });
+});
+
+describe("a stream that an operator has changed", () => {
+  let server: NatsServer;
+  let operator: NatsConnection;
+  beforeAll(async () => {
+    server = await startNatsServer({ jetstream: true });
+    operator = await connectClient({ servers: server.url });
+  });
+  afterAll(async () => {
+    await operator.close();
+    await server.stop();
+  });
+  const order = async (verb: string, log: string, body: object) =>
+    (
+      await operator.request(`$JS.API.STREAM.${verb}.ft-t-log-${log}`, JSON.stringify(body), { timeout: PATIENCE_MS })
+    ).json<{ config: object }>();
+
+  // A newcomer took a purged stream for a new log, and led beside the holder for good; at a hole it asked the server without end.
+  it.each([
+    ["purged", "PURGE", {}],
+    ["cut", "PURGE", { seq: 3 }],
+    ["holed", "MSG.DELETE", { seq: 2 }],
+  ])("is refused when it was %s", async (name, verb, body) => {
+    await using a = await stand(server, name, "a");
+    const term = await leads(a);
+    for (const value of [1, 2, 3]) await set(term, "k", value);
+    await order(verb, name, body);
+    await using b = await stand(server, name, "b");
+    await expect(b.next().then(() => "b leads")).rejects.toMatchObject({ code: "LOG_DAMAGED" });
+  });
+
+  // Decisions waited, and nothing said why.
+  it("says why it takes no more, and goes on when there is room", async () => {
+    using warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    await using a = await stand(server, "full", "a");
+    const term = await leads(a);
+    const { config } = await order("INFO", "full", {});
+    await order("UPDATE", "full", { ...config, max_msg_size: 1_000 });
+    const decided = set(term, "k", "x".repeat(2_000));
+    await eventually(() => expect(warned.mock.calls.join()).toMatch(/the log full .*exceeds/));
+    await order("UPDATE", "full", config);
+    await decided;
   });
 });
 

@@ -138,3 +138,12 @@ it("goes on when it is sent what is no frame", async () => {
   expect(await cluster.settle(get(term))).toBe(1);
   expect(cluster.warnings).toEqual([expect.stringContaining("cannot read what b sends")]);
 });
+
+// A thousand of them were kept, which took the file beyond what can be read at a start.
+it("takes a snapshot of few entries if they are large", async () => {
+  const cluster = new Cluster();
+  const a = cluster.start("a", { members: ["a"] });
+  const term = await cluster.settle(lead(a));
+  for (let count = 0; count < 18; count++) await cluster.settle(put(term, new Uint8Array(1_000_000)));
+  expect((await a.log.status()).logs["x"]?.snapshotIndex).toBeGreaterThan(0);
+});

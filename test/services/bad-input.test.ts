@@ -38,6 +38,12 @@ describe("options that are wrong are named, with their value and the rule", () =
     ["name must be a text", ({ a }) => elections(a).elect(wrong(undefined)).next()],
     ["id must be a text", ({ a }) => elections(a).elect("x", { id: "" }).next()],
     ["options.token must be an integer", ({ a }) => stores(a).put("x", 1, { token: wrong("3") })],
+    ["prefix must be a text", ({ a }) => stores(a).watch(wrong(null)).next()],
+    ["prefix must be a text", ({ a }) => stores(a).list(wrong({ prefix: "x" }))],
+    ["options.isLeased must be", ({ a }) => stores(a).put("x", 1, { isLeased: wrong("no") })],
+    ["limt must be one of the options", ({ a }) => stores(a).list("", wrong({ limt: 3 }))],
+    ["timeoutMs must be", ({ a }) => stores(a).get("x", { timeoutMs: -1 })],
+    ["compare[0] must be a key with", ({ a }) => stores(a).transaction({ compare: [{ key: "x", value: undefined }] })],
     ["change must be a function", ({ a }) => stores(a).update("x", wrong(3))],
     [
       "success[0].type must be one of",

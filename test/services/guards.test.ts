@@ -75,3 +75,12 @@ test("an HTTP handler gets no request of a former holder, and none without a tok
   expect(handled).toEqual(["/a", "/a", "/a", "/free"]);
   expect([send("/b", 1), send("/c", 1), send("/a", 1)]).toEqual([200, 200, 200]);
 });
+
+// A former holder that stood still in the midst of its body could not be told from the present one.
+test("an HTTP handler that has waited can ask whether a later holder came meanwhile; an empty header is no token", () => {
+  const checks: (() => boolean)[] = [];
+  const handler = guardRequests({ nameOf: () => "x" }, (_request, _response, isLatest) => checks.push(isLatest));
+  for (const token of ["", "5", "6"])
+    handler({ headers: { [TOKEN_HEADER]: token } }, { statusCode: 200, end: () => {} });
+  expect(checks.map((isLatest) => isLatest())).toEqual([false, true]);
+});

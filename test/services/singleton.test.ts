@@ -73,3 +73,15 @@ test("who loses its term while it waits for the former runner's lease still wait
   expect(world.nowMs).toBeGreaterThan(log.leaseMs);
   await world.settle(one.stop());
 });
+
+// It stayed named as the runner, and others waited for a whole lease.
+test("where one process cannot make the node, another runs it at once", async () => {
+  const world = new World();
+  using told = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const options = { log: memoryLog({ clock: world.clock }), clock: world.clock };
+  singleton("billing", { ...options, create: () => expect.fail("no configuration") });
+  await world.until(() => told.mock.calls.length > 0);
+  const other = singleton("billing", { ...options, create: () => world.node({ path: "billing" }) });
+  await world.run(500);
+  expect(other.node?.state).toBe("SYNCHRONIZED");
+});

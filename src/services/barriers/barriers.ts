@@ -12,7 +12,7 @@ import { known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
-import type { ServiceClient } from "../client/client.js";
+import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { Patience } from "../client/patience.js";
 import { barrierOptions, text } from "../client/request-checks.js";
@@ -35,7 +35,7 @@ export interface Passage {
   readonly late: boolean;
 }
 
-/** One barrier, with the places of this node's participants until it is closed. */
+/** One barrier, as one node uses it. */
 export interface Barrier extends Disposable {
   readonly name: string;
   /**
@@ -54,10 +54,10 @@ export interface Barrier extends Disposable {
   /** One less is expected; the others may go on at once. Without participants the barrier is gone. */
   drop(participant: string): Promise<void>;
   /** Who is there, and who is missing. */
-  describe(): Promise<BarrierDescription>;
+  describe(options?: HostWaitOptions): Promise<BarrierDescription>;
   /** Whoever waits is told that it broke. */
   remove(): Promise<void>;
-  /** The places of this node's participants are not kept any more. The barrier stays; who still waits here gets a WrongStateError. */
+  /** Who still waits here gets a WrongStateError. The barrier stays, and so do the places of this node's participants: see `drop` and `remove`. */
   close(): void;
 }
 
@@ -67,7 +67,7 @@ export interface Barriers {
    *
    * @throws RequestRefusedError (`reason`: `INVALID_BARRIER`, `OTHER_BARRIER`, `TOO_MANY_BARRIERS`, `CYCLE`, …), NotHostedError
    */
-  open(name: string, options: BarrierOptions): Promise<Barrier>;
+  open(name: string, options: BarrierOptions, wait?: HostWaitOptions): Promise<Barrier>;
 }
 
 const BARRIERS = "barriers";
@@ -98,14 +98,27 @@ class BarriersOfNode implements Barriers {
     });
   }
 
-  async open(name: string, options: BarrierOptions): Promise<Barrier> {
+  async open(name: string, options: BarrierOptions, wait: HostWaitOptions = {}): Promise<Barrier> {
     const request = { type: "barrier.create", name: text("name", name), ...barrierOptions(options) };
-    const lease = await this.#client.lease();
-    answerOf(await lease.propose({ service: BARRIERS, request }));
+    known("wait", wait, WAIT_OPTIONS);
+    const lease = await this.#client.within(wait, async (until) => {
+      const opened = await this.#client.lease();
+      until?.throwIfAborted();
+      answerOf(await opened.propose({ service: BARRIERS, request }));
+      return opened;
+    });
     const barrier: OpenBarrier = new OpenBarrier(this.#client, name, lease, () => this.#open.delete(barrier));
     this.#open.add(barrier);
     return barrier;
   }
+}
+
+const kept = new WeakSet<UsedLease>();
+
+/** Places outlast `close`, and the end of an idle lease would count as a crash. */
+function keepForGood(lease: UsedLease): void {
+  if (!kept.has(lease)) lease.keep();
+  kept.add(lease);
 }
 
 type Settle = (notice: BarrierNotice) => void;
@@ -123,14 +136,13 @@ class OpenBarrier implements Barrier {
   #isClosed = false;
   #unanswered = 0;
   #lease: UsedLease;
-  #unuse: () => void;
 
   constructor(client: ServiceClient, name: string, lease: UsedLease, closed: () => void) {
     this.#client = client;
     this.name = name;
     this.#closed = closed;
     this.#lease = lease;
-    this.#unuse = lease.keep();
+    keepForGood(lease);
   }
 
   arrive(options: ArriveOptions = {}): Promise<Passage> {
@@ -153,9 +165,9 @@ class OpenBarrier implements Barrier {
     await this.#propose({ type: "barrier.leave", name: this.name, participant: text("participant", participant) });
   }
 
-  async describe(): Promise<BarrierDescription> {
+  async describe(options: HostWaitOptions = {}): Promise<BarrierDescription> {
     const request = { type: "barrier.describe", name: this.name };
-    const outcome = await this.#client.ask({ service: BARRIERS, request });
+    const outcome = await this.#client.askWithin(options, { service: BARRIERS, request });
     return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.described" }>).barrier;
   }
 
@@ -167,8 +179,6 @@ class OpenBarrier implements Barrier {
     this.#isClosed = true;
     for (const patience of this.#arrivals) patience.end(this.#closedError());
     this.#closed();
-    this.#unuse();
-    this.#unuse = () => {};
   }
 
   [Symbol.dispose](): void {
@@ -193,6 +203,7 @@ class OpenBarrier implements Barrier {
     const patience = new Patience({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
     this.#arrivals.add(patience);
     try {
+      signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
       const notice = await patience.for(this.#released(request));
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
@@ -246,7 +257,6 @@ class OpenBarrier implements Barrier {
   /** Who lost its places takes others, if there are any. */
   async #renew(): Promise<void> {
     this.#lease = await this.#client.lease();
-    this.#unuse();
-    if (!this.#isClosed) this.#unuse = this.#lease.keep();
+    keepForGood(this.#lease);
   }
 }

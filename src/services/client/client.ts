@@ -1,10 +1,26 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
-import { NodeEndedError } from "../../errors.js";
+import { NodeEndedError, WaitTimeoutError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
+import { delay, known } from "../../option-checks.js";
+import { firstOf } from "../../shared-listeners.js";
 import { clientContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
 import { HostCalls } from "./host-calls.js";
+import { Patience } from "./patience.js";
 import { UsedLease } from "./used-lease.js";
+
+/** How long a call waits while no host answers. */
+export interface HostWaitOptions {
+  /** Milliseconds until a `WaitTimeoutError`. A write that was sent by then may still count. @default without limit */
+  readonly timeoutMs?: number;
+  /** Ends the wait in the same way, with the signal's reason. */
+  readonly signal?: AbortSignal;
+}
+
+export const WAIT_OPTIONS = ["timeoutMs", "signal"];
+
+/** How long a node that ends waits for its host to take its lease back, milliseconds. Otherwise the lease runs out. */
+const LEAVE_MS = 1_000;
 
 /** The clients of one node, by the paths of their hosts. */
 class Clients {
@@ -40,8 +56,9 @@ export class ServiceClient {
   readonly node: Endpoint;
   readonly #calls: HostCalls;
   readonly #listeners = new Map<string, (content: unknown) => void>();
-  /** Aborts when the node ends. */
-  readonly #over = new AbortController();
+  readonly #host: string;
+  /** Ends what is under way when the node ends. */
+  #over = new AbortController();
   #isLeaving = false;
   #attempt = 0;
   #lease: UsedLease | null = null;
@@ -49,6 +66,7 @@ export class ServiceClient {
 
   constructor(node: Endpoint, host: string) {
     this.node = node;
+    this.#host = host;
     this.#calls = new HostCalls(node, host);
     node.onStop(host.includes(".") ? `services at ${host}` : "services", ({ signal }) => this.#leave(signal));
   }
@@ -60,14 +78,51 @@ export class ServiceClient {
 
   /** The present one, or another if that is lost. @throws NodeEndedError when the node ends; NotHostedError */
   lease(): Promise<UsedLease> {
-    if (this.#isLeaving) return Promise.reject(this.#ended());
+    return this.#isLeaving ? Promise.reject(this.#ended()) : this.leaseToWrite();
+  }
+
+  /** As `lease`, for what holds nothing: also while the node ends, when holders and hooks write their last. */
+  leaseToWrite(): Promise<UsedLease> {
     if (this.#lease !== null && this.#lease.state !== "lost") return Promise.resolve(this.#lease);
     return (this.#opening ??= this.#open().finally(() => (this.#opening = null)));
   }
 
   /** Asks what changes nothing. */
-  async ask(asked: Asked, signal: AbortSignal = this.#over.signal): Promise<Outcome> {
-    return (await this.#calls.untilAnswered(this.#calls.contract.ask, () => asked, { signal })).answer;
+  async ask(asked: Asked, until?: AbortSignal): Promise<Outcome> {
+    const both = until === undefined ? null : firstOf(until, this.#over.signal);
+    try {
+      return (await this.#calls.untilAnswered(this.#calls.contract.ask, () => asked, both ?? this.#over)).answer;
+    } finally {
+      both?.forget();
+    }
+  }
+
+  /** As `ask`, for as long as a user waits. */
+  askWithin(wait: HostWaitOptions, asked: Asked): Promise<Outcome> {
+    known("options", wait, WAIT_OPTIONS);
+    return this.within(wait, (until) => this.ask(asked, until));
+  }
+
+  /** Waits for `work` as long as its user does; then `until` aborts. @throws WaitTimeoutError, the signal's reason */
+  async within<Value>(
+    { timeoutMs, signal }: HostWaitOptions,
+    work: (until?: AbortSignal) => Promise<Value>,
+  ): Promise<Value> {
+    if (timeoutMs === undefined && signal === undefined) return await work();
+    const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
+    const timedOut = (): Error =>
+      new WaitTimeoutError(`an answer of the host ${this.#host}`, limitMs ?? 0, "does it run, and reach its log?");
+    const patience = new Patience({ clock: this.node.clock, timeoutMs: limitMs, signal, timedOut });
+    const over = new AbortController();
+    try {
+      signal?.throwIfAborted();
+      return await patience.for(work(over.signal));
+    } catch (error) {
+      over.abort(error);
+      throw error;
+    } finally {
+      patience.close();
+    }
   }
 
   async #open(): Promise<UsedLease> {
@@ -98,9 +153,17 @@ export class ServiceClient {
       lease.end("its node ends");
       const leaving = { lease: lease.name };
       const options = { signal: this.#over.signal, urgent: true, isLast: true };
-      // Without a host that hears it the lease ends by itself.
-      await this.#calls.untilAnswered(this.#calls.contract.leave, () => leaving, options).catch(() => {});
+      const leave = () => this.#calls.untilAnswered(this.#calls.contract.leave, () => leaving, options);
+      await this.within({ timeoutMs: LEAVE_MS }, leave).catch(() => {});
     }
+    this.#close();
+    // For the hooks that come after this one.
+    this.#over = new AbortController();
+    void this.node.ended.then(() => this.#close());
+  }
+
+  #close(): void {
+    this.#lease?.end("its node ends");
     this.#over.abort(this.#ended());
   }
 

@@ -26,6 +26,11 @@ export function text(option: string, value: string): string {
   return value;
 }
 
+export function prefixOf(prefix: string): string {
+  if (typeof prefix !== "string") throw new InvalidOptionError("prefix", prefix, "a text");
+  return prefix;
+}
+
 const MODES: readonly LockMode[] = ["read", "write"];
 
 /** Names, and locks that name no mode, get the mode that holds for all. */
@@ -66,20 +71,23 @@ const OPERATION_FIELDS = {
   get: ["type", "key"],
 } as const;
 
-const COMPARE_FIELDS = ["key", "is", "value", "version", "created", "revision", "exists"];
+const CONDITIONS = ["value", "version", "created", "revision", "exists"] as const;
+const COMPARE_FIELDS = ["key", "is", ...CONDITIONS];
 
 export function storeOperation<Operation extends StoreOperation>(option: string, operation: Operation): Operation {
   const { type } = record(option, operation);
   oneOf(`${option}.type`, type, ["put", "delete", "get"]);
   known(option, operation, OPERATION_FIELDS[type]);
   if ("token" in operation && operation.token !== undefined) positiveInteger(`${option}.token`, operation.token);
+  if ("isLeased" in operation && operation.isLeased !== undefined) flag(`${option}.isLeased`, operation.isLeased);
   return operation;
 }
 
 export function storeCompare(option: string, compare: StoreCompare): StoreCompare {
   known(option, record(option, compare), COMPARE_FIELDS);
   if (compare.is !== undefined) oneOf(`${option}.is`, compare.is, ["equal", "unequal", "less", "greater"]);
-  return compare;
+  if (CONDITIONS.some((field) => compare[field] !== undefined)) return compare;
+  throw new InvalidOptionError(option, compare, `a key with one of ${CONDITIONS.join(", ")} that is not undefined`);
 }
 
 const STRATEGIES = ["last_writer_wins", "merge_function", "application_callback", "reject"] as const;

@@ -41,6 +41,7 @@ export class Candidacy {
   /** Of the latest notice, which may come before the answer. */
   #noticed: ElectionLeader | null = null;
   #isRefused = false;
+  #withdrawal: Promise<void> | null = null;
   #settle!: (leader: ElectionLeader | null) => void;
 
   constructor(options: CandidacyOptions) {
@@ -79,8 +80,13 @@ export class Candidacy {
     if (notice.type === "election.won" && notice.name === this.#options.name) this.#see(notice.leader);
   }
 
-  /** Nothing is left to withdraw from if the lease has ended. May be called again. */
-  async withdraw(heir: string | null): Promise<void> {
+  /** Only once: a later candidacy may have the same name. */
+  withdraw(heir: string | null): Promise<void> {
+    return (this.#withdrawal ??= this.#withdraw(heir));
+  }
+
+  /** Nothing is left to withdraw from if the lease has ended. */
+  async #withdraw(heir: string | null): Promise<void> {
     const { lease, name, candidate } = this.#options;
     this.#end(undefined);
     for (const forget of this.#forget) forget();

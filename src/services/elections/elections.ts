@@ -9,9 +9,9 @@ import { EventStream } from "../../event-stream.js";
 import { codeOf } from "../../mishaps.js";
 import { abortSignal, known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
-import { onAbort } from "../../shared-listeners.js";
+import { firstOf, onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
-import type { ServiceClient } from "../client/client.js";
+import type { HostWaitOptions, ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { Candidacy, ELECTIONS, proposeElection } from "./candidacy.js";
 import { text } from "../client/request-checks.js";
@@ -46,7 +46,10 @@ export interface Elections {
   /** Yields who leads: at once, and at each change; null for nobody. The loop throws NotHostedError. */
   watch(name: string, options?: Pick<NodeElectOptions, "signal">): AsyncIterableIterator<ElectionLeader | null>;
   /** Who leads and who stands, since when. */
-  describe(name: string): Promise<{
+  describe(
+    name: string,
+    options?: HostWaitOptions,
+  ): Promise<{
     readonly leader: ElectionLeader | null;
     readonly candidates: readonly ElectionCandidate[];
   }>;
@@ -108,7 +111,8 @@ class ElectionsOfNode implements Elections {
     text("id", candidate);
     abortSignal("signal", signal);
     while (!signal.aborted) {
-      const lease = await this.#client.lease().catch(unlessEnded);
+      const opening = this.#client.within({ signal }, () => this.#client.lease());
+      const lease = await opening.catch((error: unknown) => (signal.aborted ? null : unlessEnded(error)));
       if (lease === null) return;
       const candidacy = new Candidacy({ lease, name, candidate, priority, signal });
       const forget = this.#listen((notice) => candidacy.notified(notice));
@@ -137,9 +141,12 @@ class ElectionsOfNode implements Elections {
     return stream;
   }
 
-  async describe(name: string) {
+  async describe(name: string, options: HostWaitOptions = {}) {
     text("name", name);
-    const outcome = await this.#client.ask({ service: ELECTIONS, request: { type: "election.describe", name } });
+    const outcome = await this.#client.askWithin(options, {
+      service: ELECTIONS,
+      request: { type: "election.describe", name },
+    });
     const { leader, candidates } = answerOf(outcome) as Extract<
       ElectionAnswer,
       { readonly type: "election.described" }
@@ -195,13 +202,15 @@ async function watchUnder(
   found: (leader: ElectionLeader | null) => void,
 ): Promise<void> {
   const unuse = lease.keep();
+  const over = firstOf(signal, lease.signal);
   try {
     found((await proposeElection<"election.watched">(lease, { type: "election.watch", name })).leader);
-    await aborted(AbortSignal.any([signal, lease.signal]));
+    await aborted(over.signal);
   } catch (error) {
     unlessLost(error);
   } finally {
     unuse();
+    over.forget();
   }
 }
 
@@ -210,7 +219,11 @@ function unlessLost(error: unknown): void {
 }
 
 function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader): Leadership {
-  return { token, signal: candidacy.signal, resign: ({ to = null } = {}) => candidacy.withdraw(to) };
+  return {
+    token,
+    signal: candidacy.signal,
+    resign: async ({ to = null } = {}) => candidacy.withdraw(to === null ? null : text("to", to)),
+  };
 }
 
 /** Null at the node's end. */

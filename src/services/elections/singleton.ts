@@ -116,16 +116,19 @@ class RunningSingleton implements Singleton {
     if (signal.aborted || term.signal.aborted) return;
     // Only now: who is named there need not wait in a later term.
     await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner", value: this.#id }] }));
-    if (!signal.aborted && term.isSure) await this.#runNode(this.#create(term), term);
+    if (!signal.aborted && term.isSure) await this.#runNode(term).catch((error: unknown) => this.#failed(error));
     await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner" }] })); // SG1
   }
 
-  async #runNode(node: Node, term: Term): Promise<void> {
-    this.node = node;
+  async #runNode(term: Term): Promise<void> {
+    const node = (this.node = this.#create(term));
     const forget = this.#endInTime(node, term);
     try {
       await node.start();
       await node.ended;
+    } catch (error) {
+      await node.stop(); // SG1
+      throw error;
     } finally {
       forget();
       this.node = null;

@@ -23,6 +23,7 @@ export interface GuardRequestsOptions<Request> {
 
 /**
  * Calls the handler only if no request with a later token came for the same name; others are answered 412, those without a token 428.
+ * A handler that waits, as for the body, asks its third argument `isLatest()` again just before it writes.
  *
  * The tokens are remembered by this process: where several answer, or after a restart, let the database decide, see `guardTransaction`.
  *
@@ -35,7 +36,7 @@ export interface GuardRequestsOptions<Request> {
  */
 export function guardRequests<Request extends RequestLike, Response extends ResponseLike>(
   options: GuardRequestsOptions<Request>,
-  handler: (request: Request, response: Response) => unknown,
+  handler: (request: Request, response: Response, isLatest: () => boolean) => unknown,
 ): (request: Request, response: Response) => unknown {
   known("options", options, ["nameOf", "namesMax"]);
   const { nameOf, namesMax = 100_000 } = options;
@@ -43,8 +44,9 @@ export function guardRequests<Request extends RequestLike, Response extends Resp
   const latest = new LatestTokens(positiveInteger("options.namesMax", namesMax));
   return (request, response) => {
     const name = nameOf(request);
-    const token = Number(request.headers[TOKEN_HEADER] ?? Number.NaN);
-    if (name === undefined || latest.pass(name, token)) return handler(request, response);
+    const token = Number(String(request.headers[TOKEN_HEADER]) || Number.NaN);
+    const isLatest = (): boolean => name === undefined || latest.pass(name, token);
+    if (isLatest()) return handler(request, response, isLatest);
     const isMissing = !Number.isSafeInteger(token);
     response.statusCode = isMissing ? 428 : 412;
     return response.end(isMissing ? `the header ${TOKEN_HEADER} is missing` : `a later holder has written ${name}`);

@@ -24,6 +24,7 @@ import { MachineSteps, type Step } from "../../log/machine-steps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
+import { surface } from "../../mishaps.js";
 
 export type Machine = LogMachine<unknown, unknown, unknown>;
 
@@ -103,6 +104,7 @@ export class HostDecisions {
       const end = replaced === null ? only(null) : this.#end(tables, replaced, facts);
       return {
         changes: [...(end.changes ?? []), ...changes],
+        maySpanRecords: true,
         result: { consequences: end.result.consequences, result: { lease, leaseMs } },
       };
     };
@@ -143,7 +145,8 @@ export class HostDecisions {
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: tells, consequences } = follow(tables, service, step, facts);
       const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
-      return { changes: all, result: { consequences, result: outcome } };
+      // A small request ends a barrier of any size. What the store writes at once has to fit into a message to its watchers.
+      return { changes: all, maySpanRecords: service === "barriers", result: { consequences, result: outcome } };
     };
   }
 
@@ -191,7 +194,7 @@ export class HostDecisions {
     return (tables, facts) => {
       const { changes = [], result } = this.#stepsOf(service).rang(tables, key, facts);
       const { changes: tells, consequences } = follow(tables, service, result, facts);
-      return { changes: [...changes, ...tells], result: { consequences, result: null } };
+      return { changes: [...changes, ...tells], maySpanRecords: true, result: { consequences, result: null } };
     };
   }
 
@@ -199,12 +202,13 @@ export class HostDecisions {
   #end(tables: Tables, lease: string, facts: Facts): Decided<With<null>> {
     if (leaseOf(tables, lease) === undefined) return only(null);
     const parts = Array.from(this.#services, ([service, steps]) => {
-      const { changes = [], result: step } = steps.left(tables, lease, facts);
+      const { changes = [], result: step } = unlessItThrows(service, () => steps.left(tables, lease, facts));
       const notices = step.notices.filter((notice) => notice.lease !== lease);
       return { own: changes, ...follow(tables, service, { ...step, notices }, facts) };
     });
     return {
       changes: [...parts.flatMap(({ own, changes }) => [...own, ...changes]), ...endLease(tables, lease)],
+      maySpanRecords: true,
       result: {
         result: null,
         consequences: {
@@ -244,6 +248,16 @@ function follow(
   }
   const named = alarms.map(({ key, afterMs }) => ({ service, key, afterMs }));
   return { changes, consequences: { notices: told, own, alarms: named, ended: NOTHING.ended } };
+}
+
+/** A lease ends for all other machines, whatever one of them does. */
+function unlessItThrows(service: string, left: () => Decided<Step<unknown, unknown>>): Decided<Step<unknown, unknown>> {
+  try {
+    return left();
+  } catch (error) {
+    surface(error, `the machine ${service} failed at the end of a lease`);
+    return { result: { notices: [], alarms: [] } };
+  }
 }
 
 /** A decision that changes nothing. */

@@ -4,18 +4,17 @@
  *
  * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing.
  * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
- * HS3. An alarm that a decision has set anew does not ring at its old time, also before that decision counts.
  */
 import { LeaseBook } from "../../../machines/log/lease-book.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import type { Decide } from "../../log/decisions.js";
+import { BUSY_MS, MachineAlarms } from "../../log/machine-alarms.js";
 import type { Term } from "../../log/term.js";
 import { codeOf, surface } from "../../mishaps.js";
 import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
-import type { Timer } from "../../time/clock.js";
 import type { Gone, hostContract, Opened, Opening, Outcome, Renewal, Unsure } from "./host-contract.js";
 import {
   type Consequences,
@@ -39,8 +38,8 @@ export interface HostPort {
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
 const LENGTHENING_MAX = 4;
 
-/** Until what a busy log refused is tried again, milliseconds. */
-const BUSY_MS = 1_000;
+/** How often a host that can hear nobody looks whether it can again, milliseconds. */
+const DEAF_MS = 100;
 
 const UNSURE: Unsure = Object.freeze({ status: "unsure" });
 
@@ -51,9 +50,7 @@ export class Host {
   readonly #pushes: StorePushes;
   readonly #leases: LeaseBook;
   readonly #look: Alarm;
-  readonly #alarms = new Map<string, Timer>();
-  /** Changes of alarms that are decided, and do not count yet. */
-  readonly #unconfirmed = new Set<readonly ServiceAlarm[]>();
+  readonly #alarms: MachineAlarms<ServiceAlarm>;
   readonly #forget: (() => void)[] = [];
   #isOpen = true;
 
@@ -71,13 +68,19 @@ export class Host {
       call: node.call.bind(node),
     });
     this.#pushes = new StorePushes(this.#messenger, port.store);
+    this.#alarms = new MachineAlarms({
+      clock: node.clock,
+      term: port.term,
+      nameOf: ({ service, key }) => `${service} ${key}`,
+      ring: (alarm) => this.#decide(this.#decisions.ring(alarm)),
+    });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
   }
 
   /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
   async begin(): Promise<void> {
     const { node, term } = this.#port;
-    const estate = await term.decide(this.#decisions.begin(term.log));
+    const estate = await this.#alarms.decide(this.#decisions.begin(term.log), alarmsOf);
     for (const [name, { path, leaseMs }] of estate.leases) this.#add(name, path, leaseMs);
     this.#follow(estate.consequences);
     this.#pushes.begin(estate.watches);
@@ -95,7 +98,7 @@ export class Host {
     this.#end(this.#decisions.leaveAll(this.#port.node.path)).catch(unlessOver);
     this.#isOpen = false;
     this.#look.stop();
-    for (const timer of this.#alarms.values()) this.#port.node.clock.clearTimeout(timer);
+    this.#alarms.close();
     for (const forget of this.#forget) forget();
   }
 
@@ -164,25 +167,15 @@ export class Host {
 
   /** Decides, and does what follows once that counts. */
   async #decide<Result>(decide: Decide<With<Result>>): Promise<Result> {
-    let alarms: readonly ServiceAlarm[] = [];
-    try {
-      const { consequences, result } = await this.#port.term.decide((tables, facts) => {
-        const decided = decide(tables, facts);
-        ({ alarms } = decided.result.consequences);
-        if (alarms.length > 0) this.#unconfirmed.add(alarms);
-        return decided;
-      });
-      this.#follow(consequences);
-      return result;
-    } finally {
-      if (alarms.length > 0) this.#unconfirmed.delete(alarms);
-    }
+    const { consequences, result } = await this.#alarms.decide(decide, alarmsOf);
+    this.#follow(consequences);
+    return result;
   }
 
   #add(lease: string, path: string | null, leaseMs: number): void {
     this.#leases.open(lease, leaseMs, this.#port.node.clock.now());
     this.#messenger.add(lease, path);
-    this.#look.coverUntil(this.#leases.wakeAtMs);
+    if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
   }
 
   #heard({ lease, told }: Pick<Renewal, "lease" | "told">): void {
@@ -190,24 +183,20 @@ export class Host {
     this.#messenger.confirmed(lease, told);
   }
 
-  #follow({ notices, own, alarms, ended }: Consequences): void {
+  #follow({ notices, own, ended }: Consequences): void {
     for (const lease of ended) {
       this.#leases.forget(lease);
       this.#messenger.delete(lease);
     }
     for (const { lease, content } of notices) this.#messenger.tell(lease, content);
     for (const notice of own) this.#pushes.take(notice);
-    for (const alarm of alarms) this.#set(alarm);
   }
 
   /** Returns when to look again. */
   #endSilent(nowMs: number): number {
-    if (this.#port.term.isSure && this.#port.node.status.connected) {
-      for (const lease of this.#leases.look(nowMs)) {
-        this.#expire(lease);
-      }
-    }
-    return Math.max(this.#leases.wakeAtMs, nowMs + 1);
+    if (!this.#port.term.isSure || !this.#port.node.status.connected) return nowMs + DEAF_MS;
+    for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
+    return this.#leases.wakeAtMs;
   }
 
   #expire(lease: string): void {
@@ -216,33 +205,13 @@ export class Host {
       this.#port.node.clock.setTimeout(() => this.#expire(lease), BUSY_MS);
     });
   }
-
-  #set(alarm: ServiceAlarm): void {
-    const { clock } = this.#port.node;
-    const name = `${alarm.service} ${alarm.key}`;
-    const present = this.#alarms.get(name);
-    if (present !== undefined) clock.clearTimeout(present);
-    this.#alarms.delete(name);
-    if (alarm.afterMs === null || !this.#isOpen) return;
-    this.#alarms.set(
-      name,
-      clock.setTimeout(() => this.#ring(name, alarm), alarm.afterMs),
-    );
-  }
-
-  #ring(name: string, { service, key }: ServiceAlarm): void {
-    this.#alarms.delete(name);
-    const later = { service, key, afterMs: BUSY_MS };
-    const isSame = (other: ServiceAlarm): boolean => other.key === key && other.service === service;
-    for (const alarms of this.#unconfirmed) if (alarms.some(isSame)) return this.#set(later); // HS3
-    this.#decide(this.#decisions.ring(later)).catch((error: unknown) => {
-      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
-      else if (!this.#alarms.has(name)) this.#set(later);
-    });
-  }
 }
 
 /** The next host goes on with it. */
 function unlessOver(error: unknown): void {
   if (codeOf(error) !== "TERM_OVER") surface(error, "a host of services failed");
+}
+
+function alarmsOf({ consequences }: { readonly consequences: Consequences }): readonly ServiceAlarm[] {
+  return consequences.alarms;
 }

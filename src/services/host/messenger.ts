@@ -6,6 +6,7 @@
  */
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { bytesOfData } from "../../../machines/plain-data.js";
+import { codeOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
 import { clientContract, type Push, type Telling } from "./host-contract.js";
 
@@ -43,6 +44,9 @@ export const PUSH_BYTES_MAX = 131_072;
 const NOTICES_BYTES_MAX = 131_072;
 /** Pushes that wait for one client. */
 const PUSHES_MAX = 256;
+
+/** Such pushes would fail again, and all notices with them. */
+const UNSENDABLE: ReadonlySet<unknown> = new Set(["UNSUPPORTED_PAYLOAD", "PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"]);
 
 export class Messenger {
   readonly #port: MessengerPort;
@@ -102,10 +106,10 @@ export class Messenger {
     const sized = takePushes(recipient);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
-    const isTaken = await this.#port.call(path, clientContract.tell, telling, CALL).catch(() => false);
-    if (isTaken) this.confirmed(lease, notices.at(-1)?.number ?? 0);
-    else recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
-    return isTaken;
+    const answer = await this.#port.call(path, clientContract.tell, telling, CALL).catch(codeOf);
+    if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
+    else if (!UNSENDABLE.has(answer)) recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
+    return answer === true;
   }
 
   #isAwaited(recipient: Recipient): boolean {

@@ -1,7 +1,8 @@
 /** What a holder has of his locks. */
 import type { LockGrant } from "../../../machines/locks/requests.js";
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
+import { onAbort } from "../../shared-listeners.js";
 import { proposeLock } from "./lock-wait.js";
 import type { UsedLease } from "../client/used-lease.js";
 
@@ -42,6 +43,10 @@ export class GrantedLock implements HeldLock {
   readonly #lease: UsedLease;
   readonly #grant: LockGrant;
   readonly #unuse: () => void;
+  /** What listens to the lease until the release. */
+  readonly #forget: (() => void)[] = [];
+  /** Made when it is asked for. */
+  #lost: AbortController | null = null;
   #release: Promise<void> | null = null;
 
   constructor({ lease, grant, first }: HeldLockOptions) {
@@ -53,7 +58,9 @@ export class GrantedLock implements HeldLock {
   }
 
   get signal(): AbortSignal {
-    return this.#lease.signal;
+    // Asking the lease has it look at the time.
+    const { signal } = this.#lease;
+    return (this.#lost ??= this.#follow(signal)).signal;
   }
 
   get isHeld(): boolean {
@@ -71,10 +78,14 @@ export class GrantedLock implements HeldLock {
   }
 
   onSuspended(listener: (isSuspended: boolean) => void): () => void {
-    return this.#lease.onState((state) => (state === "lost" ? undefined : listener(state === "suspended")));
+    if (this.#release !== null) return () => {};
+    const forget = this.#lease.onState((state) => (state === "lost" ? undefined : listener(state === "suspended")));
+    this.#forget.push(forget);
+    return forget;
   }
 
   async downgrade(): Promise<void> {
+    if (this.#release !== null) throw new WrongStateError(`${this.names.join(", ")} was released; acquire it anew`);
     const { owner, locks } = this.#grant;
     for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock });
   }
@@ -87,7 +98,18 @@ export class GrantedLock implements HeldLock {
     return this.release();
   }
 
+  #follow(signal: AbortSignal): AbortController {
+    const lost = new AbortController();
+    if (this.#release !== null) return lost;
+    if (signal.aborted) lost.abort(signal.reason);
+    else this.#forget.push(onAbort(signal, () => lost.abort(signal.reason)));
+    return lost;
+  }
+
   async #giveBack(): Promise<void> {
+    const { signal } = this.#lease;
+    if (signal.aborted) this.#lost ??= this.#follow(signal);
+    for (const forget of this.#forget) forget();
     const { owner, locks } = this.#grant;
     try {
       await proposeLock(this.#lease, { type: "lock.release", owner, locks });

@@ -85,7 +85,7 @@ export class LockWait {
 
   notified(notice: LockNotice): void {
     if (notice.type === "lock.granted") this.#settle(notice);
-    else this.#fail(new DeadlockError(notice.message, []));
+    else this.#fail(new DeadlockError(notice.message, notice.cycle ?? []));
   }
 
   /** What was granted, if anything, is its user's now. */

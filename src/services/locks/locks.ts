@@ -13,12 +13,13 @@ import { instrumentsOf } from "../../node/options/instruments.js";
 import { delay, known, positiveInteger } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
-import type { ServiceClient } from "../client/client.js";
+import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
+import { Lines } from "../client/lines.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { GrantedLock, type HeldLock } from "./held-lock.js";
 import { LOCKS, LockWait } from "./lock-wait.js";
 import { Patience } from "../client/patience.js";
-import { text, wantedLocks } from "../client/request-checks.js";
+import { prefixOf, text, wantedLocks } from "../client/request-checks.js";
 
 export interface AcquireOptions {
   /** Any number of readers have a lock together, or one writer. @default "write" */
@@ -53,9 +54,9 @@ export interface Locks {
   /** As `acquire`, but null if it would have to wait. */
   tryAcquire(what: Lockable, options?: Omit<AcquireOptions, "timeoutMs">): Promise<HeldLock | null>;
   /** Who holds a lock, who waits for it and for whom, since when. */
-  describe(name: string): Promise<LockDescription>;
+  describe(name: string, options?: HostWaitOptions): Promise<LockDescription>;
   /** The names of locks that are held or waited for, at most `limit`. @default all that begin with "", at most 100 */
-  list(options?: { readonly prefix?: string; readonly limit?: number }): Promise<readonly string[]>;
+  list(options?: HostWaitOptions & { readonly prefix?: string; readonly limit?: number }): Promise<readonly string[]>;
 }
 
 const serviceOf = perHost((client) => new LocksOfNode(client));
@@ -75,6 +76,8 @@ export function locks(node: Endpoint, options?: ServiceOptions): Locks {
 class LocksOfNode implements Locks {
   readonly #client: ServiceClient;
   readonly #waits = new Map<number, LockWait>();
+  /** Waits that were given up, by their owners, until the host knows that. */
+  readonly #abandoned = new Lines();
   #ids = 0;
 
   constructor(client: ServiceClient) {
@@ -98,21 +101,24 @@ class LocksOfNode implements Locks {
     return this.#acquire(what, options, true);
   }
 
-  async describe(name: string): Promise<LockDescription> {
-    const answer = await this.#ask<"lock.described">({ type: "lock.describe", name: text("name", name) });
+  async describe(name: string, options: HostWaitOptions = {}): Promise<LockDescription> {
+    const answer = await this.#ask<"lock.described">({ type: "lock.describe", name: text("name", name) }, options);
     return answer.lock;
   }
 
-  async list({ prefix = "", limit = 100 } = {}): Promise<readonly string[]> {
+  async list(options: Parameters<Locks["list"]>[0] = {}): Promise<readonly string[]> {
+    known("options", options, ["prefix", "limit", ...WAIT_OPTIONS]);
+    const { prefix = "", limit = 100, ...wait } = options;
     positiveInteger("limit", limit);
-    const answer = await this.#ask<"lock.listed">({ type: "lock.list", prefix, limit });
+    const answer = await this.#ask<"lock.listed">({ type: "lock.list", prefix: prefixOf(prefix), limit }, wait);
     return answer.names;
   }
 
   async #ask<Type extends LockAnswer["type"]>(
     request: LockRequest,
+    wait: HostWaitOptions,
   ): Promise<Extract<LockAnswer, { readonly type: Type }>> {
-    const outcome = await this.#client.ask({ service: LOCKS, request });
+    const outcome = await this.#client.askWithin(wait, { service: LOCKS, request });
     return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
   }
 
@@ -126,6 +132,7 @@ class LocksOfNode implements Locks {
     if (owner !== undefined) text("owner", owner);
     const wanted = wantedLocks(what, mode);
     const id = ++this.#ids;
+    const flow = owner ?? `#${id}`;
     let wait: LockWait | null = null;
     const timedOut = (): Error => {
       const names = wanted.map(({ name }) => name).join(", ");
@@ -133,14 +140,16 @@ class LocksOfNode implements Locks {
     };
     const patience = new Patience({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
     try {
+      const former = this.#abandoned.endOf(flow);
+      if (former !== undefined) await patience.for(former);
       const lease = await patience.for(this.#client.lease());
-      wait = this.#begin(new LockWait({ lease, id, owner: options.owner ?? `#${id}`, locks: wanted, isTry }), id);
+      wait = this.#begin(new LockWait({ lease, id, owner: flow, locks: wanted, isTry }), id);
       const grant = await patience.for(wait.outcome);
       const held = grant === null ? null : new GrantedLock({ lease, grant, first: wanted[0]?.name ?? "" });
       wait.close();
       return held;
     } catch (error) {
-      void wait?.abandon();
+      void this.#abandoned.join(flow, async () => wait?.abandon());
       throw error;
     } finally {
       patience.close();

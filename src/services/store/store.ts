@@ -12,14 +12,15 @@ import type {
 import { callable, known, list, positiveInteger } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
-import type { ServiceClient } from "../client/client.js";
+import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
+import { Lines } from "../client/lines.js";
 import { LeasedKeys } from "./leased-keys.js";
-import { storeCompare, storeOperation } from "../client/request-checks.js";
+import { prefixOf, storeCompare, storeOperation } from "../client/request-checks.js";
 import { STORE } from "../host/store-pushes.js";
 import { StoreWatch } from "./store-watch.js";
 
-export interface PutOptions {
+export interface PutOptions extends HostWaitOptions {
   /**
    * The key lasts as long as this process: until it ends, or was silent for a whole lease. Whoever puts the key anew takes it over.
    * @default false
@@ -72,12 +73,12 @@ export interface StoreWatchOptions {
 }
 
 /**
- * All but `watch` throw RequestRefusedError (`reason`: `INVALID_KEY`, `VALUE_TOO_LARGE`, `STORE_FULL`, …), NotHostedError and
+ * All but `watch` throw RequestRefusedError (`reason`: `INVALID_KEY`, `VALUE_TOO_LARGE`, `STORE_FULL`, …), NotHostedError, WaitTimeoutError and
  * NodeEndedError; whatever writes throws LeaseLostError, too: then nobody can say whether it was written.
  */
 export interface Store {
   /** The latest version of a key, with its `value`; null if it is not there. */
-  get(key: string): Promise<StoreVersion | null>;
+  get(key: string, options?: HostWaitOptions): Promise<StoreVersion | null>;
   /** Writes a value: plain data, not undefined. */
   put(
     key: string,
@@ -86,7 +87,7 @@ export interface Store {
   ): Promise<{ readonly revision: number; readonly version: number }>;
   delete(
     key: string,
-    options?: Pick<PutOptions, "token">,
+    options?: Omit<PutOptions, "isLeased">,
   ): Promise<{ readonly revision: number; readonly wasThere: boolean }>;
   /**
    * Writes what `change` makes of the value (undefined if it is not there), and returns it. If somebody else writes meanwhile, `change` is
@@ -109,13 +110,16 @@ export interface Store {
    * });
    * ```
    */
-  transaction(transaction: StoreTransaction): Promise<StoreDecided>;
+  transaction(transaction: StoreTransaction, options?: HostWaitOptions): Promise<StoreDecided>;
   /** All keys that begin with a text, or the first `limit` of them. @default all keys */
-  list(prefix?: string, options?: { readonly limit?: number }): Promise<StoreList>;
+  list(prefix?: string, options?: HostWaitOptions & { readonly limit?: number }): Promise<StoreList>;
   /** Versions of a key, at most `limit`, with time and writer. @default the latest 100 */
-  history(key: string, options?: { readonly before?: number; readonly limit?: number }): Promise<StoreHistory>;
+  history(
+    key: string,
+    options?: HostWaitOptions & { readonly before?: number; readonly limit?: number },
+  ): Promise<StoreHistory>;
   /** How much is in the store, and how far back it remembers. */
-  health(): Promise<StoreHealth & { readonly revision: number }>;
+  health(options?: HostWaitOptions): Promise<StoreHealth & { readonly revision: number }>;
   /**
    * Every change of keys that begin with a text, in order, once; a deletion has version 0 and no value. It survives reconnects and another
    * host. It ends with the loop, the signal or the node.
@@ -149,10 +153,14 @@ export function stores(node: Endpoint, options?: ServiceOptions): Store {
 type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;
 type Listener = (push: StorePush) => void;
 
+const DELETE_OPTIONS = ["token", ...WAIT_OPTIONS];
+const PUT_OPTIONS = ["isLeased", ...DELETE_OPTIONS];
+
 class StoreOfNode implements Store {
   readonly #client: ServiceClient;
   readonly #leased = new LeasedKeys();
   readonly #watches = new Map<number, Listener>();
+  readonly #collided = new Lines();
   #ids = 0;
 
   constructor(client: ServiceClient) {
@@ -163,39 +171,51 @@ class StoreOfNode implements Store {
     });
   }
 
-  async get(key: string): Promise<StoreVersion | null> {
-    return (await this.#ask<"store.got">({ type: "store.get", key })).entry;
+  async get(key: string, options: HostWaitOptions = {}): Promise<StoreVersion | null> {
+    return (await this.#ask<"store.got">({ type: "store.get", key }, options)).entry;
   }
 
   async put(key: string, value: unknown, options: PutOptions = {}) {
-    known("options", options, ["isLeased", "token"]);
-    const operation = storeOperation("options", { type: "put", key, value, ...options });
+    known("options", options, PUT_OPTIONS);
+    const { timeoutMs: _, signal: __, ...how } = options;
+    const operation = storeOperation("options", { type: "put", key, value, ...how });
     const request = { ...operation, type: "store.put" } as const;
-    const { revision, version } = await this.#write<"store.put">(request, () => [operation]);
+    const { revision, version } = await this.#write<"store.put">(request, options, () => [operation]);
     return { revision, version };
   }
 
-  async delete(key: string, options: Pick<PutOptions, "token"> = {}) {
-    known("options", options, ["token"]);
-    const operation = storeOperation("options", { type: "delete", key, ...options });
+  async delete(key: string, options: Omit<PutOptions, "isLeased"> = {}) {
+    known("options", options, DELETE_OPTIONS);
+    const { timeoutMs: _, signal: __, ...how } = options;
+    const operation = storeOperation("options", { type: "delete", key, ...how });
     const request = { ...operation, type: "store.delete" } as const;
-    const { revision, wasThere } = await this.#write<"store.deleted">(request, () => [operation]);
+    const { revision, wasThere } = await this.#write<"store.deleted">(request, options, () => [operation]);
     return { revision, wasThere };
   }
 
   async update<Value>(key: string, change: (value: Value) => Value | Promise<Value>, options: PutOptions = {}) {
-    known("options", options, ["isLeased", "token"]);
+    known("options", options, PUT_OPTIONS);
     callable("change", change);
-    for (;;) {
-      const present = await this.get(key);
+    const { timeoutMs: _, signal: __, ...how } = options;
+    const attempt = async (wait: HostWaitOptions): Promise<{ readonly value: Value } | null> => {
+      const present = await this.get(key, wait);
       const value = await change(present?.value as Value);
       const compare = [{ key, revision: present?.revision ?? 0 }];
-      const success = [{ type: "put", key, value, ...options } as const];
-      if ((await this.transaction({ compare, success })).succeeded) return value;
-    }
+      const success = [{ type: "put", key, value, ...how } as const];
+      return (await this.transaction({ compare, success }, wait)).succeeded ? { value } : null;
+    };
+    return this.#client.within(options, async (signal) => {
+      const wait = signal === undefined ? {} : { signal };
+      let written = await attempt(wait);
+      // Of those that try together only one wins.
+      while (written === null)
+        written = await this.#collided.join(key, () => this.#client.within(wait, () => attempt(wait)));
+      return written.value;
+    });
   }
 
-  async transaction(transaction: StoreTransaction): Promise<StoreDecided> {
+  async transaction(transaction: StoreTransaction, options: HostWaitOptions = {}): Promise<StoreDecided> {
+    known("options", options, WAIT_OPTIONS);
     known("transaction", transaction, ["compare", "success", "failure"]);
     const { compare = [], success = [], failure = [] } = transaction;
     for (const [place, each] of list("compare", compare).entries()) storeCompare(`compare[${place}]`, each);
@@ -203,14 +223,21 @@ class StoreOfNode implements Store {
     for (const [place, each] of list("failure", failure).entries()) storeOperation(`failure[${place}]`, each);
     const request = { type: "store.transaction", compare, success, failure } as const;
     const done = ({ succeeded }: AnswerOf<"store.decided">) => (succeeded ? success : failure);
-    const { revision, succeeded, results } = await this.#write<"store.decided">(request, done);
+    const { revision, succeeded, results } = await this.#write<"store.decided">(request, options, done);
     return { revision, succeeded, results };
   }
 
-  async list(prefix = "", { limit = Number.MAX_SAFE_INTEGER } = {}): Promise<StoreList> {
-    positiveInteger("limit", limit);
+  async list(prefix = "", options: HostWaitOptions & { readonly limit?: number } = {}): Promise<StoreList> {
+    known("options", options, ["limit", ...WAIT_OPTIONS]);
+    const limit = positiveInteger("limit", options.limit ?? Number.MAX_SAFE_INTEGER);
+    return this.#client.within(options, (signal) =>
+      this.#list(prefixOf(prefix), limit, signal === undefined ? {} : { signal }),
+    );
+  }
+
+  async #list(prefix: string, limit: number, wait: HostWaitOptions): Promise<StoreList> {
     const ask = (after: string | null, rest: number) =>
-      this.#ask<"store.listed">({ type: "store.list", prefix, after, limit: rest });
+      this.#ask<"store.listed">({ type: "store.list", prefix, after, limit: rest }, wait);
     let { revision, entries, next } = await ask(null, limit);
     const all = [...entries];
     while (next !== null && all.length < limit) {
@@ -220,15 +247,17 @@ class StoreOfNode implements Store {
     return { revision, entries: all };
   }
 
-  async history(key: string, { before, limit = 100 }: { readonly before?: number; readonly limit?: number } = {}) {
+  async history(key: string, options: HostWaitOptions & { readonly before?: number; readonly limit?: number } = {}) {
+    known("options", options, ["before", "limit", ...WAIT_OPTIONS]);
+    const { before, limit = 100, ...wait } = options;
     positiveInteger("limit", limit);
     const request = { type: "store.history", key, before: before ?? null, limit } as const;
-    const { versions, rest } = await this.#ask<"store.remembered">(request);
+    const { versions, rest } = await this.#ask<"store.remembered">(request, wait);
     return { versions, rest };
   }
 
-  async health() {
-    const { health, revision } = await this.#ask<"store.health">({ type: "store.health" });
+  async health(options: HostWaitOptions = {}) {
+    const { health, revision } = await this.#ask<"store.health">({ type: "store.health" }, options);
     return { ...health, revision };
   }
 
@@ -240,20 +269,24 @@ class StoreOfNode implements Store {
       this.#watches.set(id, listener);
       return () => void this.#watches.delete(id);
     };
-    return new StoreWatch({ client: this.#client, id, prefix, after, signal, listen });
+    return new StoreWatch({ client: this.#client, id, prefix: prefixOf(prefix), after, signal, listen });
   }
 
-  async #ask<Type extends StoreAnswer["type"]>(request: StoreRequest): Promise<AnswerOf<Type>> {
-    return answerOf(await this.#client.ask({ service: STORE, request })) as AnswerOf<Type>;
+  async #ask<Type extends StoreAnswer["type"]>(request: StoreRequest, wait: HostWaitOptions): Promise<AnswerOf<Type>> {
+    return answerOf(await this.#client.askWithin(wait, { service: STORE, request })) as AnswerOf<Type>;
   }
 
-  async #write<Type extends StoreAnswer["type"]>(
+  #write<Type extends StoreAnswer["type"]>(
     request: StoreRequest,
+    wait: HostWaitOptions,
     done: (answer: AnswerOf<Type>) => readonly StoreOperation[],
   ): Promise<AnswerOf<Type>> {
-    const lease = await this.#client.lease();
-    const answer = answerOf(await lease.propose({ service: STORE, request })) as AnswerOf<Type>;
-    this.#leased.written({ lease, operations: done(answer), revision: answer.revision });
-    return answer;
+    return this.#client.within(wait, async (until) => {
+      const lease = await this.#client.leaseToWrite();
+      until?.throwIfAborted();
+      const answer = answerOf(await lease.propose({ service: STORE, request })) as AnswerOf<Type>;
+      this.#leased.written({ lease, operations: done(answer), revision: answer.revision });
+      return answer;
+    });
   }
 }

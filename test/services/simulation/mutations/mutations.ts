@@ -138,7 +138,7 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     bug: "a client that missed a notice is never told again",
     withinSeeds: 100,
     edits: [
-      { file: "src/services/host/messenger.ts", find: ".catch(() => false);", replace: ".catch(() => true);" },
+      { file: "src/services/host/messenger.ts", find: ".catch(codeOf);", replace: ".catch(() => true);" },
       {
         file: "src/services/client/used-lease.ts",
         find: "this.tell(answer.notices);",

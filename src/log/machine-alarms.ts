@@ -1,0 +1,78 @@
+/**
+ * The timers of machines' alarms during one term.
+ *
+ * HS3. An alarm that a decision has set anew does not ring at its old time, also before that decision counts.
+ */
+import type { AlarmChange } from "../../machines/log-machine.js";
+import { codeOf, surface } from "../mishaps.js";
+import type { Clock, Timer } from "../time/clock.js";
+import type { Decide } from "./decisions.js";
+import type { Term } from "./term.js";
+
+export interface MachineAlarmsPort<Change> {
+  readonly clock: Clock;
+  readonly term: Term;
+  nameOf(alarm: Change): string;
+  /** Decides what its time brings. */
+  ring(alarm: Change): Promise<unknown>;
+}
+
+/** Until what a busy log refused is tried again, milliseconds. */
+export const BUSY_MS = 1_000;
+
+export class MachineAlarms<Change extends AlarmChange> {
+  readonly #port: MachineAlarmsPort<Change>;
+  readonly #timers = new Map<string, Timer>();
+  /** Changes that are decided, and do not count yet. */
+  readonly #unconfirmed = new Set<readonly Change[]>();
+  #isOpen = true;
+
+  constructor(port: MachineAlarmsPort<Change>) {
+    this.#port = port;
+  }
+
+  /** Decides, and sets the decision's alarms once it counts. */
+  async decide<Result>(decide: Decide<Result>, alarmsOf: (result: Result) => readonly Change[]): Promise<Result> {
+    let alarms: readonly Change[] = [];
+    try {
+      const result = await this.#port.term.decide((tables, facts) => {
+        const decided = decide(tables, facts);
+        alarms = alarmsOf(decided.result);
+        if (alarms.length > 0) this.#unconfirmed.add(alarms);
+        return decided;
+      });
+      for (const alarm of alarms) this.#set(alarm, alarm.afterMs);
+      return result;
+    } finally {
+      if (alarms.length > 0) this.#unconfirmed.delete(alarms);
+    }
+  }
+
+  /** The next holder rings them. */
+  close(): void {
+    this.#isOpen = false;
+    for (const timer of this.#timers.values()) this.#port.clock.clearTimeout(timer);
+  }
+
+  #set(alarm: Change, afterMs: number | null): void {
+    const { clock } = this.#port;
+    const name = this.#port.nameOf(alarm);
+    const present = this.#timers.get(name);
+    if (present !== undefined) clock.clearTimeout(present);
+    this.#timers.delete(name);
+    if (afterMs === null || !this.#isOpen) return;
+    const timer = clock.setTimeout(() => this.#ring(name, alarm), afterMs);
+    this.#timers.set(name, timer);
+  }
+
+  #ring(name: string, alarm: Change): void {
+    this.#timers.delete(name);
+    const isSame = (other: Change): boolean => this.#port.nameOf(other) === name;
+    for (const alarms of this.#unconfirmed) if (alarms.some(isSame)) return this.#set(alarm, BUSY_MS); // HS3
+    this.#port.ring(alarm).catch((error: unknown) => {
+      if (codeOf(error) === "TERM_OVER") return;
+      if (codeOf(error) !== "LOG_BUSY") surface(error, `the alarm ${name} of a hosted machine failed`);
+      else if (!this.#timers.has(name)) this.#set(alarm, BUSY_MS);
+    });
+  }
+}
