@@ -8,6 +8,8 @@ import type { AnyStateMachine } from "xstate";
 import { barrierMachine } from "../machines/barriers/barrier.js";
 import { commandMachine } from "../machines/command.js";
 import { coordinationMachine } from "../machines/coordination.js";
+import { electionMachine } from "../machines/elections/election.js";
+import { keyMachine } from "../machines/store/key.js";
 import { linkMachine } from "../machines/link.js";
 import { candidacyMachine } from "../machines/log/candidacy.js";
 import { lockMachine } from "../machines/locks/lock.js";
@@ -28,6 +30,8 @@ const MACHINES: readonly (readonly [file: string, machine: AnyStateMachine])[] =
   ["machines/raft/roles.ts", raftRoleMachine],
   ["machines/locks/lock.ts", lockMachine],
   ["machines/barriers/barrier.ts", barrierMachine],
+  ["machines/elections/election.ts", electionMachine],
+  ["machines/store/key.ts", keyMachine],
   ["machines/tasks/task.ts", taskMachine],
   ["machines/workflows/lifecycles.ts", runMachine],
   ["machines/workflows/lifecycles.ts", stepMachine],

@@ -12,6 +12,8 @@ export { linkMachine, linkTable } from "./link.js";
 export { candidacyMachine, candidacyTable } from "./log/candidacy.js";
 export { raftRoleMachine, raftRoleTable } from "./raft/roles.js";
 export { LogTables } from "./log/log-tables.js";
+export { electionMachine, type ElectionEvent } from "./elections/election.js";
+export { keyMachine, type KeyEvent } from "./store/key.js";
 export { lockMachine, lockTable } from "./locks/lock.js";
 export { createLocks } from "./locks/locks.js";
 export { addToCounter, counterTotal, mapOf, mergers } from "./conflicts/mergers.js";

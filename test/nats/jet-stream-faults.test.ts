@@ -99,7 +99,9 @@ describe("a stream that an operator has changed", () => {
     const { config } = await order("INFO", "full", {});
     await order("UPDATE", "full", { ...config, max_msg_size: 1_000 });
     const decided = set(term, "k", "x".repeat(2_000));
-    await eventually(() => expect(warned.mock.calls.join()).toMatch(/the log full .*exceeds/));
+    await eventually(() =>
+      expect(warned.mock.calls.map(([warning]) => String(warning)).join()).toMatch(/the log full .*exceeds/),
+    );
     await order("UPDATE", "full", config);
     await decided;
   });

@@ -88,7 +88,7 @@ test("a re-entrant lock that was given back cannot downgrade the use that is lef
   await world.settle(locks(a).acquire("x", { owner: "job" }));
   const inner = await world.settle(locks(a).acquire("x", { owner: "job" }));
   await world.settle(inner.release());
-  expect(await world.failure(inner.downgrade())).toMatchObject({ code: "WRONG_STATE" });
+  expect(await world.failure(inner.downgrade())).toMatchObject({ reason: "UNKNOWN_TOKEN" });
 });
 
 // ALREADY_WAITING: the second request passed the cancellation of the first.
@@ -139,7 +139,9 @@ test("nobody arrives with a signal that has aborted before", async () => {
 // Each round had one winner: 40 took 820 attempts.
 test("updates of one key in one node take turns once they have collided, and one that fails holds up nobody", async () => {
   const { world, a } = await hostedTree();
-  const add = vi.fn<(count?: number) => number>((count = 0) => (add.mock.calls.length === 50 ? Number.NaN : count + 1));
+  const add = vi.fn<(count?: number) => number>((count = 0): number =>
+    add.mock.calls.length === 50 ? Number.NaN : count + 1,
+  );
   await world.settle(Promise.allSettled(Array.from({ length: 40 }, () => stores(a).update("k", add))));
   expect(await world.settle(stores(a).get("k"))).toMatchObject({ value: 39 });
   expect(add.mock.calls.length).toBeLessThan(80);

@@ -1,6 +1,6 @@
 /** What a holder has of his locks. */
 import type { LockGrant } from "../../../machines/locks/requests.js";
-import { InvalidOptionError, WrongStateError } from "../../errors.js";
+import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { proposeLock } from "./lock-wait.js";
@@ -85,7 +85,11 @@ export class GrantedLock implements HeldLock {
   }
 
   async downgrade(): Promise<void> {
-    if (this.#release !== null) throw new WrongStateError(`${this.names.join(", ")} was released; acquire it anew`);
+    // The host would take it for another use of the same owner.
+    if (this.#release !== null) {
+      const message = `${this.names.join(", ")} was released; acquire it anew`;
+      throw new RequestRefusedError({ code: "UNKNOWN_TOKEN", message });
+    }
     const { owner, locks } = this.#grant;
     for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock });
   }
