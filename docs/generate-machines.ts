@@ -5,147 +5,25 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import type { AnyStateMachine } from "xstate";
-import { barrierMachine } from "../machines/barriers/barrier.js";
-import { commandMachine } from "../machines/command.js";
-import { coordinationMachine } from "../machines/coordination.js";
-import { electionMachine } from "../machines/elections/election.js";
-import { keyMachine } from "../machines/store/key.js";
-import { linkMachine } from "../machines/link.js";
-import { candidacyMachine } from "../machines/log/candidacy.js";
-import { lockMachine } from "../machines/locks/lock.js";
-import { raftRoleMachine } from "../machines/raft/roles.js";
-import { supervisedChildMachine } from "../machines/supervised-child.js";
-import { taskMachine } from "../machines/tasks/task.js";
-import { runMachine, stepMachine } from "../machines/workflows/lifecycles.js";
-import { workstreamMachine } from "../machines/workstreams/workstream.js";
+import { type Statechart, statechartOf } from "../machines/statechart.js";
+import { MACHINES } from "../src/cli/machines/catalogue.js";
+import { toMermaid } from "../src/cli/machines/mermaid.js";
 
 const FILE = new URL("machines.md", import.meta.url);
 
-const MACHINES: readonly (readonly [file: string, machine: AnyStateMachine])[] = [
-  ["machines/coordination.ts", coordinationMachine],
-  ["machines/link.ts", linkMachine],
-  ["machines/command.ts", commandMachine],
-  ["machines/supervised-child.ts", supervisedChildMachine],
-  ["machines/log/candidacy.ts", candidacyMachine],
-  ["machines/raft/roles.ts", raftRoleMachine],
-  ["machines/locks/lock.ts", lockMachine],
-  ["machines/barriers/barrier.ts", barrierMachine],
-  ["machines/elections/election.ts", electionMachine],
-  ["machines/store/key.ts", keyMachine],
-  ["machines/tasks/task.ts", taskMachine],
-  ["machines/workflows/lifecycles.ts", runMachine],
-  ["machines/workflows/lifecycles.ts", stepMachine],
-  ["machines/workstreams/workstream.ts", workstreamMachine],
-];
-
-type StateNode = AnyStateMachine["root"];
-
-/** One arrow of a statechart; `to` is null when it changes no state. */
-interface Row {
-  readonly from: string;
-  readonly event: string;
-  readonly guard: string | null;
-  readonly actions: readonly string[];
-  readonly to: string | null;
-}
-
-/** What is read of XState's transitions: their types know neither `delay` nor the keys of targets. */
-interface Definition {
-  readonly eventType: string;
-  readonly delay?: string | number;
-  readonly guard?: unknown;
-  readonly actions: readonly unknown[];
-  readonly target: readonly { readonly key: string }[] | undefined;
-}
-
-/** In the order in which XState tries them: eventless first, then by event, candidates in turn. */
-function rowsOf(node: StateNode): readonly Row[] {
-  const definitions = [...(node.always ?? []), ...[...node.transitions.values()].flat()];
-  return definitions.map((definition) => toRow(node.key, definition as unknown as Definition));
-}
-
-function toRow(from: string, definition: Definition): Row {
-  return {
-    from,
-    event: eventOf(definition),
-    guard: definition.guard === undefined ? null : nameOf(definition.guard),
-    actions: definition.actions.map(nameOf),
-    to: definition.target?.[0]?.key ?? null,
-  };
-}
-
-function eventOf(definition: Definition): string {
-  if (definition.delay !== undefined) return `after ${definition.delay}`;
-  return definition.eventType === "" ? "always" : definition.eventType;
-}
-
-function nameOf(reference: unknown): string {
-  if (typeof reference === "string") return reference;
-  if (typeof reference === "object" && reference !== null && "type" in reference) return String(reference.type);
-  throw new Error("a guard or action without a name cannot be documented: name it in setup()");
-}
-
-/** Entry actions without the timers that XState adds for delayed transitions. */
-function entryActions(node: StateNode): readonly string[] {
-  return node.entry.filter((action) => !isTimer(action)).map(nameOf);
-}
-
-function isTimer(action: unknown): boolean {
-  return typeof action === "function" && "delay" in action && action.delay !== undefined;
-}
-
-function initialKey(machine: AnyStateMachine): string | undefined {
-  return machine.root.initial.target[0]?.key;
-}
-
-// The picture
-
-function picture(machine: AnyStateMachine, nodes: readonly StateNode[]): string {
-  const lines = nodes.flatMap(entryLines);
-  lines.push(`[*] --> ${initialKey(machine)}`);
-  for (const [arrow, labels] of arrowsOf(nodes)) lines.push(`${arrow} : ${labels.join("<br/>")}`);
-  for (const node of nodes) if (node.type === "final") lines.push(`${node.key} --> [*]`);
-  return ["```mermaid", "stateDiagram-v2", ...lines.map((line) => `  ${line}`), "```"].join("\n");
-}
-
-/** A state with entry actions becomes a box of two compartments: the name and the actions. */
-function entryLines(node: StateNode): readonly string[] {
-  const actions = entryActions(node);
-  return actions.length === 0 ? [] : [`${node.key} : ${node.key}`, `${node.key} : entry / ${actions.join(", ")}`];
-}
-
-/** One arrow for each pair of states, or parallel arrows would cover each other's labels. */
-function arrowsOf(nodes: readonly StateNode[]): ReadonlyMap<string, readonly string[]> {
-  const arrows = new Map<string, string[]>();
-  for (const row of nodes.flatMap(rowsOf)) {
-    if (row.to === null) continue;
-    const arrow = `${row.from} --> ${row.to}`;
-    arrows.set(arrow, [...(arrows.get(arrow) ?? []), labelOf(row)]);
-  }
-  return arrows;
-}
-
-function labelOf(row: Row): string {
-  const guard = row.guard === null ? "" : ` [${row.guard}]`;
-  const actions = row.actions.length === 0 ? "" : ` / ${row.actions.join(", ")}`;
-  return row.event + guard + actions;
-}
-
 // The tables
 
-function stateTable(machine: AnyStateMachine, nodes: readonly StateNode[]): string {
-  const rows = nodes.map((node) => [code(node.key), roleOf(machine, node), node.description ?? ""]);
+function stateTable({ states, initial }: Statechart): string {
+  const rows = states.map(({ name, isFinal, description }) => [
+    code(name),
+    name === initial ? "initial" : isFinal ? "final" : "",
+    description,
+  ]);
   return table(["State", "Type", "Meaning"], rows);
 }
 
-function roleOf(machine: AnyStateMachine, node: StateNode): string {
-  if (node.key === initialKey(machine)) return "initial";
-  return node.type === "final" ? "final" : "";
-}
-
 /** Columns that are empty for the whole machine are left out. */
-function transitionTable(nodes: readonly StateNode[]): string {
-  const rows = nodes.flatMap(rowsOf);
+function transitionTable({ transitions: rows }: Statechart): string {
   const all = ["From", "Event", "Guard", "Actions", "To"];
   const cells = rows.map((row) => [
     code(row.from),
@@ -209,19 +87,21 @@ The statecharts that decide what the runtime does, drawn from the very objects t
 \`event [guard] / actions\`; several lines on one arrow are several transitions between the same two states.
 \`always\` marks an eventless transition, tried after every event; \`after x\` one that is taken when the state was not
 left for the delay \`x\`. Of several candidates the first whose guard holds is taken, in the order of the table.
-Transitions that change no state are in the tables only.`;
+Transitions that change no state are in the tables only. \`fractal-tree machines export\` writes them as JSON, Mermaid or SVG.`;
 
 function section(file: string, machine: AnyStateMachine): string {
-  const nodes = Object.values<StateNode>(machine.states);
+  const chart = statechartOf(machine);
   return `## ${machine.id}
 
 ${machine.root.description ?? ""} Source: [\`${file}\`](../${file}).
 
-${picture(machine, nodes)}
+\`\`\`mermaid
+${toMermaid(chart)}
+\`\`\`
 
-${stateTable(machine, nodes)}
+${stateTable(chart)}
 
-${transitionTable(nodes)}${actionTable(machine)}`;
+${transitionTable(chart)}${actionTable(machine)}`;
 }
 
 function render(): string {

@@ -13,6 +13,10 @@ type Commands = Readonly<Record<string, Command>>;
 const SEEING: Commands = {};
 
 const OPERATING: Commands = {
+  machines: {
+    summary: "exports the statecharts as JSON, Mermaid or SVG",
+    load: async () => (await import("./machines/command.js")).machines,
+  },
   raft: {
     summary: "shows and changes the members of Raft: status, add, remove, replace, transfer",
     load: async () => (await import("./consensus/command.js")).consensus,

@@ -1,0 +1,28 @@
+/** Markdown and code as HTML. */
+import highlighter from "highlight.js/lib/common";
+import { Marked, type Tokens } from "marked";
+import { escaped, type Page } from "./page.js";
+
+const marked = new Marked({ renderer: { code: ({ text, lang = "" }) => codeBlock(text, lang) } });
+
+export function codeBlock(code: string, language: string): string {
+  if (language === "mermaid") return `<pre class="mermaid">${escaped(code)}</pre>\n`;
+  const isKnown = highlighter.getLanguage(language) !== undefined;
+  return `<pre tabindex="0"><code>${isKnown ? highlighter.highlight(code, { language }).value : escaped(code)}</code></pre>\n`;
+}
+
+export function toHtml(markdown: string): string {
+  return marked.parse(markdown, { async: false });
+}
+
+/** `follow` gets each relative address, and returns what it is in the site. */
+export function writeMarkdown(page: Page, markdown: string, follow: (href: string) => string): void {
+  const linked = (html: string): string =>
+    html.replaceAll(/(?<=<(?:a|img) [^>]*?(?:href|src)=")(?!\w+:)[^"]+/g, follow);
+  for (const token of marked.lexer(markdown)) {
+    if (token.type === "heading") {
+      const { depth, text } = token as Tokens.Heading;
+      page.heading(depth, linked(marked.parseInline(text, { async: false })));
+    } else page.write(linked(marked.parser([token])));
+  }
+}

@@ -1,0 +1,39 @@
+/** The documentation site, held against the package as it runs. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Guides } from "../../docs/site/guides.js";
+import { writeSite } from "../../docs/site/site.js";
+import * as main from "../../src/index.js";
+
+const folder = mkdtempSync(join(tmpdir(), "fractal-tree-site-"));
+const read = (path: string): string => readFileSync(join(folder, path), "utf8");
+
+beforeAll(() => void writeSite(folder));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test("the reference has every export, and the search every option that createNode accepts", async () => {
+  const [page, sections] = [read("api/fractal-tree.html"), read("assets/sections.js")];
+  expect(Object.keys(main).filter((name) => !page.includes(`<h3 id="${name}">`))).toEqual([]);
+  const refusal = await Promise.resolve({ misspelt: 1 } as never)
+    .then(main.createNode)
+    .then(() => "", String);
+  const options = /the options (.*), got/.exec(refusal)?.[1]?.split(", ") ?? [];
+  expect(options.length).toBeGreaterThan(30);
+  expect(options.filter((name) => !new RegExp(`#Node(Options|Extension)\\.${name}"`).test(sections))).toEqual([]);
+});
+
+test("an option that is inherited is listed, with its default", () => {
+  expect(read("api/nats.html")).toMatch(/id="NatsOptions.outboxMax">.*\n.*\n.*Default:<\/strong> 1_024/);
+});
+
+test("links become relative ones between pages, and those that lead nowhere are told", () => {
+  const root = join(folder, "small");
+  mkdirSync(join(root, "docs"), { recursive: true });
+  writeFileSync(join(root, "README.md"), "# A\n\n## Use `it()`, now\n");
+  writeFileSync(join(root, "docs/b.md"), "# B\n\n[1](../README.md#use-it-now) [2](#gone) [3](c.md)");
+  const guides = new Guides(root);
+  expect(guides.pages.get("docs/b.md")?.html).toContain('href="../index.html#use-it-now"');
+  expect(guides.brokenLinks).toEqual(["docs/b.md: there is no docs/b.md#gone", "docs/b.md: there is no docs/c.md"]);
+});
