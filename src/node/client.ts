@@ -4,7 +4,7 @@ import { assertNotReserved, clientsPath } from "../protocol/client-path.js";
 import { assertToken } from "../protocol/path.js";
 import { randomId } from "../time/clock.js";
 import { RunningNode } from "./create-node.js";
-import type { Endpoint } from "./node.js";
+import type { Endpoint, NodeExtension } from "./node.js";
 import type { NodeOptions } from "./options/options.js";
 import { resolveNodeOptions } from "./options/resolve-options.js";
 import { NodeRuntime } from "./runtime.js";
@@ -27,12 +27,13 @@ const AS_FOR_NODES = [
   "outcomesMax",
   "outcomesMaxBytes",
   "logger",
+  "telemetry",
   "clock",
   "random",
 ] as const;
 
 /** What a client shares with nodes means the same, and has the same default. */
-export interface ClientOptions extends Pick<NodeOptions, (typeof AS_FOR_NODES)[number]> {
+export interface ClientOptions extends Pick<NodeOptions & NodeExtension, (typeof AS_FOR_NODES)[number]> {
   /** The path of the tree's root: `shop`. */
   readonly root: string;
   /** What kind of client it is, one id: `gateway`. Replicas share it; permissions and `authorize` go by it. */
@@ -80,7 +81,7 @@ export function createClient(options: ClientOptions): Client {
   );
   const node = new RunningNode(runtime);
   runtime.begin();
-  return {
+  const client: Client = {
     ...endpointOf(node),
     root,
     name,
@@ -90,6 +91,8 @@ export function createClient(options: ClientOptions): Client {
     ready: (waitOptions) => node.until("SYNCHRONIZED", waitOptions),
     [Symbol.asyncDispose]: () => node.stop(),
   };
+  resolved.telemetry?.lendTo(client);
+  return client;
 }
 
 /** Without what only a node may do, also for those who use no types. */

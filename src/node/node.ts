@@ -46,7 +46,7 @@ export interface FailOptions {
  * ```
  */
 export interface Telemetry extends ActivityListener {
-  /** Called with each new node that was given this telemetry. Its events tell of state changes and restarts, its `status` of its load. */
+  /** Called with each new node that was given this telemetry, not with clients. Its events tell of state changes and restarts, its `status` of its load. */
   attach?(node: Node): void;
 }
 

@@ -3,6 +3,7 @@ import { InvalidOptionError } from "../errors.js";
 import { assertToken } from "../protocol/path.js";
 import { exitOfEnd } from "../supervision/exit.js";
 import type { StartContext, StartedChild } from "../supervision/starter.js";
+import { RunningNode } from "./create-node.js";
 import type { OwnedChildSpec } from "./options/child-options.js";
 import { type PoolOptions, resolvePoolOptions } from "./options/pool-options.js";
 import { PoolRuntime } from "./pool-runtime.js";
@@ -41,6 +42,7 @@ export function pool(id: string, options: PoolOptions = {}): OwnedChildSpec {
 
 async function run(node: NodeRuntime, context: StartContext): Promise<StartedChild> {
   context.booted([node.core.boot]);
+  node.core.options.telemetry?.attach(new RunningNode(node));
   await node.start();
   return {
     exited: node.ending.ended.then((reason) => exitOfEnd(reason, { failure: node.coordinator.failure })),

@@ -1,7 +1,7 @@
 /** Metrics as Prometheus' text, and as OpenTelemetry's own SDK collects them. */
 import { MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
 import { expect, test } from "vitest";
-import { createNode, type Node, type Telemetry } from "../../src/index.js";
+import { createNode, type Node, pool, type Telemetry } from "../../src/index.js";
 import { openTelemetryMetrics } from "../../src/opentelemetry.js";
 import { prometheusMetrics } from "../../src/prometheus.js";
 import { locks, stores, tasks } from "../../src/services.js";
@@ -66,6 +66,13 @@ test("ids in names make no more series than seriesMax, and nothing goes uncounte
     '{node="shop",name="order-1",status="notStarted"} 1',
     '{node="(other)",name="(other)",status="notStarted"} 48',
   ]);
+});
+
+test("a pool is measured by its parent's telemetry: one without members shows", async () => {
+  const metrics = prometheusMetrics();
+  const { world, shop } = await measuredTree(metrics);
+  await world.settle(shop.startChild(pool("orders")));
+  expect(await world.settle(metrics.text())).toContain('fractal_tree_nodes{node="shop.orders",state="DEGRADED"} 1');
 });
 
 class Reader extends MetricReader {

@@ -7,7 +7,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type Commands, createNode } from "../../src/index.js";
+import { type Commands, createNode, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { openTelemetryTraces } from "../../src/opentelemetry.js";
 import { locks, tasks } from "../../src/services.js";
@@ -74,6 +74,18 @@ test("W3C headers that the caller gives are continued over NATS, baggage include
   expect(await shop.command("a", "baggage", null, { meta })).toBe("acme");
   expect(exporter.getFinishedSpans().map((span) => span.spanContext().traceId)).toEqual([traceId, traceId]);
   expect(ways()).toEqual(["call baggage > handle baggage"]);
+});
+
+test("a client's trace goes on through a pool to its member, and to a task", async () => {
+  const telemetry = openTelemetryTraces();
+  const { world, shop, a } = await measuredTree(telemetry);
+  await world.settle(Promise.all([shop.startChild(pool("orders")), tasks(a).work({ mail: query })]));
+  await world.up(world.node({ path: "shop.orders.m1", commands, telemetry }));
+  const client = world.client({ root: "shop", name: "gateway", telemetry });
+  await world.settle(within("GET", () => client.call("shop.orders", "stock", null, { key: "A1" })));
+  await world.settle(within("POST", () => tasks(client).create({ type: "mail" })));
+  await world.run(10);
+  expect(ways()).toEqual(["GET > call stock > handle stock > query", "POST > send mail ~ process mail > query"]);
 });
 
 test("a failure marks both ends", async () => {

@@ -1,5 +1,5 @@
 /** A statechart as a picture that needs no script, font file or style sheet. */
-import dagre from "@dagrejs/dagre";
+import { graphlib, layout } from "@dagrejs/dagre";
 import { arrowsOf, type ChartState, type Statechart } from "../../../machines/statechart.js";
 
 interface Point {
@@ -29,10 +29,10 @@ export function toSvg(chart: Statechart): string {
     box: boxOf(labels.flatMap(wrapped), 2),
   }));
   const page = { width: 0, height: 0, marginx: 24, marginy: 24, ranksep: 56 };
-  const graph = new dagre.graphlib.Graph().setGraph(page).setNode(START, start);
+  const graph = new graphlib.Graph().setGraph(page).setNode(START, start);
   for (const { state, box } of states) graph.setNode(state.name, box);
   for (const { from, to, box } of arrows) graph.setEdge(from, to, Object.assign(box, { labelpos: "c" }));
-  dagre.layout(graph);
+  layout(graph);
   const lines = arrows.map(({ from, to, box }) => curve(from === to ? loop(graph.node(from) as Box, box) : box.points));
   return frame(chart, page, [
     ...lines.map((line) => `<path d="${line}" fill="none" stroke="${INK}" marker-end="url(#head)"/>`),
