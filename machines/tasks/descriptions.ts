@@ -23,6 +23,8 @@ export interface TaskSummary {
 export interface TaskDescription extends TaskSummary {
   /** One sentence: why it is in this state, and what would change that. */
   readonly explanation: string;
+  /** Why no worker in the tree can run it, while it waits for one; otherwise null. */
+  readonly obstacle: string | null;
   readonly createdMs: number;
   /** The node that created it, if known. */
   readonly by: string | null;

@@ -79,7 +79,7 @@ function endBlocking(board: Board, { id: blocker, state, by, message }: TaskEnd)
   const rest = board.blockers(task).filter((each) => each.blocker !== blocker);
   board.set("blockers", task, rest.length === 0 ? undefined : rest);
   const what = state === "completed" ? "blocker.resolved" : "blocker.left";
-  board.note(what, task, by, { blocker, message: by === null ? message : `by ${by}` });
+  board.note(what, task === "" ? null : task, by, { blocker, message: by === null ? message : `by ${by}` });
 }
 
 type Failure = Pick<RequestOf<"task.fail">, "error" | "isFinal">;

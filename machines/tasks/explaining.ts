@@ -20,6 +20,7 @@ export function describeTask(board: Board, id: string): TaskDescription {
   return {
     ...summaryOf(task, stand),
     explanation: explain(board, id),
+    obstacle: stand.state === "waiting" ? (findObstacle(board, task)?.message ?? null) : null,
     ...known,
     ...(progress !== undefined && { progress }),
     failures: board.failures(id),

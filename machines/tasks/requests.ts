@@ -121,6 +121,7 @@ export type TaskRequest =
   | { readonly type: "task.redrive"; readonly id: string }
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
+  | { readonly type: "worker.block"; readonly worker: string; readonly task: TaskWish; readonly message: string }
   | { readonly type: "task.stats" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
   | {
@@ -227,7 +228,7 @@ export interface TasksOptions {
   readonly interruptionsMax?: number;
   /** How long and how many ended tasks are kept. @default 3_600_000 */
   readonly endedMs?: number;
-  /** @default 10_000 */
+  /** Results above 1 KB stay for 10 s all the same, so that their creators can fetch them. @default 10_000 */
   readonly endedMax?: number;
   /** Entries that the trail keeps; 0 for no trail. @default 50_000 */
   readonly trailMax?: number;

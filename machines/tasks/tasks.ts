@@ -13,7 +13,7 @@
 import type { Decision, LogMachine } from "../log-machine.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, settle } from "./attempts.js";
-import { reportBlocker } from "./blockers.js";
+import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./creation.js";
 import { describeTask, describeWorker } from "./explaining.js";
@@ -87,6 +87,8 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return report(board, request);
     case "task.block":
       return reportBlocker(board, request);
+    case "worker.block":
+      return reportWorkerBlocker(board, request);
     case "task.list":
       return listTasks(board, request);
     case "task.stats":

@@ -21,6 +21,8 @@ export interface StepError {
   readonly name: string;
   readonly message: string;
   readonly code?: string;
+  /** Where it was thrown. */
+  readonly stack?: string;
   /** No further attempt is to follow. */
   readonly isFinal?: boolean;
   /** The next attempt follows after so long, whatever the policy's delays are. */

@@ -1,5 +1,6 @@
 /** One holding of a log, as its user has it. */
 import { TermOverError } from "../errors.js";
+import { guardedController } from "../guarded-signal.js";
 import { callUser, surface } from "../mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import type { Subscription } from "../transport/transport.js";
@@ -61,7 +62,7 @@ export class HeldTerm implements Term {
   readonly token: number;
   readonly ended: Promise<void>;
   readonly #member: Member;
-  readonly #controller = new AbortController();
+  readonly #controller = guardedController("a term");
   readonly #listeners = new Set<(isSure: boolean) => void>();
   #end!: () => void;
   #wasSure = true;

@@ -65,6 +65,7 @@ export const CHECKS = {
     createdSinceMs: count,
     createdBeforeMs: count,
     endedBeforeMs: count,
+    orderBy: words("createdMs", "endedMs"),
     limit: positiveInteger,
     offset: count,
   }),

@@ -109,14 +109,15 @@ class WorkflowsOfNode implements Workflows {
   async run(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<WorkflowState> {
     CHECKS.run("options", options);
     options.signal?.throwIfAborted();
-    return this.#result(await this.#create(workflow, { ...options, isStarted: true }), options);
+    const { id = this.#newId() } = options;
+    return this.#result(id, options, () => this.#create(workflow, { ...options, id, isStarted: true }));
   }
 
   async execute(id: string, options: WaitOptions = {}): Promise<WorkflowState> {
     CHECKS.wait("options", options);
     options.signal?.throwIfAborted();
-    await this.#orchestrator.write(checkName("id", id), { apply: (run) => begin(run, this.#node.path) });
-    return this.#result(id, options);
+    const start = () => this.#orchestrator.write(id, { apply: (run) => begin(run, this.#node.path) });
+    return this.#result(checkName("id", id), options, start);
   }
 
   async result(id: string, options: WaitOptions = {}): Promise<WorkflowState> {
@@ -236,8 +237,12 @@ class WorkflowsOfNode implements Workflows {
     return this.close();
   }
 
+  #newId(): string {
+    return `${this.#node.boot}${this.number}-${++this.#created}`;
+  }
+
   async #create(workflow: Workflow, options: RunOptions & { readonly isStarted: boolean }): Promise<string> {
-    const { id = `${this.#node.boot}${this.number}-${++this.#created}` } = options;
+    const { id = this.#newId() } = options;
     const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
     const create = async (meta: Meta | null): Promise<void> => {
       const traced = meta === null ? wish : { ...wish, context: { ...wish.context, ...headersIn(meta) } };
@@ -247,8 +252,8 @@ class WorkflowsOfNode implements Workflows {
     return id;
   }
 
-  async #result(id: string, options: WaitOptions): Promise<WorkflowState> {
-    const state = await this.#orchestrator.ended(id, options);
+  async #result(id: string, options: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
+    const state = await this.#orchestrator.ended(id, options, start);
     if (state.status !== "completed") throw new ExecutionError(state);
     return state;
   }

@@ -75,6 +75,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
 const GROUND: ReadonlySet<string> = new Set([
   "errors.ts",
   "mishaps.ts",
+  "guarded-signal.ts",
   "option-checks.ts",
   "event-stream.ts",
   "realms.ts",

@@ -180,6 +180,12 @@ describe("the tarball", () => {
     expect(JSON.parse(stdout)).toMatchObject({ doubled: 42 });
   });
 
+  it("bundles what handoffs need: ajv was looked for beside the bundle", async () => {
+    const entry = "node_modules/fractal-tree/dist/src/workflows/handoff/protocol.js";
+    const { stdout } = await inProject(tool("esbuild"), entry, "--bundle", "--platform=node", "--format=esm");
+    expect(stdout.includes("node_modules/ajv/dist/2020.js")).toBe(true);
+  });
+
   it("can be imported by every subpath, and runs a tree", async () => {
     const { stdout } = await inProject(process.execPath, "--no-warnings", "program.mjs");
     expect(JSON.parse(stdout)).toEqual({

@@ -128,6 +128,33 @@ it("fails an attempt whose write never ends: it held up its run and a connection
   expect(await effectsIn("hanging")).toEqual([]);
 });
 
+it("waits for a database that is read-only during a failover: that failed the step for good", async () => {
+  const { flows } = orchestrator({ pool, schema: "standby" });
+  let transactions = 0;
+  flows.register("a", ({ write }) => {
+    write(async (sql) => ++transactions < 3 && sql.query("set transaction read only"));
+    write(effectIn("standby", "a"));
+  });
+  await flows.run(parallel("a"));
+  expect(await effectsIn("standby")).toEqual(["a"]);
+});
+
+it("leaves no server process behind for a write that timed out at a lock", async () => {
+  const { flows } = orchestrator({ pool, schema: "locked", writeTimeoutMs: 100 });
+  const holder = await pool.connect();
+  onTestFinished(() => holder.release(true));
+  await holder.query("select pg_advisory_lock(7)");
+  flows.register("a", ({ write }) => write({ text: "select pg_advisory_xact_lock(7)" }));
+  await expect(flows.run(parallel("a"))).rejects.toThrow(/timeout/i);
+  await expect.poll(async () => (await pool.query("select from pg_locks where not granted")).rowCount).toBe(0);
+});
+
+it("refuses a database in whose encoding one result would hold up its run for ever", async () => {
+  await pool.query("create database latin encoding 'LATIN1' lc_collate 'C' lc_ctype 'C' template template0");
+  const { state } = orchestrator({ connectionString: connectionString.replace("/postgres?", "/latin?") });
+  await expect(state.initialize()).rejects.toThrow("use a database with UTF8");
+});
+
 it("takes over from an orchestrator whose lease has run out", async () => {
   const first = orchestrator({ pool, schema: "lease", leaseMs: 200 }, { executors: { a: forever } });
   const id = await first.flows.start(parallel("a"));

@@ -60,7 +60,7 @@ describe.each([
       ]),
     );
     expect(steps).toMatchObject({
-      bad: { failures: 3, error: { message: "broken" } },
+      bad: { failures: 3, error: { message: "broken", stack: expect.stringContaining("stage.ts") } },
       skip: { reason: "not today" },
       slow: { status: "failed" },
     });
@@ -212,4 +212,43 @@ it("prunes by itself", async () => {
   await flows.run(parallel("echo"));
   await world.run(61_000);
   expect(await flows.list()).toEqual([]);
+});
+
+it("a second workSteps of a node replaced the first without a word", async () => {
+  const { flows, world, b } = await orchestrated();
+  for (const type of ["x", "y"]) await world.settle(workSteps(b, { [type]: () => type }));
+  const steps = ["x", "y"].map((id) => ({ id, needs: [] }));
+  expect((await flows.run(steps, { timeoutMs: 1_000 })).output).toEqual({ x: "x", y: "y" });
+});
+
+it("steps whose last worker was gone were shown as running for ever", async () => {
+  const { flows, world, shop, b } = await orchestrated({ pollMs: 5_000 });
+  await world.settle(workSteps(b, { work: forever }));
+  const id = await flows.start([work("begun", { needs: [] }), work("queued", { needs: [] })]);
+  await world.run(100);
+  await world.kill(b);
+  await world.run(25_000);
+  expect((await flows.get(id)).steps).toMatchObject({
+    begun: { status: "unrunnable", failures: 0, interruptions: 1 },
+    queued: { status: "unrunnable", failures: 0, interruptions: 0 },
+  });
+  await world.settle(workSteps(shop, { work: () => 1 }));
+  await flows.result(id);
+});
+
+it("a step that still waited for a worker began after its graceful cancellation", async () => {
+  const { flows, world, b, stepsOf } = await orchestrated();
+  await world.settle(workSteps(b, { work: forever }));
+  const id = await flows.start([work("begun", { needs: [] }), work("queued", { needs: [] })]);
+  await flows.cancel(id);
+  await world.run(1_500);
+  expect(await stepsOf(id)).toEqual({ begun: "running", queued: "cancelled" });
+});
+
+it("run and execute ignored their timeout while the tree had no root", async () => {
+  const { flows, world, shop } = await orchestrated();
+  const id = await flows.create(parallel("echo"));
+  await world.kill(shop);
+  await expect(flows.run(parallel("echo"), { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
+  await expect(flows.execute(id, { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
 });

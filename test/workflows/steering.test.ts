@@ -186,3 +186,17 @@ it("says that no orchestrator is alive, and a wait that ends leaves the run alon
   expect((await flows.explain("r")).explanation).toContain("no orchestrator is alive");
   await settling(world, workflows(b, { executors })).result("r");
 });
+
+it.each([
+  [{}, "cancelled"],
+  [{ branch: "sub" }, "completed"],
+])("a child workflow went on starting steps after the graceful cancellation %j", async (options, status) => {
+  const { flows, world, ended, begun, aborted } = await orchestrated();
+  const id = await flows.start([
+    { id: "sub", workflow: [{ id: "inner", workflow: sequential(work("a"), work("b")) }] },
+  ]);
+  await world.run(50);
+  await flows.cancel(id, options);
+  expect(await ended(id)).toMatchObject({ status, steps: { sub: { status: "cancelled", failures: 0 } } });
+  expect([begun, aborted]).toEqual([["a"], []]);
+});

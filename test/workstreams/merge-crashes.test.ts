@@ -39,8 +39,8 @@ async function revocableLocks() {
   return { locks: { acquire } as Locks, revoke: () => held?.release() };
 }
 
-// The commit, two deletions, two files, the ledger.
-it.each([1, 2, 3, 4, 5, 6])("is all or nothing at rename %i, and changes nothing when it wakes", async (number) => {
+// The commit, two deletions, two files, the ledger, the end of the commit.
+it.each([1, 2, 3, 4, 5, 6, 7])("is all or nothing at rename %i, and changes nothing when it wakes", async (number) => {
   const [folder, { revoke, ...port }] = [await folderWith(BEFORE), await revocableLocks()];
   const settings = { ...resolveGroupOptions({}), target: folder };
   const target = new Target({ ...port, group: "1", settings, signal: new AbortController().signal });

@@ -27,7 +27,7 @@ import type { NodeCore } from "../core/core.js";
 import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
-import { guardSignal } from "./guarded-signal.js";
+import { guardSignal } from "../../guarded-signal.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 

@@ -7,6 +7,7 @@
 import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
 import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
 import { LeaseLostError } from "../../errors.js";
+import { guardedController } from "../../guarded-signal.js";
 import { callUser, surface } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -33,7 +34,7 @@ export class UsedLease {
   readonly #port: UsedLeasePort;
   readonly #held: HeldLease;
   /** What its users see. */
-  readonly #abort = new AbortController();
+  readonly #abort = guardedController("a lease");
   /** Ends what is under way. */
   readonly #over = new AbortController();
   readonly #alarm: Alarm;

@@ -5,6 +5,7 @@ import type {
   ElectionNotice,
   ElectionRequest,
 } from "../../../machines/elections/requests.js";
+import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
@@ -31,7 +32,7 @@ export interface CandidacyOptions {
 
 export class Candidacy {
   readonly #options: CandidacyOptions;
-  readonly #over = new AbortController();
+  readonly #over = guardedController("a leader");
   readonly #forget: readonly (() => void)[];
   readonly #unuse: () => void;
   /** Null if it is over before that. */

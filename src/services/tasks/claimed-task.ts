@@ -2,9 +2,10 @@
 import type { TaskError } from "../../../machines/tasks/descriptions.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import { TaskRevokedError } from "../../errors.js";
-import { codeOf, propertyOf, toError } from "../../mishaps.js";
 import type { ActivityEnd } from "../../node/options/activity.js";
 import type { Measured } from "../../node/options/instruments.js";
+import { guardedController } from "../../guarded-signal.js";
+import { codeOf, propertyOf, surface, toError } from "../../mishaps.js";
 import { flag, known, record } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { BoardLine } from "./board-line.js";
@@ -30,9 +31,9 @@ export interface RunningTask<Input = unknown> {
   readonly progress: (value: unknown) => Promise<void>;
   /**
    * Says what stops it: a worker with a handler `help` and the needed capabilities is asked at once, and whoever follows the trail hears it.
-   * Resolves with what the helper returned; `resolve` does it by hand.
+   * Resolves with what the helper returned; `resolve` does it by hand. It need not be awaited.
    *
-   * @throws TaskFailedError if nobody could help, or this task has ended
+   * @throws TaskFailedError if nobody could help, or this task has ended; InvalidOptionError at once
    */
   readonly blocked: (options: BlockerOptions) => Promise<unknown>;
 }
@@ -92,7 +93,7 @@ export class Claim implements ClaimedTask {
   get signal(): AbortSignal {
     const { signal } = this.#port.line.lease;
     if (signal.aborted) this.abort(signal.reason);
-    return (this.#abort ??= new AbortController()).signal;
+    return (this.#abort ??= guardedController(`task ${this.id}`)).signal;
   }
 
   get meta(): Meta | null {
@@ -108,7 +109,7 @@ export class Claim implements ClaimedTask {
   }
 
   abort(reason: unknown): void {
-    (this.#abort ??= new AbortController()).abort(reason);
+    (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
   }
 
   /** Whether the user's code is to get it; if not, it is given back. */
@@ -137,14 +138,16 @@ export class Claim implements ClaimedTask {
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */
-  readonly progress = async (value: unknown): Promise<void> => {
-    this.#progress = { value: packValue("progress", value) };
-    await (this.#telling ??= this.#tellProgress());
+  readonly progress = (value: unknown): Promise<void> => {
+    const told = this.#report(value);
+    told.catch((error: unknown) => surface(error, `the progress of task ${this.id} was not told`));
+    return told;
   };
 
   readonly blocked = (options: BlockerOptions): Promise<unknown> => {
     const { crew, line, assignment } = this.#port;
-    return askForHelp(crew.followed, { line, assignment, place: (this.#blockers += 1) }, options);
+    const name = `${this.token}-${++this.#blockers}`;
+    return askForHelp(crew.followed, { line, name, worker: assignment.worker, claim: assignment }, options);
   };
 
   async complete(result?: unknown): Promise<void> {
@@ -198,6 +201,11 @@ export class Claim implements ClaimedTask {
     if (!this.#port.crew.claims.delete(this.token)) return;
     this.#unuse();
     this.#port.owner.closed();
+  }
+
+  async #report(value: unknown): Promise<void> {
+    this.#progress = { value: packValue("progress", value) };
+    await (this.#telling ??= this.#tellProgress());
   }
 
   async #tellProgress(): Promise<void> {

@@ -5,9 +5,12 @@
  *      who has just redriven a task does not get its former end.
  */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
-import { TaskFailedError } from "../../errors.js";
+import { TaskFailedError, WaitTimeoutError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
+import type { WaitOptions } from "../../node/wait.js";
+import { delay, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
+import { Patience } from "../client/patience.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { unpackValue } from "./task-values.js";
@@ -68,6 +71,21 @@ export class FollowedTasks {
     };
     follower.round = null;
     await this.#board.withLine(ask).catch((error: unknown) => this.fail(follower, error));
+  }
+
+  /** @throws TaskFailedError, WaitTimeoutError, the signal's reason */
+  async waitFor(id: string, options: WaitOptions): Promise<unknown> {
+    known("options", record("options", options), ["timeoutMs", "signal"]);
+    const timeoutMs = options.timeoutMs === undefined ? null : delay("timeoutMs", options.timeoutMs);
+    const timedOut = (): Error =>
+      new WaitTimeoutError(`the end of task ${id}`, timeoutMs ?? 0, "explain() tells what it waits for");
+    const patience = new Patience({ clock: this.#board.clock, timeoutMs, signal: options.signal, timedOut });
+    const follower = this.add(id);
+    void this.follow(follower);
+    return patience.for(follower.result).finally(() => {
+      patience.close();
+      this.forget(follower);
+    });
   }
 
   ended(end: TaskEnd): void {

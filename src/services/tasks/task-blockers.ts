@@ -1,5 +1,5 @@
-/** What stops a worker in the middle of a task, and whom it asks to remove that. */
-import type { Assignment } from "../../../machines/tasks/requests.js";
+/** What stops a worker, and whom it asks to remove that. */
+import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import type { Needs } from "../../../machines/tasks/fitting.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
@@ -31,42 +31,43 @@ export interface Blocker {
   readonly message: string;
   readonly kind: string;
   readonly severity: Severity;
-  /** The task that is blocked, and its worker. */
-  readonly task: string;
+  /** The task that is blocked; null if the worker as a whole is. */
+  readonly task: string | null;
   readonly worker: string;
 }
 
-export interface BlockedClaim {
+export interface Blocked {
   readonly line: BoardLine;
-  readonly assignment: Assignment;
-  /** Counts what has blocked this claim. */
-  readonly place: number;
+  /** Unique on the board. */
+  readonly name: string;
+  readonly worker: string;
+  /** Null if the worker as a whole is blocked. */
+  readonly claim: Pick<Assignment, "id" | "token"> | null;
 }
 
-/** Resolves with what the helper returned. @throws TaskFailedError, InvalidOptionError, … */
-export async function askForHelp(
-  followed: FollowedTasks,
-  { line, place, assignment: { id: task, worker, token } }: BlockedClaim,
+/** Resolves with what the helper returned. Like any task's result it need not be awaited. @throws InvalidOptionError at once */
+export function askForHelp(followed: FollowedTasks, blocked: Blocked, options: BlockerOptions): Promise<unknown> {
+  const request = toRequest(blocked, options);
+  const follower = followed.add(request.task.id);
+  blocked.line.propose(request).then(
+    () => followed.confirm(follower, blocked.line, 0),
+    (error: unknown) => followed.fail(follower, error),
+  );
+  return follower.result;
+}
+
+function toRequest(
+  { name, worker, claim }: Blocked,
   options: BlockerOptions,
-): Promise<unknown> {
+): RequestOf<"task.block" | "worker.block"> {
   known("options", record("options", options), ["message", "kind", "severity", "needs"]);
   const { kind = "blocked", severity = "medium", needs = {} } = options;
   const message = text("message", options.message);
   const priority = PRIORITIES[oneOf("severity", severity, ["low", "medium", "high", "critical"])];
-  const input: Blocker = { message, kind: taskName("kind", kind), severity, task, worker };
-  const id = `${HELP}-${token}-${place}`;
-  const wish = { ...toWish({ type: HELP, input, needs, priority }), id };
-  const follower = followed.add(id);
-  try {
-    await line.propose({
-      type: "task.block",
-      token,
-      task: wish,
-      message: shortText(`${kind} (${severity}): ${message}`),
-    });
-    followed.confirm(follower, line, 0);
-  } catch (error) {
-    followed.fail(follower, error);
-  }
-  return follower.result;
+  const input: Blocker = { message, kind: taskName("kind", kind), severity, task: claim?.id ?? null, worker };
+  const task = { ...toWish({ type: HELP, input, needs, priority }), id: `${HELP}-${name}` };
+  const report = { task, message: shortText(`${kind} (${severity}): ${message}`) };
+  return claim === null
+    ? { type: "worker.block", worker, ...report }
+    : { type: "task.block", token: claim.token, ...report };
 }

@@ -22,6 +22,8 @@ export class Crew {
   /** Those that are not closed, by id. */
   readonly members = new Map<string, CrewMember>();
   readonly claims = new Map<number, Claim>();
+  /** How many its workers have reported outside of tasks. */
+  blockers = 0;
   /** By token: a notice may overtake the answer that has the claim. */
   readonly #revocations = new Map<number, string>();
   #watched: BoardLine | null = null;

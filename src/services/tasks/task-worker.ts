@@ -14,6 +14,7 @@ import type { Timer } from "../../time/clock.js";
 import { Patience } from "../client/patience.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
+import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
 import { taskName, toCapabilities } from "./task-options.js";
@@ -42,6 +43,8 @@ export interface TaskWorker extends AsyncDisposable {
    * by default the host's `claimTimeoutMs`
    */
   claim(id: string, options?: { readonly timeoutMs?: number }): Promise<ClaimedTask | null>;
+  /** As `blocked` of a task, for what stops this worker outside of any task. The request for help outlives the worker. */
+  blocked(options: BlockerOptions): Promise<unknown>;
   /** Takes nothing new; resolves when what it has is ended. Idempotent. */
   close(): Promise<void>;
 }
@@ -121,6 +124,14 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
       patience,
       this.#crew.board.withLine((line) => this.#claim(line, id)),
     );
+  }
+
+  blocked(options: BlockerOptions): Promise<unknown> {
+    this.#assertOpen();
+    const line = this.#line;
+    if (line === null) throw new WrongStateError(`worker ${this.id} is registering anew: report the blocker again`);
+    const name = `${line.lease.name}-${++this.#crew.blockers}`;
+    return askForHelp(this.#crew.followed, { line, name, worker: this.id, claim: null }, options);
   }
 
   close(): Promise<void> {

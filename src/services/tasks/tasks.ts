@@ -9,6 +9,7 @@ import type {
 import type { Page, PageWish, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import type { Endpoint } from "../../node/node.js";
+import type { WaitOptions } from "../../node/wait.js";
 import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import type { ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -63,8 +64,8 @@ export interface Tasks {
   cancel(id: string, reason?: string): Promise<TaskState>;
   /** Completes a task by hand, wherever it is. Gives the state in which it is then: it may have ended before. @throws RequestRefusedError (`TOO_LARGE`) */
   resolve(id: string, result?: unknown): Promise<TaskState>;
-  /** What the task returns, or has returned; for whoever did not create it. @throws TaskFailedError, RequestRefusedError (`UNKNOWN_TASK`) */
-  result<Result = unknown>(id: string): Promise<Result>;
+  /** What the task returns, or has returned; from any node. `timeoutMs` and `signal` end the wait, not the task. @throws TaskFailedError, WaitTimeoutError, RequestRefusedError (`UNKNOWN_TASK`) */
+  result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>;
   /** Has one tried anew that is dead, cancelled or expired. */
   redrive(id: string): Promise<void>;
   /** How it stands, and why it does not go on. @throws RequestRefusedError (`UNKNOWN_TASK`) */
@@ -158,8 +159,8 @@ class TasksOfNode implements Tasks {
     return (await this.#board.insist<"task.resolved">({ type: "task.resolve", id: taskName("id", id), result })).state;
   }
 
-  async result<Result>(id: string): Promise<Result> {
-    return (await this.#follow(taskName("id", id))).result as Promise<Result>;
+  async result<Result>(id: string, options: WaitOptions = {}): Promise<Result> {
+    return (await this.#followed.waitFor(taskName("id", id), options)) as Result;
   }
 
   async redrive(id: string): Promise<void> {

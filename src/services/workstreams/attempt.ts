@@ -7,6 +7,7 @@ import {
   hasWorkspaces,
 } from "../../../machines/workstreams/requests.js";
 import { StreamAbortedError } from "../../errors.js";
+import { guardedController } from "../../guarded-signal.js";
 import { propertyOf, textOf } from "../../mishaps.js";
 import type { UsedLease } from "../client/used-lease.js";
 import { locks } from "../locks/locks.js";
@@ -14,7 +15,7 @@ import { stores } from "../store/store.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
 import { FileAccess } from "./files/file-access.js";
-import { Target } from "./files/target.js";
+import { checkTarget, Target } from "./files/target.js";
 import { Workspace } from "./files/workspace.js";
 import { Grants } from "./grants.js";
 import { Heart } from "./heart.js";
@@ -46,7 +47,7 @@ export function muteAttempt(stream: RunningWorkstream): void {
 export class Attempt {
   readonly #options: AttemptOptions;
   readonly #port: AttemptPort;
-  readonly #abort = new AbortController();
+  readonly #abort = guardedController("a workstream");
   readonly #heart: Heart;
   readonly #mailbox: Mailbox;
   readonly #grants: Grants;
@@ -112,6 +113,7 @@ export class Attempt {
   async #work(handler: WorkstreamHandler): Promise<AttemptEnd> {
     const { line, group, briefing } = this.#options;
     const [dependencies] = await Promise.all([line.read(group, "result", briefing.dependencies), this.#state.sync()]);
+    if (briefing.settings.target !== null) await checkTarget(briefing.settings.target, line.node.path);
     await this.#workspace?.open();
     this.#throwIfAborted();
     repeat(() => this.#state.sync().catch(surfaceUnlessOver), {

@@ -82,7 +82,7 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
     path: string,
     options?: WorkstreamWaitOptions & { readonly mode?: "read" | "write" },
   ) => Promise<FileLock>;
-  /** Reads a text file of the workspace; under a read lock if that is shared with `exclusive_write`. */
+  /** Reads a text file of the workspace; under a read lock if that is shared with `exclusive_write`. @throws InvalidOptionError for a path outside the workspace */
   readonly readFile: (path: string) => Promise<string>;
   /**
    * Replaces a file of the workspace atomically, and makes its directory; under a write lock if that is shared with `exclusive_write`.

@@ -52,7 +52,7 @@ export async function workSteps(
   const byType = checkExecutors(executors);
   const handler: TaskHandler = (task) => answer(node, byType, task.input, task);
   const handlers = Object.fromEntries([...byType.keys()].map((type) => [taskTypeOf(type), handler]));
-  return tasks(node).work(handlers, { id: `${node.path}/steps`, ...options });
+  return tasks(node).work(handlers, options);
 }
 
 /** @throws InvalidOptionError */

@@ -28,7 +28,8 @@ export function assignmentOf(run: Run, step: Step): Assignment {
 }
 
 function previousResultOf({ id, record: { status, error }, result }: Step): PreviousResult {
-  return { stepId: id, status, result, error };
+  // Handoffs have a limit of size, and may go to strangers.
+  return { stepId: id, status, result, error: error && Object.assign({}, error, { stack: undefined }) };
 }
 
 /** The id of an attempt's task or child workflow, which every orchestrator works out alike. It begins as `childPrefix` says. */

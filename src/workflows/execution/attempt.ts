@@ -3,6 +3,7 @@ import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { WrongStateError } from "../../errors.js";
+import { guardedController } from "../../guarded-signal.js";
 import type { Endpoint } from "../../node/node.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
@@ -25,6 +26,9 @@ export class Attempt implements Surroundings {
   isOver = false;
   /** Settles when its task or child workflow is there, or will not be: a recall must come after that. */
   creation: Promise<unknown> | null = null;
+  /** Its step was cancelled gracefully. */
+  isCancelling = false;
+  onCancelling: (() => void) | null = null;
   readonly #port: AttemptPort;
   /** Most executors never ask for it, and it costs as much as all the rest. */
   #abort: AbortController | null = null;
@@ -48,7 +52,7 @@ export class Attempt implements Surroundings {
   }
 
   get signal(): AbortSignal {
-    return (this.#abort ??= new AbortController()).signal;
+    return (this.#abort ??= guardedController(`step ${this.assignment.stepId}`)).signal;
   }
 
   progress(value: unknown): void {
@@ -62,10 +66,15 @@ export class Attempt implements Surroundings {
     this.writes.push(write);
   }
 
+  cancelGracefully(): void {
+    this.isCancelling = true;
+    this.onCancelling?.();
+  }
+
   abort(why: string): void {
     if (this.isOver) return;
     this.isOver = true;
-    (this.#abort ??= new AbortController()).abort(
+    (this.#abort ??= guardedController(`step ${this.assignment.stepId}`)).abort(
       new WrongStateError(`this attempt at step ${this.assignment.stepId} is over: ${why}`),
     );
   }

@@ -96,10 +96,12 @@ export function failedForGood(code: string, message: string): AttemptOutcome {
 
 export function toStepError(thrown: unknown): StepError {
   const [name, code, retryAfterMs] = [propertyOf(thrown, "name"), codeOf(thrown), propertyOf(thrown, "retryAfterMs")];
+  const stack = propertyOf(thrown, "stack");
   return {
     name: typeof name === "string" ? shortText(name) : "Error",
     message: shortText(textOf(thrown)),
     ...(code !== "" && { code: shortText(code) }),
+    ...(typeof stack === "string" && { stack: shortText(stack) }),
     ...(propertyOf(thrown, "isFinal") === true && { isFinal: true }),
     ...(typeof retryAfterMs === "number" && retryAfterMs >= 0 && retryAfterMs <= DURATION_MAX_MS && { retryAfterMs }),
   };

@@ -19,6 +19,9 @@ import { pauseAfterMs, sleep } from "./waiting.js";
 const CALL_MS = 2_000_000_000;
 /** How often the board is asked how far a task is. */
 const PROGRESS_MS = 1_000;
+
+/** How long a task may be without any able worker until its step is unrunnable: a restart takes less. */
+const DESERTED_MS = 10_000;
 /** Nobody is there to take it, so far. */
 const ABSENT: ReadonlySet<string> = new Set([
   "UNKNOWN_COMMAND",
@@ -71,11 +74,8 @@ export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | n
       ...(meta !== null && fitsTask(meta) && { meta }),
     };
     const { obstacle, result } = await (attempt.creation = tasks(node).create(wish));
-    if (obstacle !== null)
-      await tasks(node)
-        .cancel(id, `${NO_WORKER}${obstacle}`)
-        .catch(() => {});
-    void followProgress(node, attempt, watching.signal);
+    if (obstacle !== null) await withdraw(node, id, NO_WORKER + obstacle);
+    void followTask(node, attempt, watching.signal);
     return readAnswer(attempt, await result);
   } catch (error) {
     return error instanceof TaskFailedError ? taskFailed(error) : notDelivered(attempt, error);
@@ -86,36 +86,54 @@ export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | n
 
 /** In the reason of a cancellation, where the next orchestrator finds it, too. */
 const NO_WORKER = "its step is unrunnable: ";
+/** It counts as an interruption, or a step that kills its only worker would do so for ever. */
+const WORKER_LOST = "its step has lost its worker: ";
+
+async function withdraw(node: Endpoint, id: string, reason: string): Promise<void> {
+  await tasks(node)
+    .cancel(id, reason)
+    .catch(() => {});
+}
 
 function taskFailed(error: TaskFailedError): AttemptOutcome {
-  const reason = error.state === "cancelled" ? error.message.split(NO_WORKER)[1] : undefined;
+  const why = error.state === "cancelled" ? error.message : "";
+  const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
+  if (loss !== undefined) return { status: "lost", reason: loss };
   return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
 }
 
-async function followProgress(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {
-  for (let last: unknown; ;) {
+async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {
+  for (let last: unknown, desertedMs = 0; ;) {
     await sleep(node.clock, PROGRESS_MS, signal);
     if (signal.aborted || attempt.isOver) return;
     const task = await tasks(node)
       .explain(attempt.id)
       .catch(() => null);
-    if (task !== null && !isSameData(last, task.progress)) report(attempt, (last = task.progress));
+    if (task === null) continue;
+    if (!isSameData(last, task.progress)) report(attempt, (last = task.progress));
+    desertedMs = task.obstacle === null ? 0 : desertedMs + PROGRESS_MS;
+    // Only attempts that have begun may finish after a cancellation.
+    if (desertedMs >= DESERTED_MS || (attempt.isCancelling && task.state === "waiting"))
+      await withdraw(node, task.id, (task.interruptions > 0 ? WORKER_LOST : NO_WORKER) + task.explanation);
   }
 }
 
 export interface Children {
   /** Does nothing if it is there. */
   startChild(attempt: Attempt): Promise<unknown>;
+  cancelChild(id: string, mode: "graceful"): Promise<unknown>;
   ended(id: string, options: { readonly signal: AbortSignal }): Promise<WorkflowState>;
 }
 
 export async function runAsChild(node: Endpoint, attempt: Attempt, children: Children): Promise<AttemptOutcome> {
-  const { id, signal } = attempt;
+  const { signal } = attempt;
   for (let failures = 1; ; failures += 1) {
     try {
       signal.throwIfAborted();
       await (attempt.creation = children.startChild(attempt));
-      const state = await children.ended(id, { signal });
+      const state = await childEnded(attempt, children);
+      if (state.status === "cancelled" && attempt.isCancelling)
+        return { status: "unrunnable", reason: "its child workflow was cancelled with it" };
       if (state.status === "completed")
         return completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax);
       const message = shortText(new ExecutionError(state).message);
@@ -128,6 +146,18 @@ export async function runAsChild(node: Endpoint, attempt: Attempt, children: Chi
       await sleep(node.clock, pauseAfterMs(failures), signal);
     }
   }
+}
+
+/** A graceful cancellation is passed on: the child would go on starting steps, or wait for a signal for ever. */
+function childEnded(attempt: Attempt, children: Children): Promise<WorkflowState> {
+  return new Promise((resolve, reject) => {
+    children.ended(attempt.id, { signal: attempt.signal }).then(resolve, reject);
+    attempt.onCancelling = () => {
+      attempt.onCancelling = null;
+      children.cancelChild(attempt.id, "graceful").catch(reject);
+    };
+    if (attempt.isCancelling) attempt.onCancelling();
+  });
 }
 
 const PASSING: ReadonlySet<string> = new Set(["STATE_UNAVAILABLE", "LEASE_LOST", "NODE_ENDED", "WRONG_STATE"]);

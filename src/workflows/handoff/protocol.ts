@@ -77,11 +77,15 @@ function deserialize(json: string): HandoffMessage {
 
 /** Whoever runs local steps alone never loads ajv. */
 function compile(): ValidateFunction<HandoffMessage> {
-  const require = createRequire(import.meta.url);
-  const ajv = require("ajv/dist/2020.js") as { readonly Ajv2020: typeof Ajv2020 };
+  const ajv = loadAjv() as { readonly Ajv2020: typeof Ajv2020 };
   return new ajv.Ajv2020({ allErrors: true, verbose: true, validateSchema: false }).compile<HandoffMessage>(
     HANDOFF_SCHEMA,
   );
+}
+
+/** A bundler provides `require`, and follows only that. */
+function loadAjv(): unknown {
+return typeof require === "function" ? require("ajv/dist/2020.js") : createRequire(import.meta.url)("ajv/dist/2020.js");
 }
 
 function refusing(read: () => unknown): unknown {

@@ -23,7 +23,7 @@ import { type Children, runAsChild, runAsTask, runAtNode } from "../execution/re
 import { sleep, wallMs } from "../execution/waiting.js";
 import type { StateManager } from "../state/state-manager.js";
 import { childCreation } from "./creation.js";
-import { Endings } from "./endings.js";
+import { Endings, type Waiter } from "./endings.js";
 import { Lookout } from "./lookout.js";
 import type { ResolvedOptions } from "./options.js";
 import { prune } from "./retention.js";
@@ -36,6 +36,8 @@ const PRUNE_MS = 60_000;
 const PRUNE_ENDS = 2_000;
 /** How long it tries to write that it leaves; after that its lease tells. */
 const LEAVE_MS = 2_000;
+
+const UNWANTED = "its step does not need it any more";
 
 export class Orchestrator implements DriverPort, Children {
   readonly id: string;
@@ -102,22 +104,23 @@ export class Orchestrator implements DriverPort, Children {
     );
   }
 
-  async ended(id: string, { signal, timeoutMs }: WaitOptions): Promise<WorkflowState> {
-    this.signal.throwIfAborted();
-    const timedOut = (): Error =>
-      new WaitTimeoutError(`the end of run ${id}`, timeoutMs ?? 0, "it goes on; explain() tells what it waits for");
+  /** `start` comes first, within the same time. */
+  async ended(id: string, { signal, timeoutMs }: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
+    let why = "its start is not written yet, and may still be: the state does not answer";
+    const timedOut = (): Error => new WaitTimeoutError(`the end of run ${id}`, timeoutMs ?? 0, why);
     const patience = new Patience({ clock: this.clock, timeoutMs: timeoutMs ?? null, signal, timedOut });
     let forget: (() => void) | undefined;
-    const ending = new Promise<WorkflowState>((resolve, reject) => {
-      forget = this.#endings.add(id, { resolve, reject });
-      // An outage ends nobody's wait; a state that was never reached does.
-      if (!this.#owns(id))
-        this.#endings.look([id]).catch((error: unknown) => this.#hasJoined || reject(error as Error));
-    });
-    return patience.for(ending).finally(() => {
+    try {
+      if (start !== undefined) await patience.for(start());
+      this.signal.throwIfAborted();
+      why = "it goes on; explain() tells what it waits for";
+      return await patience.for(
+        new Promise<WorkflowState>((resolve, reject) => (forget = this.#waitFor(id, { resolve, reject }))),
+      );
+    } finally {
       patience.close();
       forget?.();
-    });
+    }
   }
 
   close(): Promise<void> {
@@ -160,14 +163,14 @@ export class Orchestrator implements DriverPort, Children {
     await this.write(attempt.id, await childCreation(this, attempt));
   }
 
+  cancelChild(id: string, mode: "graceful" | "immediate"): Promise<void> {
+    return this.write(id, { apply: (run) => cancel(run, { mode, by: this.node.path, reason: UNWANTED }) === null });
+  }
+
   async recall(kind: Recall["kind"], id: string): Promise<void> {
-    const reason = "its step does not wait for it any more";
     try {
-      if (kind === "task") await tasks(this.node).cancel(id, reason);
-      else
-        await this.write(id, {
-          apply: (run) => cancel(run, { mode: "immediate", by: this.node.path, reason }) === null,
-        });
+      if (kind === "task") await tasks(this.node).cancel(id, UNWANTED);
+      else await this.cancelChild(id, "immediate");
     } catch (error) {
       const isAbsent =
         ["WORKFLOW_NOT_FOUND", "NOT_HOSTED"].includes(codeOf(error)) || propertyOf(error, "reason") === "UNKNOWN_TASK";
@@ -186,6 +189,13 @@ export class Orchestrator implements DriverPort, Children {
     if (!isFault || this.clock.now() - this.#complainedMs < COMPLAIN_MS) return;
     this.#complainedMs = this.clock.now();
     callUser(this.options.onError, error, surface);
+  }
+
+  #waitFor(id: string, waiter: Waiter): () => void {
+    const forget = this.#endings.add(id, waiter);
+    // An outage ends nobody's wait; a state that was never reached does.
+    if (!this.#owns(id)) this.#endings.look([id]).catch((error: unknown) => this.#hasJoined || waiter.reject(error));
+    return forget;
   }
 
   #begin(): void {

@@ -3,7 +3,12 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Retention, RunQuery, StateManager } from "../state/state-manager.js";
 
-const ENDED: RunQuery = { status: ["completed", "failed", "cancelled"], parent: null, limit: 5_000 };
+const ENDED: RunQuery = {
+  status: ["completed", "failed", "cancelled"],
+  parent: null,
+  orderBy: "endedMs",
+  limit: 5_000,
+};
 
 /** Its children first, so that none is left without a parent. False if one of them is at work, or has changed meanwhile. */
 export async function deleteRun(state: StateManager, run: RunSummary): Promise<boolean> {

@@ -164,6 +164,11 @@ export class RunDriver implements WriterListener {
   }
 
   #match(run: Run, id: string): void {
+    this.#matchAttempt(run, id);
+    if (run.steps.byId.get(id)?.record.isCancelling === true) this.#attempts.get(id)?.cancelGracefully();
+  }
+
+  #matchAttempt(run: Run, id: string): void {
     const present = this.#attempts.get(id);
     if (present !== undefined && attemptOf(run, id, present.assignment.token) !== null) return;
     if (present !== undefined) this.#dismiss(present, run);

@@ -116,13 +116,23 @@ const SERVER_VERSION_MIN = 120_000;
 /** How many migrations the database lacks. @throws StateManagerError if this process cannot use it, whatever it migrates */
 export async function missingMigrations(session: SqlSession, s: string): Promise<number> {
   const { rows } = await session.query(
-    `select current_setting('server_version_num')::integer as number, current_setting('server_version') as server,
+    `select current_setting('server_version_num')::integer as number, current_setting('server_version') as server, current_setting('server_encoding') as encoding,
        exists (select from pg_tables where schemaname = trim('"' from $1) and tablename = 'workflow_migrations') as "hasLedger"`,
     [s],
   );
-  const { number, server, hasLedger } = rows[0] as { number: number; server: string; hasLedger: boolean };
+  const { number, server, encoding, hasLedger } = rows[0] as {
+    number: number;
+    server: string;
+    encoding: string;
+    hasLedger: boolean;
+  };
   if (number < SERVER_VERSION_MIN)
     throw new StateManagerError(`PostgreSQL ${server} is too old`, "use version 12 or newer");
+  if (encoding !== "UTF8" && encoding !== "SQL_ASCII")
+    throw new StateManagerError(
+      `the database's encoding ${encoding} cannot keep every text`,
+      "use a database with UTF8",
+    );
   if (!hasLedger) return MIGRATIONS.length;
   const ledger = await session.query(
     `select count(*)::integer as version, max(oldest_reader) as oldest from ${s}.workflow_migrations`,

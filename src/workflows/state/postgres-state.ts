@@ -63,8 +63,8 @@ export function postgresState(options: PostgresStateOptions = {}): PostgresState
 
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */
 const ROWS_MAX = 200;
-/** A serialization failure and a deadlock: the same may succeed at once. */
-const TRANSIENT: ReadonlySet<string> = new Set(["40001", "40P01"]);
+/** No fault of a write: a serialization failure, a deadlock, a primary that has become a standby, a full disk. */
+const TRANSIENT: ReadonlySet<string> = new Set(["40001", "40P01", "25006", "53100"]);
 
 const COMMITTED: CommitOutcome = { type: "committed", cursor: null };
 const CONFLICT: CommitOutcome = { type: "conflict" };
@@ -234,10 +234,14 @@ class StateInPostgres implements PostgresState {
    * stands still end soon after its time.
    */
   async #transact(session: SqlSession, commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
-    await session.query(`begin; set local idle_in_transaction_session_timeout = ${this.#database.silenceMs}`);
+    const { silenceMs } = this.#database;
+    // A server does not notice that a connection is closed while its statement waits for a lock.
+    await session.query(
+      `begin; set local idle_in_transaction_session_timeout = ${silenceMs}; set local lock_timeout = ${Math.min(this.#writeTimeoutMs + 500, silenceMs)}`,
+    );
     try {
       await withinTime(makeWrites(session, commits), this.#writeTimeoutMs);
-      const outcomes = await this.#write(session, commits);
+      const outcomes = await this.#write(session, commits).catch(conflictIfLocked);
       await session.query(outcomes.includes(CONFLICT) ? "rollback" : "commit");
       return outcomes;
     } catch (error) {
@@ -264,6 +268,12 @@ function withinTime(writing: Promise<void>, timeoutMs: number): Promise<void> {
     );
     writing.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
+}
+
+/** Another writer has had the run's row for all that time: no fault of the user's writes. */
+function conflictIfLocked(error: unknown): readonly CommitOutcome[] {
+  if (codeOf(error) === "55P03") return [CONFLICT];
+  throw error;
 }
 
 /** Their connection is closed by now, so that they cannot go on in another one's transaction. */

@@ -54,6 +54,6 @@ export function listStatement(s: string, query: RunQuery): Statement {
     const wanted = `t.status <> 'pending'${and("task_id = $", step.id)}${and("t.status = $", step.status)}`;
     conditions.push(` and exists (select from ${s}.task_states t where t.workflow_id = w.workflow_id and ${wanted})`);
   }
-  const order = "order by created_ms desc, workflow_id desc limit $1 offset $2";
+  const order = `order by ${query.orderBy === "endedMs" ? "ended_ms" : "created_ms"} desc, workflow_id desc limit $1 offset $2`;
   return [`select summary from ${s}.workflow_states w where true${conditions.join("")} ${order}`, values];
 }

@@ -61,6 +61,8 @@ export interface RunQuery {
   readonly createdSinceMs?: number;
   readonly createdBeforeMs?: number;
   readonly endedBeforeMs?: number;
+  /** The latest by this time come first; runs that have not ended count as the latest. @default "createdMs" */
+  readonly orderBy?: "createdMs" | "endedMs";
   /** @default 100 */
   readonly limit?: number;
   /** @default 0 */
@@ -90,7 +92,7 @@ export const FREE_MAX = 500;
 export interface Retention {
   /** How long after their end, milliseconds. @default without limit */
   readonly endedMs?: number;
-  /** How many are kept: those that were created last. @default without limit */
+  /** How many are kept: those that ended last. @default without limit */
   readonly endedMax?: number;
 }
 

@@ -113,13 +113,13 @@ class StoreState implements StateManager {
   }
 
   async list(query: RunQuery): Promise<readonly RunSummary[]> {
-    const { offset = 0, limit = 100, step } = query;
+    const { offset = 0, limit = 100, step, orderBy = "createdMs" } = query;
     const all = (await this.#heads(query))
       .map((entry) => readHead(entry).summary)
       .filter((each) => matches(each, query));
     const found: RunSummary[] = [];
     for (const summary of all.toSorted(
-      (one, other) => other.createdMs - one.createdMs || (one.id < other.id ? 1 : -1),
+      (one, other) => (other[orderBy] ?? Infinity) - (one[orderBy] ?? Infinity) || (one.id < other.id ? 1 : -1),
     )) {
       if (found.length === offset + limit) break;
       if (step === undefined || hasStep(await this.load(summary.id), step)) found.push(summary);

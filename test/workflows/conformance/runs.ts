@@ -145,6 +145,16 @@ export function testRuns(open: OpenBackend): void {
     await expect(flows.result("3")).rejects.toMatchObject({ code: "WORKFLOW_NOT_FOUND" });
   });
 
+  it("keeps the runs that ended last: one that had taken long was pruned as soon as it ended", async () => {
+    const { flows } = await openStage(open, { executors });
+    await flows.create([echo("a")], { id: "long" });
+    const { updatedMs } = await flows.run([echo("a")], { id: "short" });
+    await expect.poll(() => Date.now()).toBeGreaterThan(updatedMs + 1);
+    await flows.execute("long");
+    await flows.prune({ endedMax: 1 });
+    expect(await flows.list()).toMatchObject([{ id: "long" }]);
+  });
+
   it("finds the children of a run whose id is cut within a character", async () => {
     const { flows } = await openStage(open, { executors });
     const { id } = await flows.run([{ id: "sub", workflow: [echo("a")] }], { id: `x${"😀".repeat(90)}` });

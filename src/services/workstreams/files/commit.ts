@@ -59,7 +59,9 @@ export class Commits {
     const commit = this.#folder("commit", token);
     const steps = (await unlessMissing(readJson(join(commit, STEPS)))) as readonly CommitStep[] | null;
     for (const [place, step] of (steps ?? []).entries()) await this.#take(step, join(commit, String(place)));
-    for (const folder of [commit, this.#folder("trash", token)]) await rm(folder, { recursive: true, force: true });
+    // Half removed, it would look like a commit whose deletions are still to be made.
+    await unlessMissing(rename(commit, this.#folder("trash", token)));
+    await rm(this.#folder("trash", token), { recursive: true, force: true });
   }
 
   /** Does nothing the second time (FC2). */

@@ -1,13 +1,13 @@
 /** How a handler locks, reads and writes files, by its group's `workspace` and `fileAccess`. */
-import { mkdir, readFile, realpath } from "node:fs/promises";
-import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { mkdir, readFile } from "node:fs/promises";
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { InvalidOptionError, WrongStateError } from "../../../errors.js";
 import { known, oneOf, record } from "../../../option-checks.js";
 import { text } from "../../client/request-checks.js";
 import type { AttemptPort } from "../attempt-port.js";
 import type { Grants } from "../grants.js";
 import type { FileLock, RunningWorkstream } from "../running-workstream.js";
-import { unlessMissing, writeAtomically } from "./file-tree.js";
+import { followLinks, writeAtomically } from "./file-tree.js";
 import { OWN_FOLDER } from "./target.js";
 
 const PATH_LENGTH_MAX = 1_024;
@@ -35,11 +35,11 @@ export class FileAccess {
     const file = resolve(this.#port.settings.target ?? "", text("path", path));
     if (file.length > PATH_LENGTH_MAX)
       throw new InvalidOptionError("path", file, `at most ${PATH_LENGTH_MAX} characters long`);
-    return this.#grants.demand({ file, mode }, wait);
+    return this.#grants.demand({ file: followLinks(file), mode }, wait);
   };
 
   readonly readFile: RunningWorkstream["readFile"] = async (path) => {
-    const file = resolve(this.folder, text("path", path));
+    const file = this.#inside(path, [OWN_FOLDER]);
     await using _ = await this.#lockIfShared(file, "read");
     return await readFile(file, "utf8");
   };
@@ -48,19 +48,19 @@ export class FileAccess {
     this.#refuseReadOnly(path);
     if (typeof data !== "string" && !ArrayBuffer.isView(data))
       throw new InvalidOptionError("data", data, "a text or bytes");
-    const file = await this.#writable(path);
+    const { workspace, ignore } = this.#port.settings;
+    // What is ignored would be lost without a word.
+    const file = this.#inside(path, workspace === "isolated" ? [...ignore, OWN_FOLDER] : [OWN_FOLDER]);
     await using _ = await this.#lockIfShared(file, "write");
     this.#port.signal.throwIfAborted();
     await mkdir(dirname(file), { recursive: true });
     await writeAtomically(file, data);
   };
 
-  /** A link may lead out of the workspace; and what is ignored would be lost without a word. */
-  async #writable(path: string): Promise<string> {
+  /** A link may lead out of the workspace, too. */
+  #inside(path: string, barred: readonly string[]): string {
     const file = resolve(this.folder, text("path", path));
-    const inner = relative(await followLinks(this.folder), await followLinks(file));
-    const { workspace, ignore } = this.#port.settings;
-    const barred = workspace === "isolated" ? [...ignore, OWN_FOLDER] : [OWN_FOLDER];
+    const inner = relative(followLinks(this.folder), followLinks(file));
     if (!isAbsolute(inner) && inner.split(sep).every((name) => !["", "..", ...barred].includes(name))) return file;
     throw new InvalidOptionError("path", path, `that of a file in the workspace, outside ${barred.join(", ")}`);
   }
@@ -80,9 +80,4 @@ export function readOnlyError(path: string): Error {
   return Object.assign(new WrongStateError(`${path} may not be changed: the group's fileAccess is read_only`), {
     isFinal: true,
   });
-}
-
-/** As far as the path exists. */
-async function followLinks(path: string): Promise<string> {
-  return (await unlessMissing(realpath(path))) ?? join(await followLinks(dirname(path)), basename(path));
 }

@@ -1,8 +1,8 @@
 /** Files and symbolic links below a directory, each by its version. As in Git, a directory is only there for what is in it. */
 import { createHash } from "node:crypto";
-import { constants, createReadStream } from "node:fs";
+import { constants, createReadStream, realpathSync } from "node:fs";
 import { copyFile, lstat, mkdir, readdir, readFile, readlink, rmdir, symlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { setVersion } from "../../../../machines/workstreams/file-changes.js";
 import { codeOf } from "../../../mishaps.js";
 
@@ -17,6 +17,15 @@ export async function unlessMissing<Value>(operation: Promise<Value>): Promise<V
   } catch (error) {
     if (codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR") return null;
     throw error;
+  }
+}
+
+/** The one name of an absolute path, as far as it exists. Synchronous, so that locks are asked for in the order of the calls. */
+export function followLinks(path: string): string {
+  try {
+    return realpathSync.native(path);
+  } catch {
+    return path === dirname(path) ? path : join(followLinks(dirname(path)), basename(path));
   }
 }
 
@@ -57,7 +66,7 @@ export async function versionsOf(folder: string, paths: readonly string[]): Prom
 }
 
 /** Null for what is neither file nor link, such as a socket. */
-async function versionOf(file: string): Promise<string | null> {
+export async function versionOf(file: string): Promise<string | null> {
   const [stats, hash] = [await lstat(file), createHash("sha256")];
   if (stats.isSymbolicLink()) return `link ${await readlink(file)}`;
   if (!stats.isFile()) return null;
@@ -66,10 +75,11 @@ async function versionOf(file: string): Promise<string | null> {
   return `${(stats.mode & 0o777).toString(8)} ${hash.digest("base64")}`;
 }
 
-/** With its mode; a link stays a link. File systems that can share the blocks do. */
+/** With its mode; a link stays a link, and a socket or a pipe is left out. File systems that can share the blocks do. */
 export async function copyEntry({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
-  if ((await lstat(from)).isSymbolicLink()) await symlink(await readlink(from), to);
-  else await copyFile(from, to, constants.COPYFILE_FICLONE);
+  const stats = await lstat(from);
+  if (stats.isSymbolicLink()) await symlink(await readlink(from), to);
+  else if (stats.isFile()) await copyFile(from, to, constants.COPYFILE_FICLONE);
 }
 
 /** Makes the file's directory, and removes empty directories that stand in its place. */

@@ -6,7 +6,7 @@
  *   .workstreams/<group>/ledger.json            what is merged; it changes together with the target
  */
 import { constants } from "node:fs";
-import { access, rm, stat, writeFile } from "node:fs/promises";
+import { access, mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import {
   type FileChange,
@@ -15,12 +15,13 @@ import {
   planMerge,
 } from "../../../../machines/workstreams/file-changes.js";
 import type { Delivery, GroupSettings } from "../../../../machines/workstreams/requests.js";
-import { WrongStateError } from "../../../errors.js";
+import { InvalidOptionError, WrongStateError } from "../../../errors.js";
 import type { HeldLock } from "../../locks/held-lock.js";
 import type { Locks } from "../../locks/locks.js";
 import { Commits, type CommitStep } from "./commit.js";
 import {
   copyEntry,
+  followLinks,
   forEachFile,
   isFolder,
   pathsBelow,
@@ -64,7 +65,7 @@ export class Target {
 
   constructor(port: TargetPort) {
     this.#port = port;
-    this.folder = port.settings.target;
+    this.folder = followLinks(port.settings.target);
     this.home = join(this.folder, OWN_FOLDER, port.group);
     this.ignore = [...port.settings.ignore, OWN_FOLDER];
     this.#commits = new Commits(join(this.folder, OWN_FOLDER));
@@ -79,6 +80,14 @@ export class Target {
     else if (await this.#commits.hasLeftovers(held.token))
       return await held.release().then(() => this.locked("write", job));
     return await job(held);
+  }
+
+  /** Git would otherwise find the target's repository above a workspace, and `git reset` there would change the target. */
+  async makeHome(): Promise<void> {
+    await mkdir(this.home, { recursive: true });
+    await writeFile(join(this.home, ".git"), "gitdir: (a workspace has no repository)\n");
+    // Not `*`: tools that heed ignore files above them would skip every file of a workspace.
+    await writeFile(join(this.home, ".gitignore"), "/*\n");
   }
 
   async parcel(name: string): Promise<Parcel> {
@@ -179,6 +188,13 @@ export class Target {
     if ((await stat(above)).dev === (await stat(this.home)).dev) return;
     throw new WrongStateError(`${path} is on another file system than the target, and cannot be replaced atomically`);
   }
+}
+
+/** It is never created: a worker on another machine would then work in an empty one. @throws InvalidOptionError, which no retry mends */
+export async function checkTarget(target: string, worker: string): Promise<void> {
+  if (await isFolder(followLinks(target))) return;
+  const rule = `a directory that exists at the worker ${worker} (create it, then remove() the group and open it anew)`;
+  throw Object.assign(new InvalidOptionError("target", target, rule), { isFinal: true });
 }
 
 /** Where the latest version of each changed path lies. */

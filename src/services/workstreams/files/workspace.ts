@@ -1,5 +1,5 @@
 /** An attempt's own copy of the target. Any tool may work in it: what was changed is found by comparing. */
-import { mkdir, unlink, writeFile } from "node:fs/promises";
+import { mkdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import {
   changesBetween,
@@ -18,6 +18,7 @@ import {
   pathsBelow,
   prune,
   unlessMissing,
+  versionOf,
   versionsOf,
   writeAtomically,
 } from "./file-tree.js";
@@ -47,12 +48,13 @@ export class Workspace {
   /** The target, then the files of its dependencies, then what an earlier attempt has saved. */
   open(): Promise<void> {
     return this.#target.locked("read", async () => {
-      const versions = await this.#scan(this.#target.folder);
+      const paths = await pathsBelow(this.#target.folder, this.#target.ignore);
+      const versions = new Map(paths.map((path) => [path, "unread"]));
       const saved = this.#saved === null ? [] : [await this.#target.parcel(this.#saved)];
       const parcels = [...(await this.#target.unmerged(this.#briefing.deliveries)), ...saved];
       for (const { path, after } of parcels.flatMap(({ changes }) => changes)) setVersion(versions, path, after);
+      await this.#target.makeHome();
       await mkdir(this.folder, { recursive: true });
-      await writeFile(join(this.#target.home, ".gitignore"), "*\n");
       await this.#become(versions, parcels);
       for (const { path, before } of saved.flatMap(({ changes }) => changes)) setVersion(versions, path, before);
       this.#base = versions;
@@ -62,8 +64,9 @@ export class Workspace {
   /** After a checkpoint: what was packed is in the target, and so is what the others did. */
   refresh(): Promise<void> {
     return this.#target.locked("read", async () => {
-      this.#base = await this.#scan(this.#target.folder);
-      await this.#become(this.#base, []);
+      const versions = await this.#scan(this.#target.folder);
+      await this.#become(versions, []);
+      this.#base = versions;
     });
   }
 
@@ -76,7 +79,7 @@ export class Workspace {
     const name = `${this.#name}.${++this.#parcels}`;
     const files = join(this.#target.home, name, "files");
     await mkdir(files, { recursive: true });
-    await copyChanged(changes, { to: files, from: (path) => join(this.folder, path) });
+    await forEachFile(writtenBy(changes), (path) => copyFile({ from: join(this.folder, path), to: join(files, path) }));
     await writeAtomically(join(this.#target.home, name, "changes.json"), JSON.stringify(changes));
     return name;
   }
@@ -102,7 +105,8 @@ export class Workspace {
     return versionsOf(folder, await pathsBelow(folder, this.#target.ignore));
   }
 
-  async #become(versions: Versions, parcels: readonly Parcel[]): Promise<void> {
+  /** Corrects `versions` to what was really copied: others may write in the target meanwhile, and that is no change of the stream. */
+  async #become(versions: Map<string, string>, parcels: readonly Parcel[]): Promise<void> {
     const [changes, sources] = [changesBetween(this.#packed, versions), sourcesOf(parcels)];
     for (const { path, before, after } of changes) {
       const clash = after === null ? null : fileAbove(versions, path);
@@ -110,20 +114,20 @@ export class Workspace {
       if (before !== null) await unlessMissing(unlink(join(this.folder, path)));
       if (after === null) await prune(this.folder, path);
     }
-    await copyChanged(changes, {
-      to: this.folder,
-      from: (path) => sources.get(path) ?? join(this.#target.folder, path),
+    await forEachFile(writtenBy(changes), async (path) => {
+      const to = join(this.folder, path);
+      const copying = copyFile({ from: sources.get(path) ?? join(this.#target.folder, path), to });
+      await (sources.has(path) ? copying : unlessMissing(copying));
+      setVersion(versions, path, await unlessMissing(versionOf(to)));
     });
   }
 }
 
-function copyChanged(
-  changes: readonly FileChange[],
-  { from, to }: { readonly from: (path: string) => string; readonly to: string },
-): Promise<void> {
-  return forEachFile(changes, async ({ path, after }) => {
-    if (after === null) return;
-    await makeRoomFor(join(to, path));
-    await copyEntry({ from: from(path), to: join(to, path) });
-  });
+function writtenBy(changes: readonly FileChange[]): readonly string[] {
+  return changes.filter(({ after }) => after !== null).map(({ path }) => path);
+}
+
+async function copyFile(way: { readonly from: string; readonly to: string }): Promise<void> {
+  await makeRoomFor(way.to);
+  await copyEntry(way);
 }

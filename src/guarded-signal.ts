@@ -2,10 +2,17 @@
  * The signal that a handler gets. Node ends the process when a listener at an AbortSignal throws, and it is we who abort this
  * one: what its listeners throw is complained of instead.
  */
-import { callUser, type Complain } from "../../mishaps.js";
+import { callUser, type Complain, surface } from "./mishaps.js";
 
 type Hear = (event: Event) => void;
 type Listener = Hear | { handleEvent: Hear };
+
+/** What its listeners throw becomes a warning of the process that names `owner`. */
+export function guardedController(owner: string): AbortController {
+  const controller = new AbortController();
+  guardSignal(controller.signal, (thrown) => surface(thrown, `an abort listener of ${owner} failed`));
+  return controller;
+}
 
 export function guardSignal(signal: AbortSignal, complain: Complain): void {
   const guarded = new WeakMap<Listener, Hear>();
