@@ -6,7 +6,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { withParts } from "../agreement/logging.js";
 import { child, connected, type Run, type Setting, several } from "../agreement/setting.js";
 import { heapBytes } from "../heap.js";
-import { INPUT } from "./loads.js";
+import { FLOWING, INPUT } from "./loads.js";
 
 async function root(setting: Setting, watched = (log: Log): Log => log): Promise<Node> {
   const transport = await connected(setting);
@@ -15,9 +15,16 @@ async function root(setting: Setting, watched = (log: Log): Log => log): Promise
   return node;
 }
 
+/** Tells what its CPU allows, if one measurement of `flowing` has passed since it was last asked. */
 export async function host(setting: Setting): Promise<Run> {
   await root(setting);
-  return async () => [];
+  let before = process.cpuUsage();
+  return async () => {
+    const { user, system } = process.cpuUsage(before);
+    before = process.cpuUsage();
+    const value = (1e6 * (setting.operations ?? FLOWING)) / (user + system);
+    return [{ case: "tasks per CPU-second of the root", unit: "1/s", value }];
+  };
 }
 
 export async function backlog(setting: Setting): Promise<Run> {

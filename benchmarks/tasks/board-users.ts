@@ -2,7 +2,7 @@
 import { type ClaimedTask, type RunningTask, type Tasks, tasks, type TaskWorker } from "fractal-tree/services";
 import { setTimeout as sleep } from "node:timers/promises";
 import { child, connected, repeated, type Run, type Setting, several } from "../agreement/setting.js";
-import { contend, CONTENDERS, Flow, INPUT, latencies, WORKERS } from "./loads.js";
+import { contend, CONTENDERS, Flow, FLOWING, INPUT, latencies, WORKERS } from "./loads.js";
 
 /** Of a node with a connection of its own. */
 async function boardOf(id: string, setting: Setting): Promise<Tasks> {
@@ -40,7 +40,7 @@ export async function flowing(setting: Setting): Promise<Run> {
   await several(WORKERS, () => crew.work({ flow: () => 1 }));
   const create = async (): Promise<void> =>
     void (await creator.create({ type: "flow", input: INPUT })).result.then(flow.completed);
-  return () => flow.measure(setting.operations ?? 12_000, (count) => several(count, create));
+  return () => flow.measure(setting.operations ?? FLOWING, (count) => several(count, create));
 }
 
 export async function contending(setting: Setting): Promise<Run> {
@@ -88,12 +88,16 @@ export async function telling(setting: Setting): Promise<Run> {
 /** From the first creation to the last result, beside the same waits in sixteen plain loops. */
 export async function working(setting: Setting): Promise<Run> {
   const [boss, crew] = [await boardOf("planner", setting), await boardOf("sleepers", setting)];
-  const rounds = Math.ceil((setting.operations ?? 800) / 16);
+  const rounds = Math.ceil((setting.operations ?? 1_600) / 16);
   await several(16, () => crew.work({ nap }));
+  await several(16, () => crew.work({ prefetched: nap }, { prefetch: 2 }));
   return async () => {
     const plainMs = await timed(() => several(16, () => repeated(rounds, nap)));
-    const boardMs = await timed(() => several(16 * rounds, async () => (await boss.create({ type: "nap" })).result));
-    return [{ case: "10 ms tasks on 16 workers, overhead", unit: "%", value: 100 * (boardMs / plainMs - 1) }];
+    const overhead = async (type: string, label: string) => {
+      const boardMs = await timed(() => several(16 * rounds, async () => (await boss.create({ type })).result));
+      return { case: `10 ms tasks on 16 workers, ${label}`, unit: "%", value: 100 * (boardMs / plainMs - 1) };
+    };
+    return [await overhead("nap", "overhead"), await overhead("prefetched", "prefetch 2, overhead")];
   };
 }
 

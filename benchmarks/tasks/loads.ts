@@ -4,6 +4,8 @@ import { quantile } from "../rows.js";
 
 export const WORKERS = 100;
 export const CONTENDERS = 8;
+/** Tasks of one measurement of the board's rate. */
+export const FLOWING = 12_000;
 export const INPUT = { sku: "A1", count: 3 };
 
 /** Tasks that are created together, and how many may be open before the next ones are. */

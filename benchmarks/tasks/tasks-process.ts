@@ -1,15 +1,17 @@
 /** A process of the benchmark `tasks`. */
-import { answering, records, requests } from "../agreement/logging.js";
+import { answering, requests } from "../agreement/logging.js";
 import type { Setting } from "../agreement/setting.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { backlog, host } from "./board-host.js";
 import { claiming, contending, flowing, telling, working } from "./board-users.js";
+import { recorded, recording } from "./floor.js";
 import { bullMq, kvClaiming } from "./rivals.js";
 
 const ROLES = {
   answering,
   requests,
-  records,
+  recording,
+  recorded,
   host,
   backlog,
   claiming,

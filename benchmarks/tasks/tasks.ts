@@ -7,6 +7,7 @@ import { installPeers } from "../peers/moleculer.js";
 import type { Role } from "./tasks-process.js";
 
 const REQUEST = "request()";
+const FLOOR = "request() that waits for a record";
 const CLAIM = "claim among 100 workers";
 const CROWD = "claim among 10,000 workers";
 const BOARD = "board";
@@ -15,7 +16,7 @@ const KV = "compare-and-set on JetStream KV";
 
 const SUBJECTS: readonly (readonly [variant: string, role: Role, tree: string])[] = [
   [REQUEST, "requests", "none"],
-  ["one record of JetStream", "records", "records"],
+  [FLOOR, "recorded", "none"],
   [CLAIM, "claiming", "few"],
   [CROWD, "claiming", "many"],
   [BOARD, "flowing", "work"],
@@ -32,15 +33,15 @@ const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 export const tasks: Bench = {
   name: "tasks",
   question: "How fast does the board hand out work, and what does it take?",
-  runs: 5,
+  runs: 3,
   isLong: true,
   warmUps: 2,
   baseline: REQUEST,
   comparedWith: { [CROWD]: CLAIM },
   goals: {
-    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 2.2 },
-    [`${CLAIM}, 1 in flight, p99`]: atMost(5_000),
-    [`${CLAIM}, 100 in flight, p99`]: atMost(5_000),
+    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 2.2, floor: `${FLOOR}, 1 in flight, p50` },
+    [`${CLAIM}, 1 in flight, p99`]: { ...atMost(5_000), floor: `${FLOOR}, 1 in flight, p99` },
+    [`${CLAIM}, 100 in flight, p99`]: { ...atMost(5_000), floor: `${FLOOR}, 100 in flight, p99` },
     [`${CROWD}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.3 },
     [`${BOARD}, create + claim + complete, rate`]: [
       { of: "value", is: ">=", limit: 20_000 },
@@ -52,12 +53,15 @@ export const tasks: Bench = {
     [`${BOARD}, push to handler, p95`]: atMost(3_000),
     [`${BOARD}, blocker to orchestrator, p95`]: atMost(3_000),
     [`${BOARD}, 10 ms tasks on 16 workers, overhead`]: atMost(8),
+    [`${BOARD}, 10 ms tasks on 16 workers, prefetch 2, overhead`]: atMost(8),
     [`${BOARD}, 100,000 waiting, memory`]: atMost(100),
     [`${BOARD}, 100,000 waiting, longest turn of a snapshot`]: atMost(20),
   },
   chart: ["create + claim + complete, rate", "8 contend, rate"],
   notes: [
-    "A claim is a request to the root and a record of JetStream, one after the other: the sum of those two rows is its floor.",
+    "A claim is a request to the root and a record of JetStream, one after the other: `request() that waits for a record` does that and nothing else. It bounds claims, pushes and blockers, and with 8 in flight the 8 that contend.",
+    "One thread decides everything, so `tasks per CPU-second of the root` is about the most that more cores would give. Here root, server, creator and workers share the machine.",
+    "Without `prefetch` a slot is idle from the end of a task until the board's answer brings the next: an overhead of 8 % leaves 0.8 ms for that round trip.",
     "The workers of a row share one node and have one slot each; the 8 that contend have a node and a connection each. The board has its default options, with the trail.",
     "BullMQ has one worker with a concurrency of 100, gets its jobs by `addBulk`, and keeps 10,000 completed ones, as the board does. Its creator is told no results; the board's is. Redis writes nothing to disk; JetStream writes to a file.",
     "`memory` is what heap and buffers of the root's process have gained after a collection; it is measured once.",
@@ -78,10 +82,24 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
     await program.message();
     return async () => (await program.ask({})) as readonly Reading[];
   };
-  await Promise.all([begin("answering", "none"), ...["few", "many", "work"].map((tree) => begin("host", tree))]);
+  const [rootCpu] = await Promise.all([
+    begin("host", "work"),
+    begin("host", "few"),
+    begin("host", "many"),
+    begin("answering", "none"),
+    begin("recording", "records"),
+  ]);
+  const subject = async (role: Role, tree: string): Promise<Subject["measure"]> => {
+    const run = await begin(role, tree);
+    if (role !== "flowing") return run;
+    return async () => {
+      await rootCpu();
+      return [...(await run()), ...(await rootCpu())];
+    };
+  };
   const wanted = SUBJECTS.filter(([variant]) => peers || variant !== BULL);
   await measure(
-    await Promise.all(wanted.map(async ([variant, role, tree]) => ({ variant, measure: await begin(role, tree) }))),
+    await Promise.all(wanted.map(async ([variant, role, tree]) => ({ variant, measure: await subject(role, tree) }))),
   );
 }
 

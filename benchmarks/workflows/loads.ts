@@ -1,6 +1,7 @@
 /** Single updates, one very wide run, and very many runs. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Store } from "fractal-tree/services";
 import { resultOf, sequential, type Workflows } from "fractal-tree/workflows";
 import { Client } from "pg";
 import type { Reading } from "../bench.js";
@@ -38,6 +39,18 @@ export async function bareUpdates(connectionString: string): Promise<readonly Re
   return percentiles("bare select and update", times);
 }
 
+/** What the store does for steps in a row, without workflows: a compared put of a run's key for each, 50 in a transaction. */
+export async function barePuts(store: Store): Promise<Reading> {
+  const [value, rounds] = [new Uint8Array(3_000), 100];
+  const lane = async (name: string): Promise<void> => {
+    const success = stepsOf(name, 50).map(({ id }) => ({ type: "put", key: id, value }) as const);
+    const compare = success.map(({ key }) => ({ key: `turn/${key}`, exists: false }));
+    for (let round = 0; round < rounds; round++) await store.transaction({ compare, success });
+  };
+  const tookMs = await timed(() => Promise.all([lane("left"), lane("right")]));
+  return { case: "bare puts of 3 KB", unit: "1/s", value: (100 * rounds * 1_000) / tookMs };
+}
+
 function percentiles(name: string, times: readonly number[]): readonly Reading[] {
   return [50, 95].map((percent) => ({
     case: `${name}, p${percent}`,
@@ -53,14 +66,15 @@ export async function fanOut(flows: Workflows): Promise<readonly Reading[]> {
   flows.register("join", ({ input }) => assert.equal((input as unknown[]).length, WIDTH));
   const steps = [{ id: "split" }, { id: "a", map: { over: resultOf("split") } }, { id: "join", input: resultOf("a") }];
   const wide = (maxParallel: number) => timed(() => flows.run(steps, { maxParallel }));
-  const [alone, beside] = [await smallRunsDuring(flows, sleep(400)), await smallRunsDuring(flows, wide(100))];
-  return [
-    { case: "1 → 9,999 → 1", unit: "ms", value: await wide(100) },
-    { case: "1 → 9,999 → 1, maxParallel 10", unit: "ms", value: await wide(10) },
-    { case: "other runs' p50 alone", unit: "ms", value: median(alone) },
-    { case: "other runs' p50 meanwhile", unit: "×", value: median(beside) / median(alone) },
-    { case: "other runs' longest meanwhile", unit: "ms", value: Math.max(...beside) },
-  ];
+  const measure = async (maxParallel: number, label: string): Promise<readonly Reading[]> => {
+    const [alone, beside] = [await smallRunsDuring(flows, sleep(400)), await smallRunsDuring(flows, wide(maxParallel))];
+    return [
+      { case: `1 → 9,999 → 1${label}`, unit: "ms", value: await wide(maxParallel) },
+      { case: `other runs' p50 meanwhile${label}`, unit: "×", value: median(beside) / median(alone) },
+      { case: `other runs' longest meanwhile${label}`, unit: "ms", value: Math.max(...beside) },
+    ];
+  };
+  return [...(await measure(100, ", maxParallel 100")), ...(await measure(16, ""))];
 }
 
 async function smallRunsDuring(flows: Workflows, work: Promise<unknown>): Promise<readonly number[]> {

@@ -1,11 +1,11 @@
 /** One contestant: it warms up, and is measured whenever it is asked. */
 import { createNode, memoryLog, memoryTransport } from "fractal-tree";
-import { hosting } from "fractal-tree/services";
+import { hosting, stores } from "fractal-tree/services";
 import { postgresState, sequential, workflows } from "fractal-tree/workflows";
 import type { Reading } from "../bench.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
-import { bareUpdates, crowd, fanOut, updates } from "./loads.js";
+import { barePuts, bareUpdates, crowd, fanOut, updates } from "./loads.js";
 import { makespans } from "./makespan.js";
 
 const { variant, connectionString, operations } = programInput() as {
@@ -47,11 +47,11 @@ async function ours(): Promise<() => Promise<readonly Reading[]>> {
     Object.values(SHAPES).map((stages) => [stages, sequential(...stages)]),
   );
   const run: RunStages = (stages) => flows.run(steps.get(stages) ?? []);
-  await rates(run, 3 * IN_FLIGHT);
+  await rates(run, operations ?? 1_000);
   return async () => {
     const readings = [...(await rates(run, operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
     return variant === "store"
-      ? readings
+      ? [...readings, await barePuts(stores(node))]
       : [...readings, ...(await bareUpdates(connectionString)), ...(await crowd(flows)), ...(await makespans(flows))];
   };
 }

@@ -23,7 +23,7 @@ export const workflows: Bench = {
     "PostgreSQL, diamonds": ON_POSTGRES,
     "PostgreSQL, chains": ON_POSTGRES,
     "store, diamonds": atLeast(20_000),
-    "store, chains": atLeast(20_000),
+    "store, chains": { ...atLeast(20_000), floor: "store, bare puts of 3 KB" },
     "PostgreSQL, state update, p95": { ...atMost(5), floor: "PostgreSQL, bare select and update, p95" },
     "PostgreSQL, 1 → 9,999 → 1": atMost(1_500),
     "PostgreSQL, other runs' p50 meanwhile": atMost(2),
@@ -36,7 +36,7 @@ export const workflows: Bench = {
   notes: [
     "Runs have ten steps that do nothing, as 1 → 8 → 1 or in a row; 100 are in flight, and their creation counts. PostgreSQL has its default settings, fsync included.",
     "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",
-    "The fan-out is a mapped step with maxParallel 100 unless the row says otherwise; the other runs have three steps in a row, at the same orchestrator.",
+    "The fan-out is a mapped step with maxParallel 16 unless the row says otherwise: wider ends sooner, and holds the event loop longer at a time; the other runs have three steps in a row, at the same orchestrator.",
     "The DAGs are the imports among this package's sources and the dependencies in its lock file. Steps sleep, 10 at a time; the makespan is divided by max(longest path, work / 10) of the times that they really took, which no schedule can beat.",
   ],
   stage,

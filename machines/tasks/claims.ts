@@ -82,6 +82,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     type: task.type,
     attempt,
     input: isLarge ? undefined : input,
+    cost: cost === 1 ? undefined : cost,
     isLarge: isLarge || undefined,
     isOffer: isOffer || undefined,
     ...(meta !== null && { meta }),

@@ -64,6 +64,8 @@ export interface WorkerWish {
   readonly types: readonly string[];
   readonly capabilities: Capabilities;
   readonly slots: number;
+  /** Slots that it is given tasks for beyond its own: these wait at the worker. */
+  readonly prefetch?: number | undefined;
   /** It is given tasks only as often as it asks. */
   readonly isPulling: boolean;
   readonly metadata?: unknown;
@@ -146,6 +148,8 @@ export interface Assignment {
   readonly meta?: TaskMeta;
   /** How long the task has waited for this attempt since it was due, milliseconds; only for a worker that measures. */
   readonly queuedMs?: number;
+  /** Unless it is 1. */
+  readonly cost?: number | undefined;
   /** The input is to be read. */
   readonly isLarge?: true | undefined;
   /** The handler is not to begin before `task.begin` is answered. */

@@ -65,7 +65,9 @@ export class Host {
       get isOpen() {
         return isOpen();
       },
-      call: node.call.bind(node),
+      // An idempotent call to its own node would hold up that node's stop, waiting for a successor.
+      call: (path, operation, telling, options) =>
+        node.call(path, operation, telling, path === node.path ? { ...options, idempotent: false } : options),
     });
     this.#pushes = new StorePushes(this.#messenger, port.store);
     this.#alarms = new MachineAlarms({

@@ -21,6 +21,7 @@ interface CallOptions {
   readonly timeoutMs: number;
   readonly idempotent: boolean;
   readonly onOverload: "wait";
+  readonly signal?: AbortSignal;
 }
 
 export interface SizedPush extends Push {
@@ -34,6 +35,8 @@ interface Recipient {
   notices: Told[];
   pushes: SizedPush[];
   isBusy: boolean;
+  /** Aborts with its lease: a call that waits for a successor of its node would hold up the stop of the host. */
+  readonly gone: AbortController;
 }
 
 const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
@@ -59,10 +62,11 @@ export class Messenger {
   /** Nobody can call a node whose path is not known. */
   add(lease: string, path: string | null): void {
     if (path === null || this.#recipients.has(lease)) return;
-    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false });
+    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false, gone: new AbortController() });
   }
 
   delete(lease: string): void {
+    this.#recipients.get(lease)?.gone.abort();
     this.#recipients.delete(lease);
   }
 
@@ -106,7 +110,7 @@ export class Messenger {
     const sized = takePushes(recipient);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
-    const answer = await this.#port.call(path, clientContract.tell, telling, CALL).catch(codeOf);
+    const answer = await this.#port.call(path, clientContract.tell, telling, { ...CALL, signal: recipient.gone.signal }).catch(codeOf);
     if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
     else if (!UNSENDABLE.has(answer)) recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
     return answer === true;

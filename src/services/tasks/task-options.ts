@@ -20,6 +20,11 @@ export interface WorkOptions {
   readonly capabilities?: Capabilities | readonly string[];
   /** How much it does at a time. @default 1 */
   readonly slots?: number;
+  /**
+   * For short tasks: so many slots' worth wait at the worker, and begin without a round trip to the board. There they count as running: `runMs` passes,
+   * and neither an idle worker nor a more urgent task takes their place. @default 0
+   */
+  readonly prefetch?: number;
   /** What it takes by hand, if it has no handlers. @default none */
   readonly types?: readonly string[];
   /** For people: seen by `workers`. */
@@ -102,7 +107,7 @@ export function toWish(options: TaskOptions): TaskWish {
 
 /** @throws InvalidOptionError */
 export function toWorkerWish(handlers: object, options: WorkOptions, freeId: string): WorkerWish {
-  known("options", record("options", options), ["id", "capabilities", "slots", "types", "metadata"]);
+  known("options", record("options", options), ["id", "capabilities", "slots", "prefetch", "types", "metadata"]);
   for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
   const handled = Object.keys(handlers);
   const types = few("types", list("types", options.types ?? handled));
@@ -111,12 +116,16 @@ export function toWorkerWish(handlers: object, options: WorkOptions, freeId: str
     throw new InvalidOptionError("handlers", handlers, "at least one, or `types` to take by hand");
   if (!isPulling && options.types !== undefined)
     throw new InvalidOptionError("types", types, "for workers without handlers");
+  const { prefetch = 0 } = options;
+  if (!Number.isSafeInteger(prefetch) || prefetch < 0 || (isPulling && prefetch > 0))
+    throw new InvalidOptionError("prefetch", prefetch, "an integer >= 0, and 0 for a worker without handlers");
   return {
     worker: taskName("id", options.id ?? freeId),
     types: types.map((type) => taskName("type", type)),
     isPulling,
     capabilities: toCapabilities(options.capabilities ?? {}),
     slots: positiveInteger("slots", options.slots ?? 1),
+    prefetch: prefetch === 0 ? undefined : prefetch,
     metadata: packValue("metadata", options.metadata),
   };
 }

@@ -18,6 +18,7 @@ import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
 import { taskName, toCapabilities } from "./task-options.js";
+import { WorkerSlots } from "./worker-slots.js";
 
 /** Runs one attempt: what it returns is the result, what it throws fails the attempt. */
 export type TaskHandler = { run(task: RunningTask): unknown }["run"];
@@ -63,6 +64,8 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   readonly #crew: Crew;
   readonly #handlers: Readonly<Record<string, TaskHandler>>;
   readonly #waiters = new Set<Waiter>();
+  /** Only if it prefetches: otherwise the board sends no more than it may run. */
+  readonly #slots: WorkerSlots | null;
   #wish: WorkerWish;
   /** Under which it is registered. */
   #line: BoardLine | null = null;
@@ -77,6 +80,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     this.#crew = crew;
     this.#wish = crew.board.instruments === undefined ? wish : { ...wish, isMeasured: true };
     this.#handlers = handlers;
+    this.#slots = wish.prefetch === undefined ? null : new WorkerSlots(wish.slots);
   }
 
   /** @throws RequestRefusedError (`FOREIGN_WORKER`, `TOO_MANY_WORKERS`), NotHostedError, NodeEndedError */
@@ -144,7 +148,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
 
   assigned(line: BoardLine, assignment: Assignment): void {
     const claim = this.#open(line, assignment);
-    (this.#wish.isPulling ? this.#handOver(claim) : this.#run(claim)).catch(unlessOver);
+    (this.#wish.isPulling ? this.#handOver(claim) : this.#run(claim, assignment)).catch(unlessOver);
   }
 
   /** Of two processes at a path the older one ends soon. If this one is still there then, it was the newer. */
@@ -229,20 +233,29 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     waiter.resolve(claim);
   }
 
-  async #run(claim: Claim): Promise<void> {
+  async #run(claim: Claim, { cost = 1 }: Assignment): Promise<void> {
     const handler = this.#handlers[claim.type];
     // It was for the worker that had this id before.
-    if (handler === undefined) return claim.giveBack();
-    if (!(await claim.prepare())) return;
+    if (handler === undefined || cost > this.#wish.slots) return claim.giveBack();
+    if (this.#slots !== null) await this.#slots.take(cost);
+    if (!(await claim.prepare())) return this.#slots?.free(cost);
     let how = {};
     try {
-      const result: unknown = await claim.run(handler);
+      const result: unknown = await this.#handle(claim, handler, cost);
       // A result that cannot travel would be the same next time.
       how = { isFinal: true };
       await claim.complete(result);
     } catch (error) {
       // An attempt that ends with its node has not failed.
       await (claim.isAborted || !claim.isOpen ? claim.giveBack() : claim.fail(error, how));
+    }
+  }
+
+  async #handle(claim: Claim, handler: TaskHandler, cost: number): Promise<unknown> {
+    try {
+      return await claim.run(handler);
+    } finally {
+      this.#slots?.free(cost);
     }
   }
 

@@ -85,7 +85,9 @@ function compile(): ValidateFunction<HandoffMessage> {
 
 /** A bundler provides `require`, and follows only that. */
 function loadAjv(): unknown {
-return typeof require === "function" ? require("ajv/dist/2020.js") : createRequire(import.meta.url)("ajv/dist/2020.js");
+  return typeof require === "function"
+    ? require("ajv/dist/2020.js")
+    : createRequire(import.meta.url)("ajv/dist/2020.js");
 }
 
 function refusing(read: () => unknown): unknown {

@@ -197,3 +197,33 @@ test("a batch that is too large for the server's messages is sent in halves", as
   await world.end(narrow, a, b);
   await world.end(shop);
 });
+
+test("a worker that prefetches holds more than it runs, and never begins what was cancelled meanwhile", async () => {
+  const [{ world, a, b }, done, begun] = [await hostedTree(), gate(), [] as string[]];
+  const job = ({ id }: RunningTask) => (begun.push(id), done.opened);
+  await world.settle(tasks(a).work({ job }, { slots: 2, prefetch: 2 }));
+  const wishes = [{ id: "wide", cost: 2 }, { id: "cancelled" }, { id: "next" }, { id: "last" }];
+  await world.settle(Promise.all(wishes.map((wish) => tasks(b).create({ type: "job", ...wish }))));
+  expect(await world.settle(Promise.all([tasks(b).owner("next"), tasks(b).owner("last")]))).toEqual(["shop.a", null]);
+  await world.settle(tasks(b).cancel("cancelled"));
+  await world.run(10);
+  expect(begun).toEqual(["wide"]);
+  done.open();
+  await world.settle(tasks(b).result("last"));
+  expect(begun).toEqual(["wide", "next", "last"]);
+});
+
+test.for(["shop", "a"] as const)("a notice for %s, which was stopping, held up the root's stop for 5 s", async (id) => {
+  const { world, ...nodes } = await hostedTree();
+  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }));
+  await world.settle(tasks(nodes[id]).create({ type: "job" }));
+  const beforeMs = world.clock.now();
+  void tasks(nodes[id])
+    .create({ type: "job", id: "t" })
+    .catch(() => {});
+  void tasks(nodes[id])
+    .cancel("t")
+    .catch(() => {});
+  await world.settle(nodes[id].stop().then(() => nodes.shop.stop()));
+  expect(world.clock.now() - beforeMs).toBeLessThan(1_000);
+});

@@ -51,7 +51,10 @@ export class Jobs {
   async work(leaf: Leaf): Promise<void> {
     const { node } = leaf;
     await Promise.all([
-      tasks(node).work({ job: (task) => this.#handle(leaf, task) }, { slots: SLOTS, capabilities: { at: node.path } }),
+      tasks(node).work(
+        { job: (task) => this.#handle(leaf, task) },
+        { slots: SLOTS, prefetch: node.path === "shop.l1" ? 1 : 0, capabilities: { at: node.path } },
+      ),
       tasks(node).work({ help: () => "helped" }),
     ]);
   }

@@ -1,0 +1,26 @@
+/** The slots of a worker that prefetches: the board sends it more than it may run, and the rest waits here in order. */
+export class WorkerSlots {
+  readonly #waiting: { readonly cost: number; readonly begin: () => void }[] = [];
+  #free: number;
+
+  constructor(slots: number) {
+    this.#free = slots;
+  }
+
+  /** Resolves when so many are the caller's, who gives them back by `free`. */
+  take(cost: number): Promise<void> {
+    return new Promise((begin) => {
+      this.#waiting.push({ cost, begin });
+      this.free(0);
+    });
+  }
+
+  free(cost: number): void {
+    this.#free += cost;
+    for (let next = this.#waiting[0]; next !== undefined && next.cost <= this.#free; next = this.#waiting[0]) {
+      this.#free -= next.cost;
+      this.#waiting.shift();
+      next.begin();
+    }
+  }
+}
