@@ -226,7 +226,7 @@ it("steps whose last worker was gone were shown as running for ever", async () =
   await world.settle(workSteps(b, { work: forever }));
   const id = await flows.start([work("begun", { needs: [] }), work("queued", { needs: [] })]);
   await world.run(100);
-  await world.kill(b);
+  world.kill(b);
   await world.run(25_000);
   expect((await flows.get(id)).steps).toMatchObject({
     begun: { status: "unrunnable", failures: 0, interruptions: 1 },
@@ -248,7 +248,7 @@ it("a step that still waited for a worker began after its graceful cancellation"
 it("run and execute ignored their timeout while the tree had no root", async () => {
   const { flows, world, shop } = await orchestrated();
   const id = await flows.create(parallel("echo"));
-  await world.kill(shop);
+  world.kill(shop);
   await expect(flows.run(parallel("echo"), { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
   await expect(flows.execute(id, { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
 });

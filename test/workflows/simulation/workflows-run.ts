@@ -238,7 +238,8 @@ async function act(node: Node, context: StepContext<Script>): Promise<string> {
   const { input, attempt, skip, progress } = context;
   progress(attempt);
   await wait(node, input.ms);
-  if (attempt <= input.fails) throw new Error("as scripted");
+  // A stack is written with the step, and its paths would make a seed differ from machine to machine.
+  if (attempt <= input.fails) throw Object.assign(new Error("as scripted"), { stack: undefined });
   if (attempt > input.fails + 1) throw new Error("an attempt was counted that did not fail");
   return input.skips ? skip() : nameOf(context);
 }
