@@ -110,7 +110,9 @@ export class Messenger {
     const sized = takePushes(recipient);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
-    const answer = await this.#port.call(path, clientContract.tell, telling, { ...CALL, signal: recipient.gone.signal }).catch(codeOf);
+    const answer = await this.#port
+      .call(path, clientContract.tell, telling, { ...CALL, signal: recipient.gone.signal })
+      .catch(codeOf);
     if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
     else if (!UNSENDABLE.has(answer)) recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
     return answer === true;

@@ -11,7 +11,7 @@ import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
-import type { ServiceClient } from "../client/client.js";
+import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
@@ -49,6 +49,7 @@ export interface Tasks {
   work(handlers: Readonly<Record<string, TaskHandler>>, options?: WorkOptions): Promise<TaskWorker>;
   /**
    * Has something done by whichever worker can, and resolves once the board has it: from then on it is never lost.
+   * While the tree has no root it waits, as long as `wait` says; after a WaitTimeoutError the task may still be created, so repeat it with the same `id`.
    *
    * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`; by `ifUnrunnable` also `NO_HANDLER`, `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
    * @example
@@ -57,9 +58,9 @@ export interface Tasks {
    * console.log(await result);
    * ```
    */
-  create<Result = unknown>(options: TaskOptions): Promise<Task<Result>>;
+  create<Result = unknown>(options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
   /** As `create`, for one worker alone, who is to have room within `waitMs`, by default the host's `pushTimeoutMs`. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`) */
-  push<Result = unknown>(worker: string, options: TaskOptions): Promise<Task<Result>>;
+  push<Result = unknown>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
   /** Ends it, wherever it is; a handler that runs it hears it by its signal. Gives the state in which the task is then: it may have ended before. */
   cancel(id: string, reason?: string): Promise<TaskState>;
   /** Completes a task by hand, wherever it is. Gives the state in which it is then: it may have ended before. @throws RequestRefusedError (`TOO_LARGE`) */
@@ -122,6 +123,7 @@ export function tasks(node: Endpoint, options?: ServiceOptions): Tasks {
 }
 
 class TasksOfNode implements Tasks {
+  readonly #client: ServiceClient;
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
   readonly #crew: Crew;
@@ -129,6 +131,7 @@ class TasksOfNode implements Tasks {
   #created = 0;
 
   constructor(client: ServiceClient) {
+    this.#client = client;
     this.#board = new RemoteBoard(client, (line, notice) => this.#told(line, notice));
     this.#trail = new TaskTrail(this.#board);
     this.#followed = new FollowedTasks(this.#board);
@@ -141,12 +144,12 @@ class TasksOfNode implements Tasks {
     return worker;
   }
 
-  async create<Result>(options: TaskOptions): Promise<Task<Result>> {
-    return (await this.#create(toWish(options))) as Task<Result>;
+  async create<Result>(options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>> {
+    return (await this.#createWithin(toWish(options), wait)) as Task<Result>;
   }
 
-  async push<Result>(worker: string, options: TaskOptions): Promise<Task<Result>> {
-    return (await this.#create({ ...toWish(options), worker: taskName("worker", worker) })) as Task<Result>;
+  async push<Result>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>> {
+    return (await this.#createWithin({ ...toWish(options), worker: taskName("worker", worker) }, wait)) as Task<Result>;
   }
 
   async cancel(id: string, why = ""): Promise<TaskState> {
@@ -233,6 +236,12 @@ class TasksOfNode implements Tasks {
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
     else for (const each of notice.notices) this.#told(line, each);
+  }
+
+  #createWithin(wish: TaskWish, wait: HostWaitOptions | undefined): Promise<Task> {
+    if (wait === undefined) return this.#create(wish);
+    known("wait", record("wait", wait), WAIT_OPTIONS);
+    return this.#client.within(wait, () => this.#create(wish));
   }
 
   #create(wish: TaskWish): Promise<Task> {

@@ -99,3 +99,9 @@ test.for(ENGINES)("$name: a worker that has no task reports a blocker, and gets 
     { what: "blocker.resolved", worker: "shop.b" },
   ]);
 });
+
+test("create waits for a root only as long as it is told to", async () => {
+  const { world, shop, a } = await hostedTree();
+  world.kill(shop);
+  await expect(world.settle(tasks(a).create({ type: "x" }, { timeoutMs: 50 }))).rejects.toThrow("within 50 ms");
+});
