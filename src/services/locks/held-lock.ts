@@ -1,6 +1,7 @@
 /** What a holder has of his locks. */
 import type { LockGrant } from "../../../machines/locks/requests.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
+import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { proposeLock } from "./lock-wait.js";
@@ -103,7 +104,7 @@ export class GrantedLock implements HeldLock {
   }
 
   #follow(signal: AbortSignal): AbortController {
-    const lost = new AbortController();
+    const lost = guardedController("a lock");
     if (this.#release !== null) return lost;
     if (signal.aborted) lost.abort(signal.reason);
     else this.#forget.push(onAbort(signal, () => lost.abort(signal.reason)));

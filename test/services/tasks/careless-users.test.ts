@@ -57,7 +57,7 @@ test("an abort listener that threw ended the process", async () => {
   );
   await world.run(100);
   await world.end(a);
-  const owners = ["a leader", "a lease", "a term", "a workstream", "step touchy", "task t"];
+  const owners = ["a leader", "a lock", "a term", "a workstream", "step touchy", "task t"];
   expect(warnings.toSorted()).toEqual(owners.map((owner) => `an abort listener of ${owner} failed: oops`));
 });
 
