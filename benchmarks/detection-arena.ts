@@ -19,6 +19,8 @@ export interface Conditions {
   readonly stallsMs: readonly [number, number] | null;
   /** Whether the parent's does so as well. */
   readonly parentStalls: boolean;
+  /** @default "patient" */
+  readonly detection?: "patient" | "fast";
 }
 
 export interface ArenaOptions extends Conditions {
@@ -106,7 +108,11 @@ export class Arena {
   #newMember(name: string, path: string, ids: readonly string[]): Member {
     const host = this.#network.host(name);
     const { clock, random, transport } = host;
-    return { host, node: createNode({ path, clock, random, transport, children: ids.map((id) => ({ id })) }) };
+    const { detection = "patient" } = this.#options;
+    return {
+      host,
+      node: createNode({ path, detection, clock, random, transport, children: ids.map((id) => ({ id })) }),
+    };
   }
 
   /** A session that is opened anew was given up by one side: that is a death, too. */

@@ -22,7 +22,7 @@ export interface Trace {
 }
 
 export async function traceOf(conditions: Conditions, seed: number, kills: number): Promise<Trace> {
-  const options: ArenaOptions = { ...conditions, seed, children: CHILDREN, peers: true };
+  const options: ArenaOptions = { ...conditions, seed, children: CHILDREN, peers: conditions.detection !== "fast" };
   const quietMs = QUIET_MS * kills;
   const mistakes = await countMistakes(new Arena(options), quietMs);
   const latenciesMs = await killInTurn(new Arena(options), kills);

@@ -41,6 +41,16 @@ const LEVELS: readonly Level[] = [
   { loss: 0.2, stallMs: FORGIVEN_MS, parentStalls: true },
 ];
 
+const FAST = "fractal-tree, fast";
+const FAST_FORGIVEN_MS = 1_000;
+const FAST_LEVELS: readonly Level[] = [
+  {},
+  { stallMs: FAST_FORGIVEN_MS },
+  { loss: 0.2, stallMs: FAST_FORGIVEN_MS, parentStalls: true },
+  { loss: 0.05, delayMs: 300, stallMs: 2_000 },
+  { stallMs: 5_000 },
+];
+
 /** "loss 20 %, 1-5 ms, stalls 5 s" */
 function labelOf({ loss = 0, delayMs = 5, stallMs = 0, parentStalls }: Level): string {
   const stalls = stallMs === 0 ? "no stalls" : `stalls ${stallMs / 1_000} s`;
@@ -70,7 +80,10 @@ function goals(): Readonly<Record<string, Goal>> {
   const soon: Goal = { of: "value", is: "<=", limit: RECOVERED_MS };
   const forgiven = LEVELS.filter(({ stallMs = 0 }) => stallMs <= FORGIVEN_MS);
   const labels = forgiven.map((level) => `${OURS}, ${labelOf(level)}: false deaths`);
+  const forgivenFast = FAST_LEVELS.filter(({ stallMs = 0 }) => stallMs <= FAST_FORGIVEN_MS);
   return Object.fromEntries([
+    ...forgivenFast.map((level) => [`${FAST}, ${labelOf(level)}: false deaths`, none]),
+    [`${FAST}, ${labelOf({})}: kill to dead, p99`, { of: "value", is: "<=", limit: 3_000 }],
     ...[...labels, "proof, false deaths"].map((label) => [label, none]),
     ...OWNED.map((kind) => [`${kind}, kill to SYNCHRONIZED, less its start, p99`, soon]),
   ]);
@@ -84,6 +97,7 @@ async function stage({ operations }: BenchOptions, measure: Measure): Promise<vo
   await using server = await startNatsServer();
   await measure([
     ...LEVELS.flatMap((level) => toSubjects(level, kills)),
+    ...FAST_LEVELS.map((level) => toFastSubject(level, kills)),
     { variant: "proof", measure: proof },
     ...recoverySubjects(server.url, operations ?? RECOVERIES),
   ]);
@@ -98,4 +112,13 @@ function toSubjects(level: Level, kills: number): readonly Subject[] {
     return toReadings(trace, detector, labelOf(level));
   };
   return [OURS, FIXED, MOLECULER, PEKKO].map((variant) => ({ variant, measure: measure(variant) }));
+}
+
+function toFastSubject(level: Level, kills: number): Subject {
+  let seed = 0;
+  const conditions: Conditions = { ...conditionsOf(level), detection: "fast" };
+  return {
+    variant: FAST,
+    measure: async () => toReadings(await traceOf(conditions, ++seed, kills), OURS, labelOf(level)),
+  };
 }

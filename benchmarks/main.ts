@@ -16,6 +16,7 @@ import { heartbeats } from "./heartbeats.js";
 import { nodes } from "./nodes.js";
 import { overhead } from "./overhead.js";
 import { overload } from "./overload.js";
+import { pools } from "./pools/pools.js";
 import { recovery } from "./recovery.js";
 import { readResults, type Result, saveResult, writeReport } from "./results.js";
 import { missing, toRows } from "./rows.js";
@@ -39,6 +40,7 @@ const BENCHES: readonly Bench[] = [
   nodes,
   overhead,
   overload,
+  pools,
   recovery,
   services,
   soak,

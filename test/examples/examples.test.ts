@@ -23,6 +23,7 @@ const TESTED = [
   "pipeline",
   "quick-start",
   "repository-review",
+  "rolling-deploy",
   "service",
   "simulated-tree",
   "stock",
@@ -111,6 +112,15 @@ describe.each([[[]], [["--processes"]]])("workstreams %j", (flags: readonly stri
     expect(output).toContain("## security\n2 findings in 2 files\n- a.js:1: code is made from text\n- lib/b.py:2:");
     expect(output).toContain("## maintainability\n1 findings in 2 files");
     expect(output.includes("security went on elsewhere")).toBe(flags.length > 0);
+  });
+});
+
+describe("the shop", () => {
+  it("is deployed anew under load, and every order is answered", async () => {
+    await using server = await startNatsServer();
+    expect(await run("rolling-deploy", { NATS_URL: server.url })).toMatch(
+      /^\d+ × A1 packed by v1\n\d+ × A1 packed by v2\n$/,
+    );
   });
 });
 

@@ -1,0 +1,90 @@
+/** This version beside earlier ones, from their tarballs in test/versions, over a real server. */
+import { execFile } from "node:child_process";
+import { mkdir, mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from "vitest";
+import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
+import { connectNats } from "../../src/nats.js";
+import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
+
+const present = { createNode, connectNats };
+type Version = typeof present;
+
+const UNHURRIED = {
+  failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS },
+  commandTimeoutMs: PATIENCE_MS,
+  shutdownTimeoutMs: PATIENCE_MS,
+};
+
+let server: NatsServer;
+const ends: (() => Promise<void>)[] = [];
+beforeAll(async () => void (server = await startNatsServer()));
+afterAll(() => server.stop());
+afterEach(async () => {
+  for (const end of ends.splice(0)) await end();
+});
+
+/** Below this package, whose dependencies it then finds. */
+async function unpack(name: string): Promise<Version> {
+  const folder = join(await mkdtemp(join(inject("programs"), name)), "node_modules");
+  await mkdir(folder);
+  await promisify(execFile)("tar", [
+    "-xzf",
+    fileURLToPath(new URL(`../versions/${name}.tgz`, import.meta.url)),
+    "-C",
+    folder,
+  ]);
+  return (await import(join(folder, "package/index.js"))) as Version;
+}
+
+async function start(version: Version, options: Omit<NodeOptions, "transport">): Promise<Node> {
+  const transport = await version.connectNats({ servers: server.url, tree: "versions" });
+  const node = version.createNode({ ...UNHURRIED, ...options, transport });
+  ends.unshift(() => node.stop().then(() => transport.close()));
+  await node.start();
+  await node.until("SYNCHRONIZED");
+  return node;
+}
+
+describe.each(["previous", "protocol-1"])("beside %s.tgz", (name) => {
+  let earlier: Version;
+  beforeAll(async () => void (earlier = await unpack(name)));
+
+  it("a pool is updated and rolled back under load, and each call runs once", async () => {
+    const shop = await start(present, { path: "shop", children: [pool("orders")] });
+    const runs: number[] = [];
+    const calls = { made: 0, isOver: false };
+    const load = Array.from({ length: 4 }, async () => {
+      for (; !calls.isOver; calls.made++) await shop.command("orders", "work");
+    });
+    let old: Node | undefined;
+    for (const [n, version] of [earlier, present, earlier].entries()) {
+      const next = await start(version, { path: `shop.orders.m${n}`, commands: { work: async () => runs.push(n) } });
+      await expect.poll(() => runs.includes(n)).toBe(true);
+      await old?.stop();
+      old = next;
+    }
+    calls.isOver = true;
+    await Promise.all(load);
+    expect(runs).toHaveLength(calls.made);
+  });
+
+  it("keys, requests and the shutdown pass an earlier node above a pool", async () => {
+    const shop = await start(present, { path: "shop", requests: { quota: () => 7 } });
+    await start(earlier, { path: "shop.eu" });
+    await start(present, { path: "shop.eu.store", children: [pool("orders")] });
+    const member = await start(present, {
+      path: "shop.eu.store.orders.a",
+      commands: { headers: (_, { meta }) => meta },
+    });
+    expect(await member.request("quota")).toBe(7);
+    await expect
+      .poll(() => shop.command("eu.store.orders", "headers", null, { key: "k" }))
+      .toEqual({ "pool-key": "k" });
+    await shop.shutdownTree();
+    expect(await member.ended).toBe("shutdown");
+  });
+});
