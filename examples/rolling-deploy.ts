@@ -43,7 +43,7 @@ const gateway = await start("gateway");
 
 const answers = new Map<string, number>();
 async function order(): Promise<void> {
-  const answer = await (await fetch(`${gateway.url}/A1`, { method: "POST" })).text();
+  const answer = await (await fetch(`${gateway.url}/A1`, { method: "POST", headers: { connection: "close" } })).text();
   answers.set(answer, (answers.get(answer) ?? 0) + 1);
 }
 

@@ -31,7 +31,7 @@ export function pool(id: string, options: PoolOptions = {}): OwnedChildSpec {
     start: () =>
       Promise.reject(new InvalidOptionError("start", id, "left as pool() made it, not called by another starter")),
     within: (parent, link) => {
-      const balancer = new Balancer(parent.core, link.path, resolved);
+      const balancer = new Balancer(parent, link.path, resolved);
       link.pool = balancer;
       return { start: (context) => run(new PoolRuntime(parent, balancer), context) };
     },

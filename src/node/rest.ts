@@ -55,8 +55,14 @@ export class Rest {
     if (work.isRelayingCommands || !isOver()) this.#port.reporter.send(); // Q6
     return () => {
       this.#endCallsToAbsent();
-      return !work.isRelayingCommands && isOver();
+      return !work.isRelayingCommands && isOver() && !this.#hasPoolCalls;
     };
+  }
+
+  /** Pools end together, after the last call of any: members of one may call another. */
+  get #hasPoolCalls(): boolean {
+    for (const { pool } of this.#port.children.all()) if (pool !== null && pool.size > 0) return true;
+    return false;
   }
 
   /** Refuses requests, too. */

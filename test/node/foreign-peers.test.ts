@@ -72,6 +72,9 @@ describe("a foreign child", () => {
     await world.run(100);
     expect([raw.session, shop.child("raw")?.link]).toEqual(["", "absent"]);
     expect(shop.status.dropped).toMatchObject({ "protocol version": 1 });
+    expect(shop.health.why).toContain(
+      "it speaks protocol versions 3 to 9, and shop 1 to 2: update fractal-tree at shop",
+    );
     // One that also speaks ours is welcome.
     raw.announce(1, 9);
     await world.run(100);

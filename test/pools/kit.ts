@@ -13,7 +13,7 @@ import { logbook, World, type WorldNodeOptions } from "../node/kit.js";
 export const idOf = (path: string): string => path.split(".")[2] ?? "";
 
 export class Stage extends World {
-  readonly shop: Node;
+  shop: Node;
   readonly log = logbook();
   /** Ids of the members at which `work` began. */
   readonly runs: string[] = [];

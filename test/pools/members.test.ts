@@ -1,7 +1,8 @@
 /** Who belongs to a pool, and what becomes of the members when its parent changes. */
 import { describe, expect, it } from "vitest";
-import { memberPath, pool, poolAt } from "../../src/index.js";
+import { type CommandError, createClient, memberPath, memoryLog, pool, poolAt } from "../../src/index.js";
 import { natsPermissions } from "../../src/nats.js";
+import { hosting, locks } from "../../src/services.js";
 import { logbook } from "../node/kit.js";
 import { Stage } from "./kit.js";
 
@@ -40,6 +41,16 @@ it("a member that FAILED gets nothing until it has recovered, and answers what i
   expect(await stage.settle(begun)).toBe("a");
 });
 
+it("a member that was cut off and forgotten joins again", async () => {
+  const stage = new Stage();
+  const a = stage.processOf(await stage.join("a"));
+  a.disconnect();
+  await stage.run(11_000);
+  expect(await stage.states()).toEqual({});
+  a.reconnect();
+  expect(await stage.inTurn(1)).toEqual(["a"]);
+});
+
 describe("the parent", () => {
   it("finishes the pool's calls when it stops, and leaves the members to its successor", async () => {
     const stage = new Stage();
@@ -50,6 +61,49 @@ describe("the parent", () => {
     const next = stage.node({ path: "shop", children: [pool("orders")] });
     await next.start();
     expect(await stage.settle(next.command("orders", "work"), 500)).toBe("a");
+  });
+
+  // It ended one pool while the other still took calls that needed it.
+  it("finishes what leads from one pool to another when it stops under a client's load", async () => {
+    const stage = new Stage({}, { children: [pool("orders"), pool("prices")] });
+    const order = async (): Promise<unknown> => [
+      await a.call("shop.prices", "work", 50),
+      await a.call("shop.prices", "work", 50),
+    ];
+    const a = await stage.join("a", { commands: { order } });
+    await stage.up(stage.node({ path: "shop.prices.p", commands: stage.commands }));
+    const { transport, clock } = stage.process();
+    const client = createClient({ root: "shop", name: "gateway", transport, clock });
+    const calls: Promise<string>[] = [];
+    for (let n = 0; n < 30; n++) {
+      if (n === 10) void stage.shop.stop();
+      calls.push(
+        client.call("shop.orders", "order").then(
+          () => "completed",
+          ({ status }: CommandError) => status,
+        ),
+      );
+      await stage.run(17);
+    }
+    expect(stage.shop.health.live).toBe(false);
+    expect(new Set(await stage.all(...calls))).toEqual(new Set(["completed", "notStarted"]));
+  });
+
+  it("hosts locks for the members, and shows them in its tree", async () => {
+    const stage = new Stage();
+    stage.shop = stage.node({
+      path: "shop",
+      children: [pool("orders")],
+      ...hosting(memoryLog({ clock: stage.clock })),
+    });
+    await stage.settle(stage.shop.start());
+    const a = await stage.join("a");
+    const held = await stage.settle(locks(a).acquire("stock"));
+    const next = locks(await stage.join("b")).acquire("stock");
+    await stage.end(a);
+    expect((await stage.settle(next)).token).toBeGreaterThan(held.token);
+    const rows = await stage.settle(stage.shop.tree("shop"));
+    expect(rows.map(({ path }) => path)).toEqual(["shop", "shop.orders", "shop.orders.b"]);
   });
 
   it("ends the members when it shuts the tree down", async () => {

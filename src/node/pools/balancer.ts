@@ -5,6 +5,7 @@
  * PB1. A call goes to another member only if it has certainly not started.
  * PB2. One id runs once, whichever member is chosen: a duplicate joins the call, or gets its outcome while that is kept.
  * PB3. Calls that wait for a member are bounded, keep their order, and are answered by their deadline.
+ * PB4. While the parent stops, only calls are taken that work which has begun may need.
  */
 import {
   type CallSink,
@@ -18,15 +19,17 @@ import {
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { OutcomeCache } from "../../calls/outcome-cache.js";
 import { Registry } from "../../calls/registry.js";
+import { pathBelow, splitTarget } from "../../protocol/path.js";
 import { encodePayload } from "../../protocol/payload.js";
 import { Alarm, type AlarmPort } from "../../time/alarm.js";
 import type { Clock } from "../../time/clock.js";
+import type { Children } from "../children/children.js";
 import type { PoolEntrance } from "../children/pool-entrance.js";
 import type { NodeCore } from "../core/core.js";
 import type { ResolvedPoolOptions } from "../options/pool-options.js";
 import type { Member } from "./member.js";
-import type { Members } from "./members.js";
-import { Attempt, type AttemptPort, NOBODY, PoolCall } from "./pool-call.js";
+import type { Members, MembersPort } from "./members.js";
+import { Attempt, type AttemptPort, PoolCall } from "./pool-call.js";
 import { POOL_READY, POOL_STATUS, type PoolStatus } from "./pool-status.js";
 
 /** Refusals that say something of the member, not of the call. The last two are what an older version says during a deploy. */
@@ -39,6 +42,8 @@ const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
   "CONTRACT_MISMATCH",
 ]);
 
+const NOBODY: readonly Member[] = [];
+
 export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   /** Of the pool's node; null while none runs. */
   members: Members | null = null;
@@ -47,6 +52,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   readonly options: ResolvedPoolOptions;
   /** Of the pool's parent. */
   readonly #core: NodeCore;
+  readonly #children: Children;
   readonly #calls = new Registry<PoolCall>();
   /** Of those, what no member has, oldest first. */
   readonly #waiting = new Set<PoolCall>();
@@ -54,8 +60,9 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   readonly #alarm = new Alarm(this);
   #isPumping = false;
 
-  constructor(core: NodeCore, path: string, options: ResolvedPoolOptions) {
+  constructor({ core, children }: Pick<MembersPort, "core" | "children">, path: string, options: ResolvedPoolOptions) {
     this.#core = core;
+    this.#children = children;
     this.caller = core.path;
     this.path = path;
     this.options = options;
@@ -77,6 +84,9 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   submit(call: OutgoingCall): void {
     if (call.content.name === POOL_STATUS) return call.sink.settle(this.#status(), call.id);
     if (mayComeTwice(call) && this.#isKnown(call)) return; // PB2
+    if (this.#core.isLeaving && !this.#mayBeNeeded(call)) {
+      return call.sink.settle(refused("DRAINING", `${this.caller} is stopping`), call.id); // PB4
+    }
     const entry = new PoolCall(call);
     if (this.#waiting.size > 0) this.#pump();
     this.#calls.add(call.id, entry);
@@ -133,6 +143,13 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     return nextMs;
   }
 
+  /** It comes from the parent itself, or from a branch whose answer the parent waits for. */
+  #mayBeNeeded({ content: { origin } }: OutgoingCall): boolean {
+    const from = pathBelow(this.caller, origin?.caller ?? this.caller);
+    const link = from === null ? undefined : this.#children.get(splitTarget(from).childId);
+    return from === "" || (link !== undefined && link.pending + (link.pool?.size ?? 0) > 0);
+  }
+
   #isKnown(call: OutgoingCall): boolean {
     const entry = this.#calls.get(call.id);
     if (entry !== undefined) {
@@ -164,7 +181,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   #placeAgain(entry: PoolCall, member: Member, refusal: Outcome): void {
     // A link ends its calls before it tells that it has closed.
     if (member.link.isOpen && member.isReady) {
-      entry.refusers = [...entry.refusers, member];
+      (entry.refusers ??= new Set()).add(member);
       entry.refusal = refusal;
     } else this.members?.changed();
     if (!this.#place(entry)) this.#wait(entry);
@@ -182,7 +199,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     const stopping =
       isLeaving || isOver ? refused("UNAVAILABLE", `${path} is stopping, and ${this.#obstacle()}`) : null;
     if (call.content.name === POOL_READY) return this.readyCount >= this.options.membersMin ? this.#status() : stopping;
-    if (this.readyCount > 0) return this.members?.candidates(NOBODY).length === 0 ? null : refusal;
+    if (this.readyCount > 0) return this.members?.candidates(null).length === 0 ? null : refusal;
     return this.options.whenEmpty === "refuse" ? refused("NO_MEMBERS", this.#obstacle()) : stopping;
   }
 

@@ -54,11 +54,11 @@ export class Members {
   }
 
   /** Who may have a call that these members have refused. */
-  candidates(refusers: readonly Member[]): readonly Member[] {
+  candidates(refusers: ReadonlySet<Member> | null): readonly Member[] {
     const { ready } = this;
     const isOne = this.#options.serving === "one";
-    if (!isOne && refusers.length === 0) return this.#unspared;
-    return withoutSpared((isOne ? this.#serving() : ready).filter((member) => !refusers.includes(member)));
+    if (!isOne && refusers === null) return this.#unspared;
+    return withoutSpared((isOne ? this.#serving() : ready).filter((member) => refusers?.has(member) !== true));
   }
 
   /** Undefined while all candidates have as many calls as they may have. */
@@ -81,7 +81,7 @@ export class Members {
   }
 
   describe(): readonly PoolMember[] {
-    const serving = new Set(this.candidates([]));
+    const serving = new Set(this.candidates(null));
     return this.#all().map((member) => {
       const { id, path } = member.link;
       return { id, path, state: serving.has(member) ? "serving" : stateOfIdle(member), pending: member.load };

@@ -5,13 +5,11 @@ import type { OwnCalls } from "../core/own-calls.js";
 import type { Member } from "./member.js";
 import type { Members } from "./members.js";
 
-export const NOBODY: readonly Member[] = [];
-
 export class PoolCall extends CallEntry {
   /** Null while it waits in the pool. */
   attempt: Attempt | null = null;
   /** Members that are ready, and did not take it. */
-  refusers = NOBODY;
+  refusers: Set<Member> | null = null;
   /** What the last of them said. */
   refusal: Outcome | null = null;
   isCancelled = false;
