@@ -7,8 +7,8 @@ const transport = await connectNats({ servers: process.env.NATS_URL, tree: "acme
 const client = createClient({ root: "shop", name: "gateway", transport });
 const server = createServer((request, response) => {
   if (!server.listening) response.setHeader("connection", "close");
-  if (request.url === "/readyz") return void response.end();
-  client.call("shop.orders", "order", request.url.slice(1)).then(
+  if (request.url === "/readyz") return response.end();
+  return client.call("shop.orders", "order", request.url.slice(1)).then(
     (answer) => response.end(answer),
     (error) => response.writeHead(503).end(error.message),
   );

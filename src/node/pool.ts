@@ -19,7 +19,7 @@ import type { InnerStarter, NodeRuntime } from "./runtime.js";
  *
  * @example
  * ```ts
- * const transport = await connectNats({ tree: "prod" });
+ * const transport = await connectNats({ servers: "nats://localhost:4222", tree: "prod" });
  * const shop = createNode({ path: "shop", transport, children: [pool("orders", { membersMin: 2 })] });
  * const replica = createNode({ path: memberPath("shop.orders"), transport, commands }); // in any number of processes
  * ```

@@ -10,7 +10,7 @@ import {
 } from "../../src/index.js";
 import { logbook, World, type WorldNodeOptions } from "../node/kit.js";
 
-export const idOf = (path: string): string => path.split(".")[2] ?? "";
+const idOf = (path: string): string => path.split(".")[2] ?? "";
 
 export class Stage extends World {
   shop: Node;

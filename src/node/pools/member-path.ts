@@ -13,7 +13,7 @@ const HOST_LENGTH_MAX = 40;
  *
  * @example
  * ```ts
- * const transport = await connectNats({ tree: "prod" });
+ * const transport = await connectNats({ servers: "nats://localhost:4222", tree: "prod" });
  * const member = createNode({ path: memberPath("shop.orders"), transport, commands }); // shop.orders.web-1-3fa85f64
  * ```
  */
