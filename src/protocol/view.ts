@@ -84,7 +84,7 @@ export function isProfile(value: unknown): value is Profile {
 
 function isEntry(value: unknown): boolean {
   if (!Array.isArray(value)) return false;
-  const [id, link, epoch, problem] = value as readonly unknown[];
+  const { 0: id, 1: link, 2: epoch, 3: problem } = value as readonly unknown[];
   for (let at = FIRST_NUMBER; at < ENTRY_LENGTH; at++) if (!isUint(value[at])) return false;
   return (
     isText(id) && !id.includes(".") && isId(link) && Object.hasOwn(linkTable, link) && isEpoch(epoch) && isText(problem)

@@ -145,6 +145,19 @@ describe("followTree", () => {
     expect(view.rows.size).toBe(4);
   });
 
+  test("is true after more children came and went than a parent remembers", async () => {
+    const { world, a, web } = await stage();
+    using view = await world.settle(web.followTree("shop"));
+    const ids = Array.from({ length: 1_100 }, (_, at) => `n${at}`);
+    for (const id of ids) await a.startChild({ id, remote: true });
+    await world.until(() => view.rows.size === 1_105);
+    for (const id of ids.slice(1)) a.deleteChild(id);
+    await world.until(() => view.rows.size === 6);
+    a.deleteChild("n0");
+    await world.run(3_000);
+    expect(paths(view.list())).toEqual(ALL);
+  });
+
   test("holds up nobody who stops, and ends with its owner", async () => {
     const { world, shop, a, x, web } = await stage();
     const [view] = await world.settle(Promise.all([web.followTree("shop"), x.followTree("shop")]));

@@ -52,6 +52,8 @@ class Census {
   readonly #undos: readonly (() => void)[];
   #id: string;
   #revision = 0;
+  /** Of what is noted, forgotten children. */
+  #removed = 0;
   #wantedAtMs = 0;
 
   constructor(node: CensusPort) {
@@ -122,12 +124,13 @@ class Census {
   #scan(nowMs: number): boolean {
     const before = this.#revision;
     let hasAsked = false;
-    this.#noteRemoved();
+    if (this.#removed > REMOVED_MAX) this.#beginAnew();
     this.#compare(ownEntry(this.#node));
     for (const link of this.#node.children.all()) {
       this.#compare(childEntry(this.#node, link, nowMs));
       hasAsked = this.#refresh(link, nowMs) || hasAsked;
     }
+    if (this.#noted.size - this.#removed > 1 + this.#node.children.size) this.#noteRemoved();
     for (const [release, untilMs] of this.#waiting) if (this.#revision > before || untilMs <= nowMs) release();
     return hasAsked;
   }
@@ -147,18 +150,22 @@ class Census {
   }
 
   #note(id: string, entry: ViewEntry | null): void {
+    this.#removed += Number(entry === null) - Number(this.#noted.get(id)?.entry === null);
     this.#noted.delete(id);
     this.#noted.set(id, { entry, revision: ++this.#revision });
   }
 
   #noteRemoved(): void {
-    const { children, core } = this.#node;
+    const { children } = this.#node;
     for (const { entry } of this.#noted.values()) {
       if (entry !== null && entry[0] !== "" && children.get(entry[0]) === undefined) this.#note(entry[0], null);
     }
-    if (this.#noted.size <= children.size + REMOVED_MAX) return;
+  }
+
+  #beginAnew(): void {
+    this.#removed = 0;
     this.#noted.clear();
-    this.#id = randomId(core.options.random, 12);
+    this.#id = randomId(this.#node.core.options.random, 12);
   }
 
   #page(cursor: ViewCursor): ViewPage {

@@ -6,8 +6,9 @@ import { reasonsOf } from "../heartbeat/reporter.js";
 import type { TreeChange, TreeRow } from "./tree-view.js";
 
 export function toRow(path: string, entry: ViewEntry, { version, serves }: Profile, unseen: string): TreeRow {
-  const [, link, epoch, problem, , , state, reasons, restarts, ...load] = entry;
-  const [running, queued, pending, handled, lagMs, localHealth, nodes, available] = load;
+  // By place: cold code runs an iterator for a list's pattern, ten thousand times.
+  const { 1: link, 2: epoch, 3: problem, 6: state, 7: reasons, 8: restarts, 9: running, 10: queued } = entry;
+  const { 11: pending, 12: handled, 13: lagMs, 14: localHealth, 15: nodes, 16: available } = entry;
   return {
     path,
     state: STATES[state] ?? "DISCONNECTED",
@@ -56,7 +57,10 @@ export class Rows {
 
   amend(path: string, part: Partial<TreeRow>): void {
     const row = this.byPath.get(path);
-    if (row !== undefined) this.set({ ...row, ...part });
+    if (row === undefined) return;
+    // Nobody has seen the rows of the first view yet.
+    if (this.#news === null) Object.assign(row, part);
+    else this.set({ ...row, ...part });
   }
 
   delete(path: string): void {
