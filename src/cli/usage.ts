@@ -17,8 +17,19 @@ type Values<T extends Options> = ReturnType<typeof parseArgs<Config<T>>>["values
 
 /** @throws UsageError */
 export function parseOptions<const T extends Options>(args: readonly string[], options: T, usage: string): Values<T> {
+  return explained(usage, () => parseArgs({ args: [...args], options, strict: true, allowPositionals: false }).values);
+}
+
+/** Flags, and the words between them. @throws UsageError */
+export function parseArguments<const T extends Options>(args: readonly string[], options: T, { usage, wordsMax }: { readonly usage: string; readonly wordsMax: number }): { readonly flags: Values<T>; readonly words: readonly string[] } {
+  const { values, positionals } = explained(usage, () => parseArgs({ args: [...args], options, strict: true, allowPositionals: true }));
+  if (positionals.length > wordsMax) throw new UsageError(`Unexpected argument '${positionals[wordsMax]}'`, usage);
+  return { flags: values, words: positionals };
+}
+
+function explained<Parsed>(usage: string, parse: () => Parsed): Parsed {
   try {
-    return parseArgs({ args: [...args], options, strict: true, allowPositionals: false }).values;
+    return parse();
   } catch (error) {
     // Only the first sentence says what is wrong; the rest is advice for programmers.
     const [message = ""] = (error instanceof Error ? error.message : String(error)).split(". ");

@@ -1,6 +1,6 @@
 /** Clients use a tree, and are no part of it. */
 import { describe, expect, test } from "vitest";
-import { clientName, createClient, createNode, type HandlerContext, type PassingCall } from "../../src/index.js";
+import { clientName, createClient, createNode, type HandlerContext, type PassingCall, pool } from "../../src/index.js";
 import { upSubject } from "../../src/protocol/subjects.js";
 import { said } from "../fuzz/speech.js";
 import { counter, forever, gate, record, states, World, type WorldNodeOptions } from "./kit.js";
@@ -27,6 +27,13 @@ describe("a client", () => {
     expect(await world.settle(Promise.all(taken))).toEqual(["shop", "shop.a", cli.path]);
     expect([web.path, "shop.a", "shop.a._clients.web.x", null].map(clientName)).toEqual(["web", null, null, null]);
     expect(shop.clients()[0]).toEqual({ path: web.path, name: "web", link: "alive", pending: 0 });
+  });
+
+  test("calls a pool, and sees its members", async () => {
+    const { world, web } = await stage({ children: [pool("orders")] });
+    await world.up(world.node({ path: "shop.orders.m1", commands: { who } }));
+    expect(await world.settle(web.call("shop.orders", "who", 0, { key: "k" }))).toBe(web.path);
+    expect(await world.settle(web.tree("shop.orders"))).toMatchObject([{ nodes: 2 }, { serves: ["who"] }]);
   });
 
   test("may call before there is a root, also in the root's own thread", async () => {
@@ -151,6 +158,27 @@ describe("faults", () => {
     await world.node({ path: "shop", commands: { work: () => "new" } }).start();
     expect(await world.failure(plain, 200)).toMatchObject({ status: "unknown" });
     expect(await world.settle(safe, 200)).toBe("new");
+  });
+
+  test("roots displace each other while they live: it is with the one that stays", async () => {
+    const { world, web } = await stage();
+    const roots = [];
+    for (let turn = 0; turn < 6; turn++) {
+      roots.push(world.node({ path: "shop", commands: { turn: () => turn } }));
+      await roots.at(-1)?.start();
+      await world.run(6_000);
+      expect(await world.settle(web.call("shop", "turn"))).toBe(roots.findLastIndex(({ status }) => status.nodes === 2 && status.available === 2));
+    }
+  });
+
+  // The root tells of a thousand senders and reasons; the late frames of as many clients left no room for anything else.
+  test("a thousand late frames do not keep the root from telling of a real fault", async () => {
+    const { world, shop } = await stage();
+    const drops = record(shop, "message.dropped");
+    for (let at = 0; at < 1_000; at++) world.broker.publish(`ft.local.ask.shop.web.i${at}`, said("old", "ack.frame"));
+    world.client({ treeId: "other" });
+    await world.run(10);
+    expect(drops.at(-1)?.reason).toBe("foreign tree");
   });
 
   test("the next root's epoch is lower", async () => {

@@ -120,7 +120,8 @@ describe("followTree", () => {
     a.serve(orders, { one: forever, two: forever });
     await world.until(() => view.rows.get("shop.a")?.serves.join() === "orders@2", "it serves", 2_000);
     void shop.tryCommand("a", orders.one, undefined);
-    await world.until(() => view.rows.get("shop.a")?.running === 1, "it works", 2_000);
+    await world.run(2_000);
+expect(view.rows.get("shop.a")).toMatchObject({ running: 1, pending: 1 });
   });
 
   test("shows a silent node's lag, and nothing below a dead one", async () => {

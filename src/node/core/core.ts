@@ -260,6 +260,8 @@ export class NodeCore {
   drop(sender: string, reason: string): void {
     this.#dropped ??= new Map();
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1); // N2
+    // Each client and each member of a pool is a new sender: what they bring about anyway leaves room for what is wrong.
+    if (ORDINARY_DROPS.has(reason) && (this.#logged?.size ?? 0) >= LOGGED_DROPS_MAX / 2) return;
     if (!this.#isNews(`${sender} ${reason}`)) return;
     const fields = { event: "message.dropped", path: this.path, sender, reason };
     if (ORDINARY_DROPS.has(reason)) this.log.debug(fields, "inbound message dropped");

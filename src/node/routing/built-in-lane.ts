@@ -21,7 +21,8 @@ import { toldBy } from "../handlers/told-failure.js";
 import type { Way } from "./way.js";
 
 export function isBuiltIn(name: string): boolean {
-  return name.startsWith("ft.node.");
+  // Asked for every command: one character settles nearly all.
+  return name.length > 2 && name[2] === "." && name.startsWith("ft.node.");
 }
 
 export interface BuiltInContext {

@@ -22,6 +22,8 @@ const SCAN_MS = 1_000;
 const SOON_MS = 50;
 /** It is kept so long without a question. */
 const KEPT_MS = 3_000;
+/** A question waits no longer, whatever it asks for. */
+const QUESTION_MAX_MS = 60_000;
 /** Forgotten children that are remembered; then all viewers read anew. */
 const REMOVED_MAX = 1_000;
 const PAGE_BYTES_MAX = 256 * 1024;
@@ -80,7 +82,7 @@ class Census {
     if (question.census !== this.#id) {
       if (this.#scan(nowMs)) await this.#wait(this.#scanSoon(), context.signal);
     } else if (question.revision >= this.#revision && question.waitMs > 0) {
-      await this.#wait(nowMs + question.waitMs, context.signal);
+      await this.#wait(nowMs + Math.min(question.waitMs, QUESTION_MAX_MS), context.signal);
     }
     return this.#page(question);
   }

@@ -1,0 +1,47 @@
+/** `fractal-tree call`: one call to any node. */
+import { text } from "node:stream/consumers";
+import type { ServedOperation } from "../../index.js";
+import { textOf } from "../../mishaps.js";
+import { parseArguments, UsageError } from "../usage.js";
+import { printLines, toJson } from "./text.js";
+import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
+
+const USAGE = "usage: fractal-tree call PATH [OPERATION [INPUT]] [--idempotent] [--key KEY] [--json]";
+const HELP = `Calls a node or a pool, and prints the result. Without an operation it lists what is served there.
+INPUT is JSON, or - to read that from stdin. Progress goes to stderr.
+
+  --idempotent         it may be sent again when it is lost
+  --key KEY            by which a pool chooses its member`;
+const OPTIONS = { ...VISIT_OPTIONS, idempotent: { type: "boolean" }, key: { type: "string" } } as const;
+
+export async function call(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 3 });
+  if (flags.help === true) return printHelp(USAGE, HELP);
+  const [path, name, given] = words;
+  const { idempotent = false, key, json = false } = flags;
+  if (path === undefined) throw new UsageError("PATH is missing", USAGE);
+  if (name === undefined) return visit({ flags, usage: USAGE, path }, (each) => printServed(each, { json }));
+  const input = inputOf(given === "-" ? await text(process.stdin) : given);
+  return visit({ flags, usage: USAGE, path }, async ({ client, within }) => {
+    const options = { ...within, idempotent, onProgress, ...(key !== undefined && { key }) };
+    console.log(toJson(await client.call(path, name, input, options), json ? 0 : 2));
+  });
+}
+
+function onProgress(progress: unknown): void {
+  console.error(toJson({ progress }));
+}
+
+async function printServed({ client, path, within }: Visit, { json }: { readonly json: boolean }): Promise<void> {
+  const served = await client.call<readonly ServedOperation[]>(path, "ft.describe", undefined, within);
+  if (json) console.log(toJson(served));
+  else printLines(served.map(({ command, input }) => (input === null ? command : `${command}  ${toJson(input)}`)));
+}
+
+function inputOf(json: string | undefined): unknown {
+  try {
+    return json === undefined ? undefined : JSON.parse(json);
+  } catch (error) {
+    throw new UsageError(`INPUT must be JSON, such as '{"sku":"A1"}' or '"text"': ${textOf(error)}`, USAGE);
+  }
+}

@@ -1,0 +1,171 @@
+/** The model of `top`: keys go in, frames come out. It knows no terminal. */
+import { textOf } from "../../mishaps.js";
+import { formatCount } from "../format.js";
+import { type Action, type Page, Place } from "./page.js";
+import type { Line, Size } from "./screen.js";
+import { printable } from "./text.js";
+
+export interface TopPort {
+  /** By the names that follow `:`. */
+  readonly pages: Readonly<Record<string, () => Page>>;
+  readonly allowsActions: boolean;
+  /** The next frame may differ. */
+  changed(): void;
+  quit(): void;
+}
+
+export const KEYS = [
+  ["j k ↓ ↑", "down, up"],
+  ["ctrl-f ctrl-b", "a page down, up"],
+  ["g G", "first, last"],
+  ["enter d", "into the selected item"],
+  ["e", "explain why it does not go on"],
+  ["esc", "clear the filter, or go back"],
+  ["/", "filter by a regular expression; /! for what does not match"],
+  [":", "go to a view by the first letters of its name"],
+  ["?", "these keys; those of actions stand in the last line"],
+  ["q :q ctrl-c", "quit"],
+] as const;
+
+const HELP: Page = {
+  title: "help",
+  head: ["KEY", "MEANING"],
+  ids: Object.keys(KEYS),
+  problem: "",
+  item: (id) => ({ cells: KEYS[Number(id)] ?? [] }),
+};
+
+const STEPS: Readonly<Record<string, number>> = { j: 1, down: 1, k: -1, up: -1, g: -Infinity, home: -Infinity, G: Infinity, end: Infinity };
+const PAGE_STEPS: Readonly<Record<string, number>> = { "ctrl-f": 1, pagedown: 1, "ctrl-b": -1, pageup: -1 };
+
+/** Lines that are no items: title, head, and the last one. */
+const FRAME_LINES = 3;
+
+export class Top {
+  readonly #port: TopPort;
+  /** Where Escape leads back to. */
+  #trail: Place[] = [];
+  #place: Place;
+  /** What is being typed, with its `:` or `/`. */
+  #typed = "";
+  /** What waits for a yes. It stays with the item that was selected when it was asked for. */
+  #asked: Action | null = null;
+  /** Until the next key. */
+  #notice: Line | null = null;
+  #height = 1;
+
+  constructor(port: TopPort, first: Page) {
+    this.#port = port;
+    this.#place = new Place(first);
+  }
+
+  async refresh(): Promise<void> {
+    await this.#place.page.refresh?.();
+    this.#port.changed();
+  }
+
+  /** A character, `ctrl-d`, or a name as readline has it: `return`, `escape`, `up`. */
+  press(key: string): void {
+    this.#notice = null;
+    if (key === "ctrl-c") this.#port.quit();
+    else if (this.#asked !== null) void this.#answer(this.#asked, key);
+    else if (this.#typed === "") this.#browse(key);
+    else this.#type(key);
+    this.#port.changed();
+  }
+
+  frame({ columns, rows }: Size): readonly Line[] {
+    this.#height = Math.max(1, rows - FRAME_LINES);
+    const table = this.#place.lines(this.#height);
+    const empty = Array.from({ length: this.#height + 1 - table.length }, (): Line => ({ text: "", tone: "plain" }));
+    const lines = [this.#title(), ...table, ...empty, this.#lastLine()].slice(0, rows);
+    return lines.map(({ text, tone }) => ({ text: printable(text.slice(0, columns)), tone }));
+  }
+
+  #title(): Line {
+    const { page, filter, ids } = this.#place;
+    const titles = [...this.#trail.slice(-2), this.#place].map((place) => place.page.title).join(" > ");
+    const parts = [`${titles} [${formatCount(ids.length)}]`, filter && `/${filter}`, page.problem];
+    return { text: parts.filter(Boolean).join("  "), tone: page.problem === "" ? "strong" : "bad" };
+  }
+
+  #lastLine(): Line {
+    if (this.#asked !== null) return { text: `${this.#asked.name}? y/n`, tone: "warning" };
+    if (this.#typed.startsWith(":")) return { text: `${this.#typed}_  ${this.#views(this.#typed).join(" ")}`, tone: "plain" };
+    if (this.#typed !== "") return { text: `${this.#typed}_`, tone: "plain" };
+    const actions = (this.#place.selected?.actions ?? []).map(({ key, name }) => `${key} ${name}`);
+    const hints = ["? help", ": views", "/ filter", ...(this.#port.allowsActions ? actions : ["read-only"])];
+    return this.#notice ?? { text: hints.join("  "), tone: "faint" };
+  }
+
+  #browse(key: string): void {
+    const step = STEPS[key] ?? (PAGE_STEPS[key] ?? 0) * this.#height;
+    if (step !== 0) this.#place.move(step);
+    else if (key === ":" || key === "/") this.#typed = key;
+    else if (key === "return" || key === "d") this.#enter(this.#place.selected?.open?.());
+    else if (key === "e") this.#enter(this.#place.selected?.explain?.());
+    else if (key === "?") this.#enter(HELP);
+    else if (key === "escape") this.#back();
+    else if (key === "q") this.#port.quit();
+    else this.#ask(key);
+  }
+
+  #type(key: string): void {
+    const typed = this.#typed;
+    if (key === "return" || key === "escape") this.#typed = "";
+    else if (key === "backspace") this.#typed = typed.slice(0, -1);
+    else if (key.length === 1) this.#typed += key;
+    if (typed.startsWith("/")) this.#place.filter = (key === "return" ? typed : this.#typed).slice(1);
+    else if (key === "return") this.#go(typed);
+  }
+
+  #views(typed: string): readonly string[] {
+    return [...Object.keys(this.#port.pages), "quit"].filter((name) => name.startsWith(typed.slice(1)));
+  }
+
+  #go(typed: string): void {
+    const [name] = this.#views(typed);
+    if (name === "quit") return this.#port.quit();
+    if (name === undefined) return this.#tell(`there is no view ${typed}; there are ${this.#views(":").join(", ")}`, "bad");
+    this.#enter(this.#port.pages[name]?.());
+    this.#trail = [];
+  }
+
+  #enter(page: Page | undefined): void {
+    if (page === undefined || page === this.#place.page) return;
+    this.#trail.push(this.#place);
+    this.#place = new Place(page);
+    void this.refresh();
+  }
+
+  #back(): void {
+    if (this.#place.filter === "") this.#place = this.#trail.pop() ?? this.#place;
+    else this.#place.filter = "";
+  }
+
+  #ask(key: string): void {
+    const { selected } = this.#place;
+    const action = selected?.actions?.find((each) => each.key === key);
+    if (selected === undefined || action === undefined) return;
+    if (this.#port.allowsActions) this.#asked = { ...action, name: `${action.name} ${selected.id}` };
+    else this.#tell(`read-only: start with --allow-actions to ${action.name}`, "warning");
+  }
+
+  async #answer(action: Action, key: string): Promise<void> {
+    this.#asked = null;
+    if (key !== "y") return;
+    this.#tell(`${action.name}: under way`, "plain");
+    try {
+      await action.run();
+      this.#tell(`${action.name}: done`, "plain");
+    } catch (error) {
+      this.#tell(`${action.name}: ${textOf(error)}`, "bad");
+    }
+    await this.refresh();
+  }
+
+  #tell(text: string, tone: Line["tone"]): void {
+    this.#notice = { text, tone };
+    this.#port.changed();
+  }
+}

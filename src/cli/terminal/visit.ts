@@ -1,0 +1,91 @@
+/** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
+import { type Client, CommandError, createClient, InvalidOptionError, InvalidPathError } from "../../index.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import { assertPath, rootOf } from "../../protocol/path.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, openTransport } from "../connection.js";
+import { interruptible } from "../interruption.js";
+import { UsageError } from "../usage.js";
+import { printable, toJson } from "./text.js";
+
+export const VISIT_OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  root: { type: "string" },
+  as: { type: "string" },
+  "tree-id": { type: "string" },
+  "timeout-ms": { type: "string" },
+  json: { type: "boolean" },
+  help: { type: "boolean", short: "h" },
+} as const;
+
+const VISIT_HELP = `  --json               JSON, one value on each line; a failure is { "error": … }
+  --timeout-ms N       how long to wait for the root, and for each answer. Default: 10000
+  --root ID            the root, where no path names it. Default: FRACTAL_TREE_ROOT, or the tree's name
+  --as NAME            the name of this client, by which permissions go. Default: FRACTAL_TREE_CLIENT, or cli
+  --tree-id ID         the nodes' option treeId, if they have one`;
+
+type Flags = ConnectionFlags & { readonly [Name in "root" | "as" | "tree-id" | "timeout-ms"]?: string | undefined } & {
+  readonly json?: boolean | undefined;
+};
+
+export interface Visit {
+  readonly client: Client;
+  /** The one that was given, or the root's. */
+  readonly path: string;
+  /** For each call. The signal aborts when the command is interrupted, or nobody reads its output any more. */
+  readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
+}
+
+interface Plan {
+  readonly flags: Flags;
+  readonly usage: string;
+  readonly path?: string | undefined;
+}
+
+/** Returns the exit code. */
+export function printHelp(usage: string, help: string): number {
+  console.log(`${usage}\n\n${help}\n${VISIT_HELP}\n\n${CONNECTION_HELP}`);
+  return 0;
+}
+
+/** @throws UsageError */
+export function wholeNumber(flag: string, text: string, usage: string): number {
+  if (!/^\d{1,9}$/.test(text)) throw new UsageError(`--${flag} must be a whole number, got '${text}'`, usage);
+  return Number(text);
+}
+
+/** Resolves to the exit code. @throws UsageError */
+export async function visit(plan: Plan, act: (visit: Visit) => Promise<void>): Promise<number> {
+  const { signal, exitCode, end } = interruptible();
+  const unread = new AbortController();
+  process.stdout.on("error", () => unread.abort());
+  try {
+    await asClient(plan, AbortSignal.any([signal, unread.signal]), act);
+    return signal.aborted ? exitCode() : 0;
+  } catch (error) {
+    return signal.aborted ? exitCode() : failed(error, plan);
+  } finally {
+    end();
+  }
+}
+
+async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<void>) {
+  const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"] ?? "10000", usage);
+  if (path !== undefined) assertPath("PATH", path);
+  await using transport = await openTransport(flags, usage);
+  const root = path === undefined ? (flags.root ?? (process.env["FRACTAL_TREE_ROOT"] || transport.tree)) : rootOf(path);
+  const name = flags.as ?? (process.env["FRACTAL_TREE_CLIENT"] || "cli");
+  const treeId = flags["tree-id"] ?? transport.tree;
+  await using client = createClient({ root, name, transport, treeId, commandTimeoutMs: timeoutMs, shutdownTimeoutMs: 1_000 });
+  await client.ready({ timeoutMs, signal });
+  await act({ client, path: path ?? root, within: { timeoutMs, signal } });
+}
+
+function failed(error: unknown, { flags, usage }: Plan): number {
+  if (error instanceof UsageError) throw error;
+  if (error instanceof InvalidOptionError || error instanceof InvalidPathError) throw new UsageError(error.message, usage);
+  const { status, handlerCode, retryable, details } = error instanceof CommandError ? error : ({} as Partial<CommandError>);
+  const message = textOf(error);
+  if (flags.json === true) console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
+  else console.error(`fractal-tree: ${printable(message)}`);
+  return 1;
+}
