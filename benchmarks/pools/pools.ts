@@ -5,6 +5,7 @@ import { compilePrograms } from "../../test/support/programs.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram, type Program } from "../child-process.js";
 import type { Question } from "./pools-process.js";
+import { VIEW_GOALS, viewSubjects } from "./view.js";
 
 const ONE = "one child";
 const EIGHT = "8 children in turn";
@@ -25,6 +26,7 @@ export const pools: Bench = {
   baseline: ONE,
   comparedWith: { [SLOW]: POOL },
   goals: {
+    ...VIEW_GOALS,
     [`${POOL}, NATS, 1 in flight, p50`]: LITTLE_MORE,
     [`${POOL}, NATS, 128 in flight, p50`]: LITTLE_MORE,
     [`${POOL}, memory, 1 in flight, p50`]: LITTLE_MORE,
@@ -45,6 +47,7 @@ export const pools: Bench = {
 
 async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
   await measureCalls(operations, measure);
+  await measure(await viewSubjects(operations));
   await using programs = await compilePrograms();
   const extent = operations === null ? { deploys: 20, calmMs: 4_000 } : { deploys: 1, calmMs: 200 };
   const readings = readingsOf(await runDeploys({ programs: programs.folder, callsPerSecond: 1_000, ...extent }));

@@ -2,6 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient, createNode, memoryTransport, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
+import { Screen } from "../../src/cli/terminal/screen.js";
+import { Top } from "../../src/cli/terminal/top.js";
+import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import type { Reading } from "../bench.js";
 import { programInput, reportToParent } from "../child-process.js";
 import { median } from "../rows.js";
@@ -49,17 +52,33 @@ async function cpuPercent(): Promise<number> {
   return median(percents);
 }
 
+/** CPU for a frame of 50 lines, after news and a key that changes them all. */
+function frameMs(frames = 150): number {
+  const page = new TreePage(view, () => ({}));
+  const top = new Top({ pages: {}, allowsActions: false, changed() {}, quit() {} }, page);
+  const screen = new Screen({ colors: true });
+  const times = Array.from({ length: frames }, () => {
+    const startedAtMs = performance.now();
+    page.take({ changed: [], removed: [] });
+    top.press("ctrl-f");
+    screen.update(top.frame({ columns: 160, rows: 50 }));
+    return performance.now() - startedAtMs;
+  });
+  return median(times);
+}
+
 const below = (path: string): string[] => Array.from({ length: width }, (_, at) => `${path}.n${at}`);
 for (const level of [["root"], below("root"), below("root").flatMap(below)]) await startLevel(level);
 const client = createClient({ root: "root", name: "bench", transport: await connect() });
 await sleep(500 + windowMs);
 const idle = await cpuPercent();
 const [first, ...later] = [await viewMs(), await viewMs(), await viewMs(), await viewMs()];
-await client.followTree("root");
+const view = await client.followTree("root");
 const following = await cpuPercent();
 reportToParent([
   { case: "first whole view", unit: "ms", value: first },
   { case: "whole view", unit: "ms", value: median(later) },
   { case: "CPU while nobody looks", unit: "% of a core", value: idle },
   { case: "more CPU while it is followed", unit: "% of a core", value: following - idle },
+  { case: "a frame of top", unit: "ms", value: frameMs() },
 ] satisfies Reading[]);

@@ -10,9 +10,34 @@ export interface Command {
 
 type Commands = Readonly<Record<string, Command>>;
 
-const SEEING: Commands = {};
+const SEEING: Commands = {
+  top: {
+    summary: "shows a tree and its services live",
+    load: async () => (await import("./terminal/top-command.js")).top,
+  },
+  tree: {
+    summary: "lists a subtree",
+    load: async () => (await import("./terminal/tree.js")).tree,
+  },
+  watch: {
+    summary: "prints the changes of a subtree",
+    load: async () => (await import("./terminal/tree.js")).watch,
+  },
+  explain: {
+    summary: "says why something does not go on",
+    load: async () => (await import("./terminal/explain.js")).explain,
+  },
+};
 
 const OPERATING: Commands = {
+  call: {
+    summary: "calls a node or a pool",
+    load: async () => (await import("./terminal/call.js")).call,
+  },
+  hold: {
+    summary: "lets nothing new begin somewhere, or lets it go on",
+    load: async () => (await import("./terminal/hold.js")).hold,
+  },
   machines: {
     summary: "exports the statecharts as JSON, Mermaid or SVG",
     load: async () => (await import("./machines/command.js")).machines,

@@ -21,8 +21,14 @@ export function parseOptions<const T extends Options>(args: readonly string[], o
 }
 
 /** Flags, and the words between them. @throws UsageError */
-export function parseArguments<const T extends Options>(args: readonly string[], options: T, { usage, wordsMax }: { readonly usage: string; readonly wordsMax: number }): { readonly flags: Values<T>; readonly words: readonly string[] } {
-  const { values, positionals } = explained(usage, () => parseArgs({ args: [...args], options, strict: true, allowPositionals: true }));
+export function parseArguments<const T extends Options>(
+  args: readonly string[],
+  options: T,
+  { usage, wordsMax }: { readonly usage: string; readonly wordsMax: number },
+): { readonly flags: Values<T>; readonly words: readonly string[] } {
+  const { values, positionals } = explained(usage, () =>
+    parseArgs({ args: [...args], options, strict: true, allowPositionals: true }),
+  );
   if (positionals.length > wordsMax) throw new UsageError(`Unexpected argument '${positionals[wordsMax]}'`, usage);
   return { flags: values, words: positionals };
 }

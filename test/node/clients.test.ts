@@ -167,7 +167,9 @@ describe("faults", () => {
       roots.push(world.node({ path: "shop", commands: { turn: () => turn } }));
       await roots.at(-1)?.start();
       await world.run(6_000);
-      expect(await world.settle(web.call("shop", "turn"))).toBe(roots.findLastIndex(({ status }) => status.nodes === 2 && status.available === 2));
+      expect(await world.settle(web.call("shop", "turn"))).toBe(
+        roots.findLastIndex(({ status }) => status.nodes === 2 && status.available === 2),
+      );
     }
   });
 

@@ -121,7 +121,7 @@ describe("followTree", () => {
     await world.until(() => view.rows.get("shop.a")?.serves.join() === "orders@2", "it serves", 2_000);
     void shop.tryCommand("a", orders.one, undefined);
     await world.run(2_000);
-expect(view.rows.get("shop.a")).toMatchObject({ running: 1, pending: 1 });
+    expect(view.rows.get("shop.a")).toMatchObject({ running: 1, pending: 1 });
   });
 
   test("shows a silent node's lag, and nothing below a dead one", async () => {

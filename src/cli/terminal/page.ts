@@ -75,7 +75,10 @@ export class Place {
     const { ids } = this;
     this.#first = Math.max(0, this.#index - count + 1, Math.min(this.#first, this.#index, ids.length - count));
     const items = ids.slice(this.#first, this.#first + count).map((id) => this.#item(id));
-    const [head = "", ...texts] = formatTable([this.page.head, ...items.map(({ cells }) => cells.map(printable))]).split("\n");
+    const [head = "", ...texts] = formatTable([
+      this.page.head,
+      ...items.map(({ cells }) => cells.map(printable)),
+    ]).split("\n");
     const toneAt = (at: number): Tone => (this.#first + at === this.#index ? "selected" : (items[at]?.tone ?? "plain"));
     return [{ text: head, tone: "strong" }, ...texts.map((text, at) => ({ text, tone: toneAt(at) }))];
   }

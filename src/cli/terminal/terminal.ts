@@ -60,7 +60,8 @@ export class Terminal implements Disposable {
 
 /** A key that follows Escape quickly comes with it as one. */
 function namesOf({ sequence = "", name = "", ctrl = false }: Key): readonly string[] {
-  if (sequence.length === 2 && sequence.startsWith("\u001B")) return ["escape", name === "escape" ? name : sequence.slice(1)];
+  if (sequence.length === 2 && sequence.startsWith("\u001B"))
+    return ["escape", name === "escape" ? name : sequence.slice(1)];
   if (ctrl) return [`ctrl-${name}`];
   return [/^\P{Cc}$/u.test(sequence) ? sequence : name];
 }

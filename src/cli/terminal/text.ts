@@ -14,7 +14,9 @@ export function printLines(lines: readonly string[]): void {
 /** Bigints become decimal texts, and bytes base64. */
 export function toJson(value: unknown, indent = 0): string {
   const json = JSON.stringify(value ?? null, plain, indent);
-  return json.replaceAll(CONTROL, (each) => (each === "\n" ? each : `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`));
+  return json.replaceAll(CONTROL, (each) =>
+    each === "\n" ? each : `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }
 
 function plain(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
@@ -34,7 +36,11 @@ export function treeCells(row: TreeRow, name: string): readonly string[] {
 }
 
 export function stateOf({ state, link, draining, reasons }: TreeRow): string {
-  const notes = [...(link === "alive" || link === "opening" ? [] : [link]), ...reasons, ...(draining ? ["draining"] : [])];
+  const notes = [
+    ...(link === "alive" || link === "opening" ? [] : [link]),
+    ...reasons,
+    ...(draining ? ["draining"] : []),
+  ];
   return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
 }
 

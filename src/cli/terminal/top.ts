@@ -35,7 +35,16 @@ const HELP: Page = {
   item: (id) => ({ cells: KEYS[Number(id)] ?? [] }),
 };
 
-const STEPS: Readonly<Record<string, number>> = { j: 1, down: 1, k: -1, up: -1, g: -Infinity, home: -Infinity, G: Infinity, end: Infinity };
+const STEPS: Readonly<Record<string, number>> = {
+  j: 1,
+  down: 1,
+  k: -1,
+  up: -1,
+  g: -Infinity,
+  home: -Infinity,
+  G: Infinity,
+  end: Infinity,
+};
 const PAGE_STEPS: Readonly<Record<string, number>> = { "ctrl-f": 1, pagedown: 1, "ctrl-b": -1, pageup: -1 };
 
 /** Lines that are no items: title, head, and the last one. */
@@ -91,7 +100,8 @@ export class Top {
 
   #lastLine(): Line {
     if (this.#asked !== null) return { text: `${this.#asked.name}? y/n`, tone: "warning" };
-    if (this.#typed.startsWith(":")) return { text: `${this.#typed}_  ${this.#views(this.#typed).join(" ")}`, tone: "plain" };
+    if (this.#typed.startsWith(":"))
+      return { text: `${this.#typed}_  ${this.#views(this.#typed).join(" ")}`, tone: "plain" };
     if (this.#typed !== "") return { text: `${this.#typed}_`, tone: "plain" };
     const actions = (this.#place.selected?.actions ?? []).map(({ key, name }) => `${key} ${name}`);
     const hints = ["? help", ": views", "/ filter", ...(this.#port.allowsActions ? actions : ["read-only"])];
@@ -126,7 +136,8 @@ export class Top {
   #go(typed: string): void {
     const [name] = this.#views(typed);
     if (name === "quit") return this.#port.quit();
-    if (name === undefined) return this.#tell(`there is no view ${typed}; there are ${this.#views(":").join(", ")}`, "bad");
+    if (name === undefined)
+      return this.#tell(`there is no view ${typed}; there are ${this.#views(":").join(", ")}`, "bad");
     this.#enter(this.#port.pages[name]?.());
     this.#trail = [];
   }

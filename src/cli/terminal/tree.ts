@@ -33,7 +33,6 @@ export async function watch(args: readonly string[]): Promise<number> {
   const depth = depthOf(flags.depth, WATCH_USAGE);
   return visit({ flags, usage: WATCH_USAGE, path: words[0] }, async ({ client, path, within }) => {
     await printChanges(await client.followTree(path, { depth, ...within }), flags);
-    if (!within.signal.aborted) throw new Error(`the client has ended: ${await client.ended}`);
   });
 }
 
@@ -41,7 +40,7 @@ function depthOf(text: string | undefined, usage: string): number {
   return text === undefined ? Infinity : wholeNumber("depth", text, usage);
 }
 
-async function printChanges(view: TreeView, { json = false, load = false }): Promise<void> {
+export async function printChanges(view: TreeView, { json = false, load = false }): Promise<void> {
   const told = new Map<string, string>();
   const print = (type: string, row: { readonly path: string }, text: string): void => {
     const at = new Date().toISOString();
@@ -61,7 +60,11 @@ async function printChanges(view: TreeView, { json = false, load = false }): Pro
 
 function summaryOf(row: TreeRow): string {
   const { version, restarts, serves, problem, unseen } = row;
-  const facts = [version && `version=${version}`, restarts && `restarts=${restarts}`, serves.length && `serves=${serves.join()}`];
+  const facts = [
+    version && `version=${version}`,
+    restarts && `restarts=${restarts}`,
+    serves.length && `serves=${serves.join()}`,
+  ];
   return [stateOf(row), ...facts, problem, unseen].filter(Boolean).join("  ");
 }
 

@@ -1,7 +1,16 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
-import { type Client, CommandError, createClient, InvalidOptionError, InvalidPathError } from "../../index.js";
+import {
+  type Client,
+  CommandError,
+  createClient,
+  InvalidOptionError,
+  InvalidPathError,
+  WaitTimeoutError,
+} from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
+import { Patience } from "../../services/client/patience.js";
+import type { Workflows } from "../../workflows.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, openTransport } from "../connection.js";
 import { interruptible } from "../interruption.js";
 import { UsageError } from "../usage.js";
@@ -31,6 +40,10 @@ export interface Visit {
   readonly client: Client;
   /** The one that was given, or the root's. */
   readonly path: string;
+  /** What actions are recorded with: the user of this machine, and the client. */
+  readonly who: string;
+  /** Reads and changes runs, and executes none. */
+  readonly runs: () => Promise<Workflows>;
   /** For each call. The signal aborts when the command is interrupted, or nobody reads its output any more. */
   readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
@@ -75,17 +88,55 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   const root = path === undefined ? (flags.root ?? (process.env["FRACTAL_TREE_ROOT"] || transport.tree)) : rootOf(path);
   const name = flags.as ?? (process.env["FRACTAL_TREE_CLIENT"] || "cli");
   const treeId = flags["tree-id"] ?? transport.tree;
-  await using client = createClient({ root, name, transport, treeId, commandTimeoutMs: timeoutMs, shutdownTimeoutMs: 1_000 });
+  await using client = createClient({
+    root,
+    name,
+    transport,
+    treeId,
+    commandTimeoutMs: timeoutMs,
+    shutdownTimeoutMs: 1_000,
+  });
   await client.ready({ timeoutMs, signal });
-  await act({ client, path: path ?? root, within: { timeoutMs, signal } });
+  let opened: Promise<Workflows> | undefined;
+  let endedWhy = "";
+  client.on("node.ended", ({ reason }) => (endedWhy = reason));
+  const who = `${process.env["USER"] ?? process.env["USERNAME"] ?? "somebody"} (${client.path})`;
+  await act({
+    client,
+    path: path ?? root,
+    who,
+    runs: () => (opened ??= openRuns(client)),
+    within: { timeoutMs, signal },
+  });
+  if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
+}
+
+async function openRuns(client: Client): Promise<Workflows> {
+  const { postgresState, workflows } = await import("../../workflows.js");
+  const connectionString = process.env["FRACTAL_TREE_DATABASE_URL"];
+  if (!connectionString) return workflows(client, { runsMax: 0 });
+  const state = postgresState({ connectionString });
+  client.onStop("database", () => state.close());
+  return workflows(client, { runsMax: 0, state });
+}
+
+/** Services wait for their host without end; people do not. @throws WaitTimeoutError, the signal's reason */
+export function inTime<Value>({ client, within }: Visit, answer: Promise<Value>): Promise<Value> {
+  const why = (): string => `the root ${client.root} ${client.connected ? "is there" : "cannot be reached"}`;
+  const timedOut = (): Error => new WaitTimeoutError("an answer", within.timeoutMs, why());
+  const patience = new Patience({ clock: client.clock, ...within, timedOut });
+  return patience.for(answer).finally(() => patience.close());
 }
 
 function failed(error: unknown, { flags, usage }: Plan): number {
   if (error instanceof UsageError) throw error;
-  if (error instanceof InvalidOptionError || error instanceof InvalidPathError) throw new UsageError(error.message, usage);
-  const { status, handlerCode, retryable, details } = error instanceof CommandError ? error : ({} as Partial<CommandError>);
+  if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
+    throw new UsageError(error.message, usage);
+  const { status, handlerCode, retryable, details } =
+    error instanceof CommandError ? error : ({} as Partial<CommandError>);
   const message = textOf(error);
-  if (flags.json === true) console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
+  if (flags.json === true)
+    console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
   else console.error(`fractal-tree: ${printable(message)}`);
   return 1;
 }

@@ -1,0 +1,48 @@
+/** The first page of `top`: a followed subtree. */
+import type { TreeChange, TreeRow, TreeView } from "../../index.js";
+import type { Item, Page } from "./page.js";
+import type { Tone } from "./screen.js";
+import { indented, TREE_HEAD, treeCells } from "./text.js";
+
+/** Where keys lead from a node. */
+type Ways = (path: string) => Omit<Item, "cells" | "tone">;
+
+export class TreePage implements Page {
+  readonly title: string;
+  readonly head = TREE_HEAD;
+  ids: readonly string[];
+  readonly #view: TreeView;
+  readonly #ways: Ways;
+
+  constructor(view: TreeView, ways: Ways) {
+    this.#view = view;
+    this.#ways = ways;
+    this.ids = view.list().map(({ path }) => path);
+    this.title = this.ids[0] ?? "";
+  }
+
+  get problem(): string {
+    return this.#view.rows.get(this.title)?.unseen ?? "";
+  }
+
+  /** Sorts only when nodes came or went. */
+  take({ removed }: TreeChange): void {
+    const isSame = removed.length === 0 && this.ids.length === this.#view.rows.size;
+    this.ids = isSame ? this.ids.slice() : this.#view.list().map(({ path }) => path);
+  }
+
+  item(path: string, { isFiltered }: { readonly isFiltered: boolean }): Item {
+    const row = this.#view.rows.get(path);
+    if (row === undefined) return { cells: [path] };
+    return {
+      cells: treeCells(row, isFiltered ? path : indented(path, this.title)),
+      tone: toneOf(row),
+      ...this.#ways(path),
+    };
+  }
+}
+
+function toneOf({ state, link, draining, unseen }: TreeRow): Tone {
+  if (state === "FAILED" || link === "dead") return "bad";
+  return state === "SYNCHRONIZED" && link === "alive" && !draining && unseen === "" ? "plain" : "warning";
+}

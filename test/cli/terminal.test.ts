@@ -1,0 +1,157 @@
+/** The built commands against a tree at a real server, with the permissions of a client; `top` in a real terminal. */
+import { execFile } from "node:child_process";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { call } from "../../src/cli/terminal/call.js";
+import { explain } from "../../src/cli/terminal/explain.js";
+import { hold } from "../../src/cli/terminal/hold.js";
+import { Top } from "../../src/cli/terminal/top.js";
+import { TreePage } from "../../src/cli/terminal/tree-page.js";
+import { tree as list } from "../../src/cli/terminal/tree.js";
+import { memoryLog } from "../../src/index.js";
+import { clientPermissions } from "../../src/nats.js";
+import { hosting } from "../../src/services.js";
+import { workflows } from "../../src/workflows.js";
+import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
+import { installed, onPath } from "../support/debian-package.js";
+import { eventually } from "../support/eventually.js";
+import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { MAIN, runCli, startCli } from "./run-cli.js";
+
+const PATIENT = ["--timeout-ms", String(PATIENCE_MS)];
+let server: NatsServer;
+let tree: LiveTree;
+let env: NodeJS.ProcessEnv;
+let tmuxProgram: string;
+
+beforeAll(async () => {
+  tmuxProgram = onPath("tmux") ?? (await installed("tmux", () => onPath("tmux"), "tmux is missing: install it"));
+  const cli = clientPermissions({ tree: TREE, root: "shop", name: "cli" });
+  server = await startNatsServer({ config: authorization({ admin: null, cli }) });
+  env = {
+    NATS_URL: server.url,
+    NATS_USER: "cli",
+    NATS_PASSWORD: "pw",
+    FRACTAL_TREE_NAME: TREE,
+    FRACTAL_TREE_ROOT: "shop",
+  };
+  const nodes = [
+    { path: "shop", ...hosting(memoryLog()) },
+    { path: "shop.a", children: [{ id: "x" }] },
+    { path: "shop.a.x", version: "1.2", commands: { echo: (input: unknown) => input } },
+  ];
+  tree = await startTree(server, nodes, () => "admin");
+}, 4 * PATIENCE_MS);
+afterAll(async () => {
+  await tree[Symbol.asyncDispose]();
+  await server.stop();
+});
+
+const run = async (line: string, code = 0) => (await runCli([...line.split(" "), ...PATIENT], { env, code })).stdout;
+const json = async (line: string, code = 0): Promise<unknown> => JSON.parse(await run(`${line} --json`, code));
+
+test("tree", async () => {
+  expect(await run("tree")).toMatch(/^NODE .*\nshop .*\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/);
+  expect(await json("tree shop.a --depth 0")).toMatchObject([{ path: "shop.a" }]);
+});
+
+test("call", async () => {
+  expect(await json('call shop.a.x echo {"n":1}')).toEqual({ n: 1 });
+  expect(await run("call shop.a.x")).toBe("echo\n");
+  expect(await json("call shop.a.x other", 1)).toMatchObject({
+    error: { code: "UNKNOWN_COMMAND", status: "notStarted" },
+  });
+});
+
+test("watch prints changes until it is interrupted", async () => {
+  const { child, ended } = startCli(["watch", "shop.a", "--json", ...PATIENT], { env });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let output = "";
+  child.stdout?.on("data", (text: Buffer) => (output += text.toString()));
+  await tree.node("shop.a").startChild({ id: "late", remote: true });
+  await eventually(() => expect(output).toContain('"type":"added","path":"shop.a.late"'));
+  tree.node("shop.a").deleteChild("late");
+  await eventually(() => expect(output).toContain('"type":"removed","path":"shop.a.late"'));
+  child.kill("SIGINT");
+  expect(await ended).toMatchObject({ code: 130, stderr: "" });
+});
+
+test("hold and explain", async () => {
+  await using flows = workflows(tree.node("shop"), { executors: { work: () => 1 }, pollMs: 50 });
+  await flows.create([{ id: "work" }], { id: "r1" });
+  expect(await json("hold run r1 --step work --reason audit")).toMatchObject({ held: true });
+  const result = flows.execute("r1");
+  await eventually(async () => expect((await flows.explain("r1")).steps[0]?.explanation).toMatch(/paused/));
+  expect(await run("explain run r1")).toMatch(/work: .*paused/);
+  expect(await run("hold run r1 --step work --release")).toBe("step work of run r1 is released\n");
+  expect((await result).status).toBe("completed");
+});
+
+test.each([
+  [list, "--depth x", "--depth must be a whole number"],
+  [list, "a b", "Unexpected argument 'b'"],
+  [call, "shop echo {", "INPUT must be JSON"],
+  [explain, "thing a", "one of node, task"],
+  [hold, "run", "ID is missing"],
+])("bad arguments: %#", async (command, line, message) => {
+  await expect(command(line.split(" "))).rejects.toThrow(message);
+});
+
+test("what tmux shows of top equals the model, through keys, changes and a new size", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "top-"));
+  const own = ["-u", "-f", "/dev/null", "-S", join(folder, "socket")];
+  const tmux = async (...args: string[]) =>
+    (await promisify(execFile)(tmuxProgram, [...own, ...args], { env: { ...process.env, ...env } })).stdout;
+  const command = [
+    "sh",
+    "-c",
+    'echo before; "$@"; echo "ended $?"; read line',
+    "sh",
+    process.execPath,
+    MAIN,
+    "top",
+    "shop.a",
+    ...PATIENT,
+  ];
+  await tmux("new-session", "-d", "-x", "100", "-y", "14", ...command);
+  onTestFinished(() => tmux("kill-server").then(() => rm(folder, { recursive: true })));
+  using view = await tree.node("shop").followTree("shop.a", { timeoutMs: PATIENCE_MS });
+  const page = new TreePage(view, () => ({}));
+  const model = new Top({ pages: {}, allowsActions: false, changed() {}, quit() {} }, page);
+  let size = { columns: 100, rows: 14 };
+  const shows = (part: string) =>
+    eventually(async () => {
+      const capture = await tmux("capture-pane", "-p");
+      page.take({ changed: [], removed: [] });
+      expect(capture).toBe(
+        model
+          .frame(size)
+          .map(({ text }) => `${text.trimEnd()}\n`)
+          .join(""),
+      );
+      expect(capture).toContain(part);
+    });
+  await shows("echo");
+  await tree.node("shop.a").startChild({ id: "late", remote: true });
+  await shows("nobody has");
+  for (const [sent, key, part] of [
+    ["?", "?", "MEANING"],
+    ["Escape", "escape", "[3]"],
+    ["/", "/", "/_"],
+    ["x", "x", "[1]"],
+    ["Enter", "return", "read-only"],
+  ] as const) {
+    await tmux("send-keys", sent);
+    model.press(key);
+    await shows(part);
+  }
+  size = { columns: 30, rows: 6 };
+  await tmux("resize-window", "-x", "30", "-y", "6");
+  await shows("shop.a.x");
+  await tmux("send-keys", "q");
+  await eventually(async () => expect(await tmux("capture-pane", "-p", "-S", "-")).toMatch(/before\s+ended 0/));
+});

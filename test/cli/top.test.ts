@@ -1,0 +1,126 @@
+/** The model of `top`, on a tree with services in virtual time. */
+import { expect, test } from "vitest";
+import { EXPLAIN } from "../../src/cli/terminal/explanations.js";
+import { servicePages, waysOf } from "../../src/cli/terminal/pages.js";
+import { Screen } from "../../src/cli/terminal/screen.js";
+import { toJson } from "../../src/cli/terminal/text.js";
+import { Top } from "../../src/cli/terminal/top.js";
+import { TreePage } from "../../src/cli/terminal/tree-page.js";
+import { locks, tasks, workstreams } from "../../src/services.js";
+import { workflows } from "../../src/workflows.js";
+import { forever } from "../node/kit.js";
+import { hostedTree } from "../services/kit.js";
+
+async function stage({ allowsActions = true, rows = 10 } = {}) {
+  const tree = await hostedTree();
+  const client = tree.world.client();
+  const runs = workflows(client, { runsMax: 0 });
+  const within = { timeoutMs: 5_000, signal: new AbortController().signal };
+  const visit = { client, path: "shop", who: "ada", within, runs: () => Promise.resolve(runs) };
+  const view = await tree.world.settle(client.followTree("shop"));
+  const page = new TreePage(view, (path) => waysOf(visit, "node", path));
+  void (async () => {
+    for await (const change of view) page.take(change);
+  })();
+  const top = new Top({ pages: servicePages(visit), allowsActions, changed() {}, quit() {} }, page);
+  const frame = () => top.frame({ columns: 200, rows });
+  /** Keys with spaces between them; returns the screen. */
+  const press = async (keys: string): Promise<string> => {
+    for (const key of keys.split(" ")) top.press(key);
+    await tree.world.run(1_500);
+    return frame()
+      .map(({ text }) => text)
+      .join("\n");
+  };
+  const selected = () =>
+    frame()
+      .find(({ tone }) => tone === "selected")
+      ?.text.trim()
+      .split(" ")[0];
+  return { ...tree, visit, top, frame, press, selected };
+}
+
+test("keys move and scroll, and the selection stays with its node", async () => {
+  const { world, press, selected } = await stage({ rows: 5 });
+  for (const [keys, id] of Object.entries({ j: "a", G: "b", "ctrl-b": "shop", "k ctrl-f j": "b" })) {
+    await press(keys);
+    expect(selected()).toBe(id);
+  }
+  await world.up(world.node({ path: "shop.a.x" }));
+  expect(await press("? escape")).toMatch(/^shop \[4\]\n.*\n {4}x .*\n {2}b /);
+  expect(selected()).toBe("b");
+});
+
+test("filters: a pattern, its inverse, and what is no pattern", async () => {
+  const { press } = await stage();
+  expect(await press("/ \\ . [ b c ] return")).toMatch(/\[1\].*\n.*\nshop\.b /);
+  expect(await press("/ ! \\ . b return")).toContain("[2]");
+  expect(await press("/ ( return return e j")).toContain("[0]");
+  expect(await press("escape : x return")).toMatch(/\[3\].*there is no view :x/s);
+});
+
+test("writes only lines that changed, and no control character of a node's", async () => {
+  const { world, frame, press } = await stage();
+  const screen = new Screen({ colors: true });
+  await world.up(world.node({ path: "shop.c", version: "\u001B]0;x\u0007\n\u009B" }));
+  expect(await press("g")).toContain(" ]0;x\n");
+  expect(screen.update(frame())).not.toContain("\u009B");
+  await world.run(60_000);
+  expect(screen.update(frame())).toBe("");
+  await press("j");
+  expect(screen.update(frame()).match(/\d+(?=;1H)/g)).toEqual(["3", "4"]);
+  expect(toJson(["\u009B", 1n, Buffer.of(1)])).toBe(String.raw`["\u009b","1","AQ=="]`);
+});
+
+test("lists and explains what waits in each service", async () => {
+  const { world, a, b, press } = await stage();
+  await world.settle(locks(a).acquire("stock"));
+  void locks(b).acquire("stock", { timeoutMs: 600_000 });
+  await world.settle(tasks(a).work({ greet: forever }));
+  await world.settle(tasks(a).create({ type: "paint" }));
+  expect(await press(": l return")).toMatch(/stock +1 +shop\.a/);
+  expect(await press("e")).toMatch(/shop\.a holds it.*\nshop\.b waits.*behind shop\.a/);
+  expect(await press(": w return")).toMatch(/ready.*greet/);
+  expect(await press(": t a return")).toContain("paint");
+  expect(await press("e")).toContain("worker");
+  expect(await press("escape return")).toContain('"type": "paint"');
+  await world.settle(workstreams(a).open("tests", { streams: [{ id: "unit" }] }));
+  expect(await press(": g return")).toMatch(/tests +running/);
+  expect(await press("e")).toContain("unit: ");
+  expect(await press("escape ctrl-d y")).toMatch(/tests +cancelled/);
+});
+
+test("explains a node by those below it, and one that cannot be seen by its ancestor", async () => {
+  const { world, a, visit } = await stage();
+  world.kill(a);
+  await world.run(15_000);
+  const lines = async (path: string) => (await world.settle(EXPLAIN.node(visit, path))).lines;
+  const dead = "shop.a is DISCONNECTED (dead); the child fell silent";
+  expect(await lines("shop")).toEqual(["shop is DEGRADED (children)", dead]);
+  expect(await lines("shop.a.x")).toEqual(["shop.a.x is not to be seen from the root", dead]);
+});
+
+test.each([
+  [false, "ctrl-d y", false],
+  [true, "ctrl-d n y", false],
+  [true, "ctrl-d y", true],
+])("with actions %s, the keys %s cancel a task: %s", async (allowsActions, keys, isCancelled) => {
+  const { world, a, press } = await stage({ allowsActions });
+  const { id } = await world.settle(tasks(a).create({ type: "paint" }));
+  await press(": t a return");
+  await press(keys);
+  expect((await world.settle(tasks(a).explain(id))).state === "cancelled").toBe(isCancelled);
+});
+
+test("holds and releases a run, with who; in an outage the page says so and keeps its rows", async () => {
+  const { world, shop, a, top, press } = await stage();
+  const flows = workflows(a, { executors: { work: forever } });
+  await world.settle(flows.start([{ id: "work" }], { id: "r1" }));
+  await press(": r return");
+  expect(await press("h y")).toMatch(/paus.*hold r1: done/s);
+  expect(await press("u y")).toMatch(/running.*release r1: done/s);
+  expect(JSON.stringify(await world.settle(flows.history("r1")))).toContain('"by":"ada"');
+  world.kill(shop);
+  await world.settle(top.refresh());
+  expect(await press("g")).toMatch(/^runs \[1\] .*5000 ms.*\n.*\nr1/);
+});
