@@ -66,8 +66,9 @@ function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeR
   ].filter(Boolean);
 }
 
+const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
+
 function linesOfLock({ name, holders, held, queue, waiting }: LockDescription): readonly string[] {
-  const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
   return [
     `${name}: ${held} holding, ${waiting} waiting`,
     ...holders.map(

@@ -14,7 +14,7 @@ export class Terminal implements Disposable {
   readonly #top: Top;
   readonly #screen = new Screen({ colors: process.stdout.hasColors() });
   readonly #refreshing: NodeJS.Timeout;
-  #drawing: NodeJS.Timeout | undefined;
+  #isDrawDue = false;
   #isOpen = true;
 
   constructor(top: Top) {
@@ -33,8 +33,10 @@ export class Terminal implements Disposable {
 
   /** Soon, with whatever changes until then. */
   draw(): void {
-    this.#drawing ??= setTimeout(() => {
-      this.#drawing = undefined;
+    if (this.#isDrawDue) return;
+    this.#isDrawDue = true;
+    setTimeout(() => {
+      this.#isDrawDue = false;
       const output = this.#isOpen ? this.#screen.update(this.#top.frame(process.stdout)) : "";
       if (output !== "") process.stdout.write(output);
     }, FRAME_MS);
