@@ -113,7 +113,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
 
 async function openRuns(client: Client): Promise<Workflows> {
   const { postgresState, workflows } = await import("../../workflows.js");
-  const connectionString = process.env["FRACTAL_TREE_DATABASE_URL"];
+  const connectionString = process.env["FRACTAL_TREE_POSTGRES_URL"];
   if (!connectionString) return workflows(client, { runsMax: 0 });
   const state = postgresState({ connectionString });
   client.onStop("database", () => state.close());
