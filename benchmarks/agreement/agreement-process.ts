@@ -1,12 +1,15 @@
 /** A process of the benchmark `agreement`. */
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { candidate, killing, takeovers } from "./failures.js";
+import { bareClients, bareHost } from "./floor.js";
 import { etcdLocking, kvLocking, locking } from "./locking.js";
 import { answering, decisions, records, requests, snapshots } from "./logging.js";
 import type { Setting } from "./setting.js";
 import { meeting, storing } from "./telling.js";
 
 const ROLES = {
+  bareHost,
+  bareClients,
   answering,
   requests,
   records,

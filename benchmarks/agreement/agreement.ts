@@ -13,6 +13,7 @@ import { begin, type Setting } from "./setting.js";
 
 const REQUEST = "request()";
 const FLOOR = "a record to JetStream and back";
+const BARE = "bare messages";
 const DECISION = "decision on JetStream";
 const LOCK = "lock on JetStream";
 const IN_MEMORY = "lock in memory";
@@ -25,6 +26,7 @@ const OURS: readonly Variant[] = [
   [REQUEST, "requests", "none"],
   [FLOOR, "records", "records"],
   [DECISION, "decisions", "decisions"],
+  [BARE, "bareClients", "none"],
   [LOCK, "locking", "stream"],
   [IN_MEMORY, "locking", "memory"],
   ["store", "storing", "stream"],
@@ -51,16 +53,25 @@ export const agreement: Bench = {
     [`${DECISION}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.2, floor: `${FLOOR}, 1 in flight, p50` },
     [`${DECISION}, 16 in flight, rate`]: { of: "value", is: ">=", limit: 35_000 },
     [`${DECISION}, 128 in flight, rate`]: { of: "value", is: ">=", limit: 120_000 },
-    [`${LOCK}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5 },
+    [`${LOCK}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5, floor: `${BARE}, 1 in flight, p50` },
     [`${IN_MEMORY}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5 },
-    [`${LOCK}, 1 in flight, rate`]: { of: "ratio", is: ">=", limit: 3, against: ETCD },
+    [`${LOCK}, 1 in flight, rate`]: {
+      of: "ratio",
+      is: ">=",
+      limit: 3,
+      against: ETCD,
+      floor: `${BARE}, 1 in flight, rate`,
+    },
     [`${LOCK}, 128 in flight, rate`]: { of: "ratio", is: ">=", limit: 3, against: ETCD },
-    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 10, against: KV },
+    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 10, against: KV, floor: `${BARE}, 8 contend, rate` },
     [`${LOCK}, 8 contend, top client`]: atMost(1.2),
     "holder killed, until the next has the lock, p99": atMost(50),
     "barrier of 1,000, in 8 nodes, until all are released": atMost(50),
-    "barrier of 1,000, in 1000 nodes, until all are released": atMost(50),
-    "store, from put() to its watcher, p95": atMost(2),
+    "barrier of 1,000, in 1000 nodes, until all are released": {
+      ...atMost(50),
+      floor: `${BARE}, until 1,000 are told`,
+    },
+    "store, from put() to its watcher, p95": { ...atMost(2), floor: `${BARE}, from put() to its watcher, p95` },
     "takeover, resigned": atMost(300),
     "takeover, killed": atMost(8_000),
     "snapshot of 100,000, longest turn": atMost(20),
@@ -70,7 +81,7 @@ export const agreement: Bench = {
     "A lock's figure is that of acquire and release together, from a child over NATS: two requests to the root and two records. Callers in flight have a lock each; those who contend share one, and have a connection each.",
     "JetStream has one replica on files, and does not wait for the disk. So that etcd (one member, gRPC by `etcd3`) does not either, its data are in /dev/shm where there is one. Its recipe is that of `concurrency.Mutex` with one lease for all: a transaction and a deletion.",
     "The compare-and-set loop reads a key, sets it by its revision if it is free, and tries again without a pause.",
-    "One lock at a time cannot take less than two `request()`s and two records, and a contended one cannot change hands in less than one of each: these rows bound its ratios to the peers.",
+    "`bare messages` is the floor: a process that writes each request to JetStream and answers when it has come back, with no tree, lease or state, and nothing confirmed or repeated.",
     "A takeover lasts from the resignation or SIGKILL until a child has an answer of the next root.",
   ],
   stage,
@@ -82,7 +93,9 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await using etcd = peers ? await startEtcd(existsSync("/dev/shm") ? { within: "/dev/shm" } : {}) : null;
   const at = (tree: string): Setting => ({ servers: server.url, tree, etcd: etcd?.urls ?? [], operations });
   const roots = ["stream", "memory", "crowd"].map((tree) => begin("candidate", at(tree)));
-  await using _ = together(...(await Promise.all([begin("answering", at("none")), ...roots])));
+  await using _ = together(
+    ...(await Promise.all([begin("answering", at("none")), begin("bareHost", at("bare")), ...roots])),
+  );
   const variants = peers ? [...OURS, ...PEERS] : OURS;
   const programs = await Promise.all(variants.map(([, role, tree]) => begin(role, at(tree))));
   await using _programs = together(...programs);

@@ -7,7 +7,7 @@ import type { Call } from "../commands-load.js";
 import { connectEtcd } from "../peers/etcd.js";
 import { child, connected, loaded, type Run, type Setting, several } from "./setting.js";
 
-const CLIENTS = 8;
+export const CLIENTS = 8;
 const CONTENDED_MS = 800;
 
 export async function locking(setting: Setting): Promise<Run> {
@@ -66,7 +66,7 @@ function withOwnName(call: (name: string) => Promise<void>): Call {
   };
 }
 
-async function contend(clients: readonly Call[]): Promise<readonly Reading[]> {
+export async function contend(clients: readonly Call[]): Promise<readonly Reading[]> {
   const startedAtMs = performance.now();
   const compete = async (call: Call): Promise<number> => {
     let count = 0;

@@ -5,8 +5,8 @@ import type { Reading } from "../bench.js";
 import { median, quantile } from "../rows.js";
 import { child, connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
 
-const PARTICIPANTS = 1_000;
-const GENERATIONS = 5;
+export const PARTICIPANTS = 1_000;
+export const GENERATIONS = 5;
 
 export async function storing(setting: Setting): Promise<Run> {
   const writer = stores(await child("writer", await connected(setting)));

@@ -4,7 +4,7 @@ import { startEtcd } from "../../test/support/etcd.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram } from "../child-process.js";
-import { failovers, type Ground, idling, restarts, startThree } from "./members.js";
+import { beating, failovers, type Ground, idling, restarts, startThree } from "./members.js";
 import { etcdFailover, etcdLeader, jetStreamFailover } from "./peers.js";
 
 const IDLE = "1,000 idle logs";
@@ -25,7 +25,7 @@ export const consensus: Bench = {
     "Raft, kill to first commit, p50": { of: "value", is: "<=", limit: 400 },
     "Raft, kill to first commit, p99": { of: "value", is: "<=", limit: 1_000 },
     "Raft, kill to the next holder's first decision, p99": { of: "value", is: "<=", limit: 1_000 },
-    [`${IDLE}, CPU of all three`]: { of: "value", is: "<=", limit: 5 },
+    [`${IDLE}, CPU of all three`]: { of: "value", is: "<=", limit: 5, floor: "bare heartbeats, CPU of all three" },
     [`${IDLE}, memory of a group in all three`]: { of: "value", is: "<=", limit: 50 },
     [`${RESTART}, from raftLog() to the first decision`]: { of: "value", is: "<=", limit: 300 },
   },
@@ -51,6 +51,7 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
     ...(options.peers ? [{ variant: "etcd", measure: etcdFailover }] : []),
     { variant: "JetStream", measure: jetStreamFailover },
     { variant: IDLE, measure: () => idling(ground, upTo(1_000)) },
+    { variant: "bare heartbeats", measure: () => beating(ground) },
     { variant: RESTART, measure: await restarts(ground, upTo(10_000)) },
   ]);
 }

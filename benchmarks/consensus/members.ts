@@ -78,12 +78,7 @@ export async function idling(ground: Ground, groups: number): Promise<readonly R
   await using three = await startThree(ground);
   const sum = async (act: "cpuMs" | "memoryBytes"): Promise<number> =>
     (await Promise.all(three.all.map((each) => each.do(act)))).reduce((total, each) => total + each);
-  const percent = async (): Promise<number> => {
-    await sleep(IDLE_MS);
-    const beforeMs = await sum("cpuMs");
-    await sleep(IDLE_MS);
-    return (100 * ((await sum("cpuMs")) - beforeMs)) / IDLE_MS;
-  };
+  const percent = (): Promise<number> => idlePercent(() => sum("cpuMs"));
   const beforeBytes = await sum("memoryBytes");
   const withoutLogs = await percent();
   await Promise.all(three.all.map((each) => each.do("standFor", groups)));
@@ -93,6 +88,25 @@ export async function idling(ground: Ground, groups: number): Promise<readonly R
     { case: "CPU of all three before any log", unit: "% of a core", value: withoutLogs },
     { case: "memory of a group in all three", unit: "kB", value: bytes / groups / 1_000 },
   ];
+}
+
+/** The floor of `idling`. */
+export async function beating({ servers }: Ground): Promise<readonly Reading[]> {
+  const all = ["a", "b", "c"].map((member) =>
+    forkProgram(new URL("beating-process.ts", import.meta.url), { servers, member }),
+  );
+  await using _ = together(...all);
+  await Promise.all(all.map((each) => each.message()));
+  const cpuMs = async (): Promise<number> =>
+    (await Promise.all(all.map((each) => each.ask({})))).map(Number).reduce((total, each) => total + each);
+  return [{ case: "CPU of all three", unit: "% of a core", value: await idlePercent(cpuMs) }];
+}
+
+async function idlePercent(cpuMs: () => Promise<number>): Promise<number> {
+  await sleep(IDLE_MS);
+  const beforeMs = await cpuMs();
+  await sleep(IDLE_MS);
+  return (100 * ((await cpuMs()) - beforeMs)) / IDLE_MS;
 }
 
 /** Fills a folder, and returns what starts a new process on it. Its write-ahead log is a checkpoint with a snapshot, and entries. */
