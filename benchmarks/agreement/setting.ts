@@ -46,7 +46,7 @@ export async function repeated(times: number, measure: () => Promise<number>): P
 }
 
 /** Calls before the first measurement, until all on the way is compiled: the first thousands take several times as long. */
-const WARMING_CALLS = 3_000;
+export const WARMING_CALLS = 3_000;
 
 /** Measures rate and latencies for each number of callers. */
 export function loaded(call: Call, callers: readonly number[], { operations }: Setting): Run {

@@ -3,7 +3,7 @@ import type { Node } from "fractal-tree";
 import { type Barrier, barriers, stores } from "fractal-tree/services";
 import type { Reading } from "../bench.js";
 import { median, quantile } from "../rows.js";
-import { child, connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
+import { child, connected, loaded, repeated, type Run, type Setting, several, WARMING_CALLS } from "./setting.js";
 
 export const PARTICIPANTS = 1_000;
 export const GENERATIONS = 5;
@@ -12,11 +12,12 @@ export async function storing(setting: Setting): Promise<Run> {
   const writer = stores(await child("writer", await connected(setting)));
   const watcher = stores(await child("watcher", await connected(setting)));
   let count = 0;
+  let runs = 0;
   const putting = loaded(() => writer.put(`key${count++ % 128}`, count), [128], setting);
   return async () => {
     const puts = await putting();
     const changes = watcher.watch("watched", { after: (await writer.put("watched", 0)).revision });
-    const delaysMs = await repeated(setting.operations ?? 1_000, async () => {
+    const delaysMs = await repeated(setting.operations ?? (runs++ === 0 ? WARMING_CALLS : 1_000), async () => {
       const startedAtMs = performance.now();
       const [seenAtMs] = await Promise.all([changes.next().then(() => performance.now()), writer.put("watched", 1)]);
       return seenAtMs - startedAtMs;

@@ -136,6 +136,7 @@ export class Member implements LogReader {
     if ("format" in decoded) return this.#standBack(decoded.format);
     const { record, content } = decoded;
     if (this.#isUnread) this.#beginWith(record, content);
+    if (this.#isUnread) return;
     const reading = this.#candidate.read(record, this.#options.clock.now());
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
@@ -180,10 +181,11 @@ export class Member implements LogReader {
     this.failed(new LogTooNewError(this.#options.name, "records", format));
   }
 
-  /** What is left of a log that was shortened begins with a snapshot. */
+  /** What is left of a log that was shortened begins with a snapshot; where it was cut elsewhere, all before the next one is passed over. */
   #beginWith(record: LogRecord, content: Content | null): void {
-    this.#isUnread = false;
-    if (record.kind !== "write" || content?.snapshot?.step !== "first") return;
+    const isSnapshot = record.kind === "write" && content?.snapshot?.step === "first";
+    this.#isUnread = !isSnapshot && !this.#replica.isWhole;
+    if (!isSnapshot) return;
     this.#candidate.beginWith(record);
     this.#replica.expectSnapshot();
   }

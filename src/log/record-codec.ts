@@ -93,11 +93,13 @@ function readRecord(): Decoded | Newer {
   if (kind === undefined || length < FIELDS[kind]) throw UNREADABLE;
   const by = reader.text(WRITER_LENGTH_MAX);
   if (kind === "ask") return { record: { kind, by }, content: null };
-  const [term, after] = [reader.uint(), reader.uint()];
+  const term = reader.uint();
+  const after = reader.uint();
   if (kind === "resign")
     return { record: { kind, by, term, after, heir: reader.text(WRITER_LENGTH_MAX) }, content: null };
   if (kind === "lead") return { record: { kind, by, term, after, over: reader.uint(), ...readFacts() }, content: null };
-  return { record: { kind, by, term, after, ...readFacts() }, content: readContent(length - FIELDS.write) };
+  const { token, wallMs } = readFacts();
+  return { record: { kind, by, term, after, token, wallMs }, content: readContent(length - FIELDS.write) };
 }
 
 function readFacts(): { readonly token: number; readonly wallMs: number } {

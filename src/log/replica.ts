@@ -65,7 +65,10 @@ export class Replica {
   }
 
   #decided(decisions: readonly Uint8Array[], index: number): void {
-    for (const decision of decisions) for (const change of decodeChanges(decision)) this.tables.apply(change, index);
+    for (const decision of decisions) {
+      const changes = decodePayload(decision, "record") as readonly Encoded[];
+      for (const change of changes) this.tables.apply({ table: change[0], key: change[1], value: change[2] }, index);
+    }
   }
 }
 
@@ -74,8 +77,4 @@ type Encoded = readonly [table: string, key: string, value?: unknown];
 /** For `encodePayload`. */
 export function toEncoded({ table, key, value }: Change): Encoded {
   return value === undefined ? [table, key] : [table, key, value];
-}
-
-function* decodeChanges(bytes: Uint8Array): Iterable<Change> {
-  for (const [table, key, value] of decodePayload(bytes, "record") as readonly Encoded[]) yield { table, key, value };
 }

@@ -96,7 +96,10 @@ const ENTRY_VIEWS = listOf<Entry>({
     else if (entry.type !== "noop") writer.bin(entry.data);
   },
   read: (reader) => {
-    const [index, term, type] = [reader.uint(), reader.uint(), ENTRY_TYPE.read(reader)];
+    // Fast because: to take an array apart is slow until it is compiled, which a start does not wait for.
+    const index = reader.uint();
+    const term = reader.uint();
+    const type = ENTRY_TYPE.read(reader);
     if (type === "configuration") return { index, term, type, configuration: CONFIGURATION.read(reader) };
     return type === "noop" ? { index, term, type } : { index, term, type, data: reader.bin() };
   },

@@ -32,8 +32,15 @@ export class LogGroup extends Group {
 
   /** Up to `count` commands after the one at `index`, or from the first on for 0; null if that one is gone. */
   after(index: number, count: number): readonly Proposed[] | null {
-    const place = index === 0 ? -1 : this.#commands.findLastIndex((each) => each.index === index);
-    return index !== 0 && place === -1 ? null : this.#commands.slice(place + 1, place + 1 + count);
+    let place = 0;
+    for (let end = this.#commands.length; place < end;) {
+      const middle = (place + end) >> 1;
+      if ((this.#commands[middle] as Proposed).index > index) end = middle;
+      else place = middle + 1;
+    }
+    return index === 0 || this.#commands[place - 1]?.index === index
+      ? this.#commands.slice(place, place + count)
+      : null;
   }
 
   /** Has this member lead, for the holder here: a hop less for each decision. Only a new holder overrules an operator. */

@@ -136,8 +136,8 @@ export class OpenRaftLog implements OpenLog {
 
   #read(command: Proposed): void {
     this.#index = command.index;
-    const [presence, mark] = [fieldOf(command, "origin"), fieldOf(command, "mark")];
-    const author = this.#authorOf(presence, mark - (mark % 2));
+    const mark = fieldOf(command, "mark");
+    const author = this.#authorOf(fieldOf(command, "origin"), mark - (mark % 2));
     if (mark % 2 === 0) this.#reader.record(payloadOf(command), command.index, author);
     else author.hasLeft = this.#isInDoubt = true;
   }

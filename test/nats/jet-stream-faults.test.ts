@@ -91,6 +91,18 @@ describe("a stream that an operator has changed", () => {
     await expect(b.next().then(() => "b leads")).rejects.toMatchObject({ code: "LOG_DAMAGED" });
   });
 
+  it("is read from its snapshot when it was cut before that", async () => {
+    const log = jetStreamLog(await connect(server.url), { silenceMs: SILENCE_MS });
+    await using a = elect("early", { log, snapshotEvery: 50 });
+    const term = await leads(a);
+    await set(term, "first", 1);
+    for (let value = 1; value <= 60; value++) await set(term, "k", value);
+    await a.close();
+    await order("PURGE", "early", { seq: 10 });
+    await using b = await stand(server, "early", "b");
+    expect(await entries(await leads(b))).toEqual({ first: 1, k: 60 });
+  });
+
   // Decisions waited, and nothing said why.
   it("says why it takes no more, and goes on when there is room", async () => {
     using warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});

@@ -146,3 +146,14 @@ test("updates of one key in one node take turns once they have collided, and one
   expect(await world.settle(stores(a).get("k"))).toMatchObject({ value: 39 });
   expect(add.mock.calls.length).toBeLessThan(80);
 });
+
+// Each was kept for ever, and was told of every release.
+test("a barrier that is not closed is forgotten when nobody waits at it", async () => {
+  const { world, a } = await hostedTree();
+  const open = () => world.settle(barriers(a).open("x", { participants: 1 }));
+  const former = await open();
+  await world.settle(former.arrive());
+  const notified = vi.spyOn(former as unknown as { notified(): void }, "notified");
+  await world.settle((await open()).arrive());
+  expect(notified).not.toHaveBeenCalled();
+});

@@ -89,12 +89,13 @@ export function barriers(node: Endpoint, options?: ServiceOptions): Barriers {
 
 class BarriersOfNode implements Barriers {
   readonly #client: ServiceClient;
-  readonly #open = new Set<OpenBarrier>();
+  /** Those at which somebody waits. Others are not kept, whether or not they are closed. */
+  readonly #awaited = new Set<OpenBarrier>();
 
   constructor(client: ServiceClient) {
     this.#client = client;
     client.listen(BARRIERS, (content) => {
-      for (const barrier of this.#open) barrier.notified(content as BarrierNotice);
+      for (const barrier of this.#awaited) barrier.notified(content as BarrierNotice);
     });
   }
 
@@ -107,9 +108,7 @@ class BarriersOfNode implements Barriers {
       answerOf(await opened.propose({ service: BARRIERS, request }));
       return opened;
     });
-    const barrier: OpenBarrier = new OpenBarrier(this.#client, name, lease, () => this.#open.delete(barrier));
-    this.#open.add(barrier);
-    return barrier;
+    return new OpenBarrier(this.#client, name, lease, this.#awaited);
   }
 }
 
@@ -126,7 +125,7 @@ type Settle = (notice: BarrierNotice) => void;
 class OpenBarrier implements Barrier {
   readonly name: string;
   readonly #client: ServiceClient;
-  readonly #closed: () => void;
+  readonly #awaited: Set<OpenBarrier>;
   /** Those who wait for the end of a generation. */
   readonly #waiting = new Map<number, Set<Settle>>();
   /** Ends of generations that came while an arrival was not answered yet: it may have been in one of them. */
@@ -135,12 +134,14 @@ class OpenBarrier implements Barrier {
   readonly #arrivals = new Set<Patience>();
   #isClosed = false;
   #unanswered = 0;
+  /** Arrivals whose generation has not ended, also those that were given up. */
+  #unended = 0;
   #lease: UsedLease;
 
-  constructor(client: ServiceClient, name: string, lease: UsedLease, closed: () => void) {
+  constructor(client: ServiceClient, name: string, lease: UsedLease, awaited: Set<OpenBarrier>) {
     this.#client = client;
     this.name = name;
-    this.#closed = closed;
+    this.#awaited = awaited;
     this.#lease = lease;
     keepForGood(lease);
   }
@@ -178,7 +179,7 @@ class OpenBarrier implements Barrier {
   close(): void {
     this.#isClosed = true;
     for (const patience of this.#arrivals) patience.end(this.#closedError());
-    this.#closed();
+    this.#awaited.delete(this);
   }
 
   [Symbol.dispose](): void {
@@ -205,7 +206,7 @@ class OpenBarrier implements Barrier {
     try {
       signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
-      const notice = await patience.for(this.#released(request));
+      const notice = await patience.for(this.#listenFor(request));
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };
@@ -217,6 +218,16 @@ class OpenBarrier implements Barrier {
 
   #closedError(): WrongStateError {
     return new WrongStateError(`the barrier ${this.name} was closed here; open it again`);
+  }
+
+  async #listenFor(request: BarrierRequest): Promise<BarrierNotice> {
+    this.#unended++;
+    this.#awaited.add(this);
+    try {
+      return await this.#released(request);
+    } finally {
+      if (--this.#unended === 0) this.#awaited.delete(this);
+    }
   }
 
   async #released(request: BarrierRequest): Promise<BarrierNotice> {
