@@ -98,7 +98,7 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   );
   const variants = peers ? [...OURS, ...PEERS] : OURS;
   const programs = await Promise.all(variants.map(([, role, tree]) => begin(role, at(tree))));
-  await using _programs = together(...programs);
+  await using __ = together(...programs);
   await measure(variants.map(([variant], place) => subjectOf(variant, programs[place] as Program)));
 }
 
