@@ -96,9 +96,16 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await using _ = together(
     ...(await Promise.all([begin("answering", at("none")), begin("bareHost", at("bare")), ...roots])),
   );
-  const variants = peers ? [...OURS, ...PEERS] : OURS;
+  await measureAll(peers ? [...OURS, ...PEERS] : OURS, at, measure);
+}
+
+async function measureAll(
+  variants: readonly Variant[],
+  at: (tree: string) => Setting,
+  measure: Measure,
+): Promise<void> {
   const programs = await Promise.all(variants.map(([, role, tree]) => begin(role, at(tree))));
-  await using __ = together(...programs);
+  await using _ = together(...programs);
   await measure(variants.map(([variant], place) => subjectOf(variant, programs[place] as Program)));
 }
 
