@@ -38,6 +38,14 @@ const OPERATING: Commands = {
     summary: "lets nothing new begin somewhere, or lets it go on",
     load: async () => (await import("./terminal/hold.js")).hold,
   },
+  serve: {
+    summary: "runs a root with all services, from a file or environment variables",
+    load: async () => (await import("./serve/command.js")).serve,
+  },
+  doctor: {
+    summary: "checks servers, permissions, clocks, limits and the tree, and says what to mend",
+    load: async () => (await import("./doctor/command.js")).doctor,
+  },
   machines: {
     summary: "exports the statecharts as JSON, Mermaid or SVG",
     load: async () => (await import("./machines/command.js")).machines,

@@ -4,6 +4,7 @@ import { credsAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
 import { toError } from "../mishaps.js";
 import { connectNats, type NatsOptions } from "../transport/connect-nats.js";
 import type { Transport } from "../transport/transport.js";
+import { environment, present } from "./environment.js";
 import { UsageError } from "./usage.js";
 
 const DEFAULT_SERVER = "nats://127.0.0.1:4222";
@@ -84,13 +85,4 @@ function contentOf(file: string | undefined, flag: Flag, usage: string): string 
 
 function nameOf(flag: Flag): string {
   return `--${flag} (or ${SETTINGS[flag][1]})`;
-}
-
-/** An empty variable counts as none: Compose and Kubernetes hand on unset ones so. */
-function environment(variable: string): string | undefined {
-  return process.env[variable] === "" ? undefined : process.env[variable];
-}
-
-function present<Name extends string>(values: Record<Name, string | undefined>): { [Key in Name]?: string } {
-  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as Record<Name, string>;
 }

@@ -88,13 +88,15 @@ function addresses(servers: string | readonly string[]): string[] {
   return [servers].flat().map((server) => server.replace(USER_INFO, "$1"));
 }
 
-function credentials({ servers, user, pass, token, authenticator }: NatsOptions): NodeConnectionOptions {
+type Credentials = Pick<NatsOptions, "user" | "pass" | "token" | "authenticator">;
+
+export function credentials({ servers, user, pass, token, authenticator }: NatsOptions): Credentials {
   const given = { user, pass, token, authenticator };
   const present = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   return Object.keys(present).length > 0 ? present : credentialsInAddress([servers].flat());
 }
 
-function credentialsInAddress(servers: readonly string[]): NodeConnectionOptions {
+function credentialsInAddress(servers: readonly string[]): Credentials {
   const userInfo = servers.map((server) => USER_INFO.exec(server)?.[2]).find((found) => found !== undefined);
   if (userInfo === undefined) return {};
   const colon = userInfo.indexOf(":");

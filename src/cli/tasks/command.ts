@@ -1,10 +1,10 @@
 /** `fractal-tree tasks`: its arguments, its environment, its output and its exit code. */
-import type { TasksOptions } from "../../services.js";
 import { Story } from "../agreement/story.js";
+import { boardLimits } from "../environment.js";
 import { folderOf } from "../folder.js";
 import { formatCount, formatSeconds } from "../format.js";
 import { interruptible } from "../interruption.js";
-import { parseOptions, UsageError } from "../usage.js";
+import { parseOptions } from "../usage.js";
 import { onProcesses, onThreads } from "./ground.js";
 import { playTasks, type TasksResult } from "./play.js";
 
@@ -32,12 +32,6 @@ Exit codes: 0 every task was completed once and the digests are the same, 1 not 
 const FLAG = { type: "boolean", default: false } as const;
 const OPTIONS = { dir: { type: "string" }, processes: FLAG, json: FLAG, help: { ...FLAG, short: "h" } } as const;
 
-const VARIABLES = {
-  maxWorkers: "FRACTAL_TREE_MAX_WORKERS",
-  claimTimeoutMs: "FRACTAL_TREE_CLAIM_TIMEOUT_MS",
-  pushTimeoutMs: "FRACTAL_TREE_PUSH_TIMEOUT_MS",
-} satisfies { readonly [Name in keyof TasksOptions]: string };
-
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function tasksDemo(args: readonly string[]): Promise<number> {
   const given = parseOptions(args, OPTIONS, USAGE);
@@ -45,7 +39,7 @@ export async function tasksDemo(args: readonly string[]): Promise<number> {
     console.log(HELP);
     return 0;
   }
-  const [folder, limits] = [folderOf(given.dir, USAGE), limitsOfEnvironment()];
+  const [folder, limits] = [folderOf(given.dir, USAGE), boardLimits(USAGE)];
   const story = new Story((text) => (given.json ? process.stderr : process.stdout).write(text));
   const { signal, exitCode, end } = interruptible();
   try {
@@ -60,17 +54,6 @@ export async function tasksDemo(args: readonly string[]): Promise<number> {
   } finally {
     end();
   }
-}
-
-function limitsOfEnvironment(): TasksOptions {
-  const limits: Record<string, number> = {};
-  for (const [option, variable] of Object.entries(VARIABLES)) {
-    const text = process.env[variable] ?? "";
-    if (/^[1-9]\d{0,8}$/.test(text)) limits[option] = Number(text);
-    else if (text !== "")
-      throw new UsageError(`${variable} must be an integer from 1 to 999999999, got '${text}'`, USAGE);
-  }
-  return limits;
 }
 
 function toText(result: TasksResult): string {

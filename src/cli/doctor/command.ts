@@ -1,0 +1,96 @@
+/** `fractal-tree doctor`: checks what a tree depends on, and says what to mend. */
+import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, natsOptionsOf } from "../connection.js";
+import { environment, present } from "../environment.js";
+import { parseOptions, UsageError } from "../usage.js";
+import { type Examination, examine } from "./examination.js";
+import type { Finding } from "./finding.js";
+
+const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor URL] [--json] [options]";
+
+const HELP = `${USAGE}
+
+Checks versions, limits and security of the servers, the root's log, the clock, this user's permissions, the tree and its
+services, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing.
+
+  --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
+  --as NAME            the credentials are those of this client. Default: cli
+  --node PATH          they are those of this node instead; the tree is then not looked at. As for natsPermissions():
+  --subtree, --members, --pool ID, --log NAME, --raft-member NAME
+  --monitor URL        a server's monitoring port: for its clock, connections and slow consumers
+  --timeout-ms N       for each check. Default: 5000
+  --json               one line of JSON: { ok, findings: [{ check, status, found, cure }] }
+
+${CONNECTION_HELP}
+
+Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
+
+const [TEXT, TEXTS, FLAG] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
+const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  ...OF_NODE,
+  root: TEXT,
+  as: TEXT,
+  node: TEXT,
+  monitor: TEXT,
+  "timeout-ms": TEXT,
+  json: FLAG,
+  help: { ...FLAG, short: "h" },
+};
+
+type Flags = ReturnType<typeof parseOptions<typeof OPTIONS>>;
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function doctor(args: readonly string[]): Promise<number> {
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) {
+    console.log(HELP);
+    return 0;
+  }
+  const findings: Finding[] = [];
+  for await (const finding of examine(planOf(flags))) {
+    findings.push(finding);
+    if (flags.json !== true) console.log(toText(finding));
+  }
+  const ok = findings.every(({ status }) => status !== "fail");
+  if (flags.json === true) console.log(JSON.stringify({ ok, findings }));
+  return ok ? 0 : 1;
+}
+
+function planOf(flags: Flags): Examination {
+  const { "timeout-ms": timeout = "5000", monitor } = flags;
+  if (!/^[1-9]\d{0,8}$/.test(timeout))
+    throw new UsageError(`--timeout-ms must be an integer >= 1, got '${timeout}'`, USAGE);
+  const timeoutMs = Number(timeout);
+  const nats = { ...natsOptionsOf(flags, USAGE), connectTimeoutMs: timeoutMs };
+  const root = flags.root ?? flags.node?.split(".")[0] ?? environment("FRACTAL_TREE_ROOT") ?? nats.tree;
+  return {
+    nats,
+    root,
+    monitor,
+    timeoutMs,
+    postgres: environment("FRACTAL_TREE_POSTGRES_URL"),
+    ...userOf(flags, { nats, root }),
+  };
+}
+
+function userOf(
+  flags: Flags,
+  { nats, root }: Pick<Examination, "nats" | "root">,
+): Pick<Examination, "who" | "needed" | "client"> {
+  const { node, as: name = "cli", subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
+  const stray = (node === undefined ? Object.keys(OF_NODE) : ["as"]).find((flag) => flag in flags);
+  if (stray !== undefined)
+    throw new UsageError(`--${stray} ${node === undefined ? "needs" : "excludes"} --node`, USAGE);
+  const names = { tree: nats.tree, ...present({ namespace: nats.namespace }) };
+  if (node === undefined)
+    return { who: `the client ${name}`, client: name, needed: clientPermissions({ ...names, root, name }) };
+  const more = present({ subtree, members, pools, logs, raftMember, inboxPrefix: nats.inboxPrefix });
+  return { who: `the node ${node}`, client: null, needed: natsPermissions(node, { ...names, ...more }) };
+}
+
+function toText({ status, check, found, cure }: Finding): string {
+  const head = `${(status === "fail" ? "FAIL" : status).padEnd(6)}${check.padEnd(13)}`;
+  return `${head}${found}${cure === undefined ? "" : `\n${" ".repeat(head.length)}→ ${cure}`}`;
+}

@@ -1,0 +1,112 @@
+/** `fractal-tree serve`: a root that hosts all services, with no code of the user's. */
+import {
+  healthHandler,
+  InvalidOptionError,
+  InvalidPathError,
+  type Log,
+  memoryLog,
+  type Transport,
+} from "../../index.js";
+import { textOf, toError } from "../../mishaps.js";
+import { connectNats, jetStreamLog } from "../../nats.js";
+import { prometheusMetrics } from "../../prometheus.js";
+import { raftLog, type RaftLogOptions } from "../../raft.js";
+import { postgresState } from "../../workflows.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, natsOptionsOf } from "../connection.js";
+import { interruptible } from "../interruption.js";
+import { parseOptions, UsageError } from "../usage.js";
+import { readConfig, type ServeConfig, USAGE } from "./config.js";
+import { listen } from "./http.js";
+import { jsonLogger } from "./json-logger.js";
+import { checkRoot, Root } from "./root.js";
+
+const HELP = `${USAGE}
+
+Runs the root of a tree with locks, barriers, elections, the store, tasks, workstreams and workflows. Of several such
+processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and /metrics.
+
+  --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/operating.md. Variables override it
+  --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name
+  --check                                      checks the settings, but for the engine's, and connects to nothing
+
+  FRACTAL_TREE_ENGINE            where the log is kept: jetstream (default), raft, or memory for one process
+  FRACTAL_TREE_REPLICAS          jetstream: servers that keep each record. Default: 1
+  FRACTAL_TREE_RAFT_DIR          raft: this member's folder,
+  FRACTAL_TREE_RAFT_MEMBER       its name,
+  FRACTAL_TREE_RAFT_MEMBERS      and the names of all, separated by commas
+  FRACTAL_TREE_POOLS             pools below the root, separated by commas
+  FRACTAL_TREE_POSTGRES_URL      keeps workflows there; needs the package pg. Default: in the tree's store
+  FRACTAL_TREE_MAX_WORKERS       workers that the task board takes. Default: 10000
+  FRACTAL_TREE_CLAIM_TIMEOUT_MS  how long a claim waits for the board's answer. Default: 5000
+  FRACTAL_TREE_PUSH_TIMEOUT_MS   how long a pushed task waits for room at its worker. Default: 10000
+  FRACTAL_TREE_HTTP_HOST         default: 127.0.0.1
+  FRACTAL_TREE_HTTP_PORT         default: 9464; 0 for any free one
+  FRACTAL_TREE_LOG_LEVEL         debug, info (default), warn or error
+
+${CONNECTION_HELP}
+
+Exit codes: 0 stopped in order by a signal, 1 failed, 2 bad settings.`;
+
+const [TEXT, FLAG] = [{ type: "string" }, { type: "boolean" }] as const;
+const OPTIONS = { ...CONNECTION_OPTIONS, config: TEXT, root: TEXT, check: FLAG, help: { ...FLAG, short: "h" } };
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function serve(args: readonly string[]): Promise<number> {
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  const { signal, end } = interruptible();
+  try {
+    if (flags.help === true) console.log(HELP);
+    else if (flags.check === true) console.log(`the settings of the root ${prepare(flags).path} are valid`);
+    else await run(prepare(flags), signal);
+    return 0;
+  } catch (error) {
+    const isSetting = error instanceof InvalidOptionError || error instanceof InvalidPathError;
+    throw isSetting ? new UsageError(error.message, USAGE) : error;
+  } finally {
+    end();
+  }
+}
+
+/** All that needs no connection. */
+function prepare(flags: ConnectionFlags & { readonly config?: string; readonly root?: string }) {
+  const config = readConfig(flags.config);
+  const nats = natsOptionsOf(flags, USAGE, config.connection);
+  const path = flags.root ?? config.root ?? nats.tree;
+  checkRoot(config, path);
+  const database = Object.keys(config.postgres).length === 0 ? null : postgresState(config.postgres);
+  return { config, nats, path, database, telemetry: prometheusMetrics(config.metrics) };
+}
+
+async function run(
+  { config, nats, path, database, telemetry }: ReturnType<typeof prepare>,
+  signal: AbortSignal,
+): Promise<void> {
+  const logger = jsonLogger(config.logLevel);
+  const onError = (error: unknown): void =>
+    logger.warn({ event: "serve.troubled", path, err: toError(error) }, textOf(error));
+  await using state = database;
+  await state?.initialize();
+  await using transport = closing(await connectNats({ ...nats, onError }));
+  await using log = closing(openLog(config.log, transport, onError));
+  const root = new Root(config, { path, transport, log, logger, telemetry });
+  await using http = await listen(config.http, { health: healthHandler(root), metrics: telemetry.handler });
+  logger.info({ event: "serve.listening", path, url: http.url }, `health and metrics are at ${http.url}`);
+  await root.run(signal, { onError, ...(state !== null && { state }) });
+}
+
+interface Closable {
+  close?(): Promise<void>;
+}
+
+function openLog(
+  { engine, ...options }: ServeConfig["log"],
+  transport: Transport,
+  onWarning: (error: Error) => void,
+): Log & Closable {
+  if (engine === "raft") return raftLog({ ...(options as RaftLogOptions), transport, onWarning });
+  return engine === "jetstream" ? jetStreamLog(transport, options) : memoryLog(options);
+}
+
+function closing<Open extends Closable>(open: Open): Open & AsyncDisposable {
+  return Object.assign(open, { [Symbol.asyncDispose]: async () => open.close?.() });
+}

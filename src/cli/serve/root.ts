@@ -1,0 +1,84 @@
+/** A candidate for the root: it stands by, leads, and stands by again when another process has taken over. */
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  createNode,
+  type Log,
+  type Logger,
+  memoryLog,
+  memoryTransport,
+  type Node,
+  pool,
+  type Telemetry,
+  type Transport,
+} from "../../index.js";
+import { list } from "../../option-checks.js";
+import { assertToken } from "../../protocol/path.js";
+import { hosting } from "../../services.js";
+import { onAbort } from "../../shared-listeners.js";
+import { workflows, type WorkflowsOptions } from "../../workflows.js";
+import { resolveOptions } from "../../workflows/orchestration/options.js";
+import type { ServeConfig } from "./config.js";
+
+interface NodeParts {
+  readonly path: string;
+  readonly transport: Transport;
+  readonly log: Log;
+  readonly logger?: Logger;
+  readonly telemetry?: Telemetry;
+}
+
+/** Between two candidacies, so that a rival which no log has elected is not fought at full speed, milliseconds. */
+const PAUSE_MS = 1_000;
+
+/** Finds what is wrong with the settings now, and not when a standby takes over. @throws InvalidOptionError, InvalidPathError */
+export function checkRoot(config: ServeConfig, path: string): void {
+  assertToken("root", path);
+  resolveOptions(rootNode(config, { path, transport: memoryTransport(), log: memoryLog() }), config.workflows);
+}
+
+function rootNode({ node, pools, services }: ServeConfig, { log, ...parts }: NodeParts): Node {
+  const declared = Object.entries(pools).map(([id, options]) => pool(id, options ?? {}));
+  const children = [...list("node.children", node.children ?? []), ...declared];
+  return createNode({ ...node, children, ...parts, ...hosting(log, services) });
+}
+
+export class Root {
+  readonly #config: ServeConfig;
+  readonly #parts: Required<NodeParts>;
+  #leading: Node | null = null;
+
+  constructor(config: ServeConfig, parts: Required<NodeParts>) {
+    this.#config = config;
+    this.#parts = parts;
+  }
+
+  /** A standby is ready: a rolling deploy would otherwise wait for ever for its new process. */
+  get health(): Node["health"] & { readonly role: "leader" | "standby" } {
+    if (this.#leading !== null) return { ...this.#leading.health, live: true, role: "leader" };
+    const ready = this.#parts.transport.connected;
+    return { live: true, ready, why: ready ? "" : "NATS cannot be reached", role: "standby" };
+  }
+
+  /** Until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
+  async run(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
+    while (!signal.aborted) {
+      await this.#stand(signal, { ...this.#config.workflows, ...orchestration });
+      await sleep(PAUSE_MS, null, { signal }).catch(() => {});
+    }
+  }
+
+  async #stand(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
+    const { logger, path } = this.#parts;
+    await using node = rootNode(this.#config, this.#parts);
+    using _ = { [Symbol.dispose]: onAbort(signal, () => void node.stop({ reason: "signal" })) };
+    logger.info({ event: "serve.standing", path }, `standing by until this process holds the log of ${path}`);
+    await node.start();
+    if (node.epoch === "") return;
+    this.#leading = node;
+    workflows(node, orchestration);
+    logger.info({ event: "serve.leading", path, epoch: node.epoch }, `this process is the root ${path}`);
+    const reason = await node.ended;
+    this.#leading = null;
+    if (reason === "transportClosed") throw new Error("the connection to NATS is closed for good");
+  }
+}
