@@ -301,12 +301,18 @@ export class TransportUnavailableError extends FractalTreeError {
   override readonly name = "TransportUnavailableError";
 
   constructor(servers: string, cause: unknown) {
-    const isRefused = propertyOf(cause, "name") === "AuthorizationError";
-    const message = isRefused
-      ? `NATS at ${servers} refuses the user, password or token of this connection: ${textOf(cause)}`
-      : `cannot reach NATS at ${servers}; is nats-server running there?`;
-    super("TRANSPORT_UNAVAILABLE", message, { cause });
+    super("TRANSPORT_UNAVAILABLE", whyUnavailable(servers, cause), { cause });
   }
+}
+
+function whyUnavailable(servers: string, cause: unknown): string {
+  const said = textOf(cause).trim();
+  if (propertyOf(cause, "name") === "AuthorizationError")
+    return `NATS at ${servers} refuses the user, password or token of this connection: ${said}`;
+  if (/certificate|SSL|'tls'/.test(said)) return `TLS with NATS at ${servers} fails: ${said}`;
+  // With TLS 1.3 the client misses that its certificate was refused, and waits.
+  const hint = said === "timeout" ? " Does it want a client certificate?" : "";
+  return `cannot reach NATS at ${servers} (${said}); is nats-server running there?${hint}`;
 }
 
 /** The NATS server refuses this connection's user a subject: what goes over it is lost until the permissions change. */

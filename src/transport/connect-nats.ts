@@ -16,6 +16,7 @@ export interface NatsOptions extends NatsTransportSettings {
   readonly token?: string;
   /** From `@nats-io/transport-node`: `credsAuthenticator`, `nkeyAuthenticator` … */
   readonly authenticator?: NonNullable<NodeConnectionOptions["authenticator"]>;
+  /** Certificates, such as `{ caFile }`. With this or an address `tls://…`, a server without TLS is refused. */
   readonly tls?: NonNullable<NodeConnectionOptions["tls"]>;
   /** The connection's name in the server's monitoring. @default the tree's name */
   readonly name?: string;
@@ -70,6 +71,8 @@ function toConnectionOptions(options: NatsOptions): NodeConnectionOptions {
     inboxPrefix,
     timeout: connectTimeoutMs,
     ...credentials(options),
+    // The client ignores the scheme, and would send credentials in plain text to a server that offers no TLS.
+    ...([servers].flat().some((server) => /^tls:/i.test(server)) && { tls: {} }),
     ...(tls !== undefined && { tls }),
   };
 }

@@ -11,7 +11,8 @@ const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor U
 const HELP = `${USAGE}
 
 Checks versions, limits and security of the servers, the root's log, the clock, this user's permissions, the tree and its
-services, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing.
+services, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing. The server logs each probe of a
+permission as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: cli

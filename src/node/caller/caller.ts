@@ -242,7 +242,10 @@ export class Caller implements DispatchPort {
     const { log, emitter } = this.core;
     // Users' listeners run outside of whatever settled the call.
     queueMicrotask(() => {
-      log.warn({ event: "command.undelivered", path: error.path, name, code: error.code }, error.message);
+      const fields = { event: "command.undelivered", path: error.path, name, code: error.code };
+      // The services repeat their own calls, and meet refusals at each start and end of their host.
+      if (name.startsWith("ft-")) log.debug(fields, error.message);
+      else log.warn(fields, error.message);
       emitter.emit("command.undelivered", { path: error.path, name, error });
     });
   }

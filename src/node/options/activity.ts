@@ -53,7 +53,7 @@ export interface Measurement {
   readonly meta?: Meta;
   /** Calls `work`, the user's handler or executor, at once: the place to enter an asynchronous context. */
   run?(work: () => void): void;
-  /** Called once. The duration is by the node's clock, milliseconds. */
+  /** Called once. The duration has fractions of milliseconds, unless the node has a clock of its own. */
   end?(end: ActivityEnd, durationMs: number): void;
 }
 

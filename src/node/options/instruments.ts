@@ -9,6 +9,7 @@ import { callUser, codeOf, type Complain, propertyOf, surfaceOnce, textOf } from
 import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Clock } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
 import type { Activity, ActivityEnd, ActivityListener, Measurement } from "./activity.js";
 
 type Listener = ActivityListener & { attach?(node: object): void };
@@ -35,13 +36,14 @@ function checkListener(given: unknown): Listener {
 }
 
 export class Instruments {
-  readonly clock: Clock;
+  /** Milliseconds. The real clock has whole ones only, and most calls take less than one. */
+  readonly now: () => number;
   readonly complain: Complain = surfaceOnce("a node's telemetry fails");
   readonly #listeners: readonly Listener[];
 
   constructor(listeners: readonly Listener[], clock: Clock) {
     this.#listeners = listeners;
-    this.clock = clock;
+    this.now = clock === realClock ? performance.now.bind(performance) : () => clock.now();
   }
 
   /** The services of this node or client measure with these. */
@@ -100,7 +102,7 @@ export class Measured {
   constructor(instruments: Instruments, meta: Meta | null) {
     this.meta = meta;
     this.#instruments = instruments;
-    this.#startedAtMs = instruments.clock.now();
+    this.#startedAtMs = instruments.now();
   }
 
   add(measurement: Measurement): void {
@@ -127,8 +129,8 @@ export class Measured {
   end(end: ActivityEnd): void {
     if (this.#isOver) return; // TM2
     this.#isOver = true;
-    const { clock, complain } = this.#instruments;
-    const durationMs = clock.now() - this.#startedAtMs;
+    const { now, complain } = this.#instruments;
+    const durationMs = now() - this.#startedAtMs;
     const tell = (measurement: Measurement): unknown => measurement.end?.(end, durationMs);
     for (const measurement of this.#measurements) callUser(tell, measurement, complain);
   }

@@ -1,0 +1,7 @@
+# The settings of `fractal-tree serve`: see docs/operating.md.
+root: shop
+log: { engine: jetstream, replicas: 3 }
+pools:
+  orders: { membersMin: 1 }
+services:
+  tasks: { endedMax: 50000 }
