@@ -27,6 +27,8 @@ export const workflows: Bench = {
     "PostgreSQL, state update, p95": { ...atMost(5), floor: "PostgreSQL, bare select and update, p95" },
     "PostgreSQL, 1 → 9,999 → 1": atMost(1_500),
     "PostgreSQL, other runs' p50 meanwhile": atMost(2),
+    "PostgreSQL, 1 → 9,999 → 1, maxParallel 100": atMost(1_500),
+    "PostgreSQL, other runs' p50 meanwhile, maxParallel 100": atMost(2),
     "PostgreSQL, runs at work at once": atLeast(1_000),
     "PostgreSQL, heap per 100 steps": atMost(0.2),
     "PostgreSQL, makespan of the imports": atMost(1.05),

@@ -215,15 +215,19 @@ test("a worker that prefetches holds more than it runs, and never begins what wa
 
 test.for(["shop", "a"] as const)("a notice for %s, which was stopping, held up the root's stop for 5 s", async (id) => {
   const { world, ...nodes } = await hostedTree();
-  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }));
-  await world.settle(tasks(nodes[id]).create({ type: "job" }));
+  await world.settle(tasks(nodes[id]).work({ job: (task) => untilAborted(task).catch(() => "done") }, { slots: 2 }));
+  await world.settle(tasks(nodes.b).create({ type: "job" }));
   const beforeMs = world.clock.now();
+  void tasks(nodes.b)
+    .create({ type: "job" })
+    .catch(() => {});
   void tasks(nodes[id])
     .create({ type: "job", id: "t" })
     .catch(() => {});
   void tasks(nodes[id])
     .cancel("t")
     .catch(() => {});
-  await world.settle(nodes[id].stop().then(() => nodes.shop.stop()));
+  const nextTurn = new Promise<void>((resolve) => world.clock.defer(resolve));
+  await world.settle(nextTurn.then(() => nodes[id].stop()).then(() => nodes.shop.stop()));
   expect(world.clock.now() - beforeMs).toBeLessThan(1_000);
 });
