@@ -21,7 +21,7 @@ const PAYLOADS = { allowTimestamps: true };
 export type Payload = Uint8Array | PayloadCopy;
 
 /** Zero bytes stand for undefined. */
-export const UNDEFINED_PAYLOAD = new Uint8Array(0);
+export const UNDEFINED_PAYLOAD: Uint8Array = new Uint8Array(0);
 
 /**
  * Encodes a payload that is let go once it has arrived.

@@ -132,7 +132,7 @@ describe("the tarball", () => {
   it("holds what was built and what there is to read, no more", () => {
     const folders = /^(?:dist|src|machines|examples|test\/scenarios|benchmarks\/charts)\//;
     const texts =
-      /^(?:docs\/.*\.(?:md|svg)|benchmarks\/RESULTS\.md|(?:README|CHANGELOG|CONTRIBUTING)\.md|LICENSE|package\.json)$/;
+      /^(?:docs\/.*\.(?:md|svg|schema\.json)|benchmarks\/RESULTS\.md|(?:README|CHANGELOG|CONTRIBUTING)\.md|LICENSE|package\.json)$/;
     const strangers = packed.filter((path) => !folders.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
     expect(packed).toEqual(expect.arrayContaining(["LICENSE", "README.md", "CHANGELOG.md", "dist/src/index.d.ts"]));

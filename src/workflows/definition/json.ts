@@ -2,8 +2,8 @@
 import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
 
-const DEPTH_MAX = 100;
-const TEXT_LENGTH_MAX = 2_000;
+const JSON_DEPTH_MAX = 100;
+const KEPT_LENGTH_MAX = 2_000;
 
 /**
  * A copy that shares nothing with the value, without the properties that are undefined.
@@ -35,7 +35,7 @@ export function checkName(option: string, value: string): string {
 /** Fit to be kept and sent, whatever it was. The end of a long one has its cause. */
 export function shortText(text: string): string {
   return (
-    text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX / 2)}…${text.slice(-TEXT_LENGTH_MAX / 2)}` : text
+    text.length > KEPT_LENGTH_MAX ? `${text.slice(0, KEPT_LENGTH_MAX / 2)}…${text.slice(-KEPT_LENGTH_MAX / 2)}` : text
   ).toWellFormed();
 }
 
@@ -45,7 +45,8 @@ function copy(value: unknown, way: Way): unknown {
   if (typeof value === "string" || typeof value === "boolean" || value === null || Number.isFinite(value)) return value;
   if (typeof value !== "object")
     throw refuse(way, `must be JSON, got ${typeof value === "number" ? value : typeof value}`);
-  if (way.length > DEPTH_MAX) throw refuse(way.slice(0, 4), `contains itself, or has more than ${DEPTH_MAX} levels`);
+  if (way.length > JSON_DEPTH_MAX)
+    throw refuse(way.slice(0, 4), `contains itself, or has more than ${JSON_DEPTH_MAX} levels`);
   if (!Array.isArray(value)) return copyObject(value as Record<string, unknown>, way);
   const copied: unknown[] = [];
   for (const each of value) copied.push(copyAt(each, copied.length, way));

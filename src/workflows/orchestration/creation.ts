@@ -26,7 +26,7 @@ interface Wish extends RunOptions {
 }
 
 /** A workflow that runs itself without end fails. */
-const DEPTH_MAX = 32;
+const GENERATIONS_MAX = 32;
 
 export async function creation({ node, options }: Creator, wish: Wish): Promise<Operation> {
   const { id, parent, writes = [] } = wish;
@@ -63,8 +63,8 @@ export function begin(run: Run, by: string): boolean {
 
 /** An input that is no object is the variable `input`. */
 export function childCreation(creator: Creator, { id, summary: parent, assignment }: Attempt): Promise<Operation> {
-  if (parent.depth >= DEPTH_MAX)
-    throw new OrchestrationError("WORKFLOW_REFUSED", `child workflows are nested more than ${DEPTH_MAX} deep`);
+  if (parent.depth >= GENERATIONS_MAX)
+    throw new OrchestrationError("WORKFLOW_REFUSED", `child workflows are nested more than ${GENERATIONS_MAX} deep`);
   const { step, input, workflowContext: context } = assignment;
   const variables =
     typeof input === "object" && input !== null && !Array.isArray(input) ? (input as Values) : { input };
