@@ -37,7 +37,8 @@ export type Decoded =
   /** `reason` is one of a few fixed texts, fit for counting. */
   | { readonly kind: "malformed"; readonly reason: string };
 
-export function encodeFrame(frame: Outgoing): Uint8Array {
+/** `stamp` tells the time anew once the messages are written, which have read what is left of their deadlines meanwhile. */
+export function encodeFrame(frame: Outgoing & { stamp?(): number | undefined }): Uint8Array {
   // An earlier frame may have been given up half-way.
   writer.discard();
   const { writtenAtMs } = frame;
@@ -49,7 +50,7 @@ export function encodeFrame(frame: Outgoing): Uint8Array {
   writer.int(frame.credit);
   writer.list(frame.messages.length);
   for (const message of frame.messages) writeMessage(message);
-  if (writtenAtMs !== undefined) writer.int(writtenAtMs);
+  if (writtenAtMs !== undefined) writer.int(frame.stamp?.() ?? writtenAtMs);
   return writer.take();
 }
 

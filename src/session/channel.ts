@@ -326,7 +326,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
       credit: (this.#creditTold = this.#port.credit()),
       writtenAtMs,
     };
-    return new FrameLetter(header, messages);
+    return new FrameLetter(header, messages, this.clock);
   }
 
   /** As many waiting messages as fit into one frame, at least one. */

@@ -7,6 +7,7 @@ import { type Decoded, decodeFrame, encodeFrame, estimateBytes, FRAME_OVERHEAD_B
 import { type Message, PROTOCOL_VERSION_MIN } from "../protocol/messages.js";
 import { isBytes } from "../realms.js";
 import { asWritten } from "./lateness.js";
+import type { Clock } from "../time/clock.js";
 import type { Letter } from "../transport/transport.js";
 
 /** What a listener of frames gets: from a transport without letters bytes. */
@@ -35,9 +36,10 @@ export class FrameLetter implements Letter {
   readonly credit: number;
   readonly messages: readonly Message[];
   readonly writtenAtMs: number | undefined;
+  readonly #clock: Clock | undefined;
   #bytes: Uint8Array | null = null;
 
-  constructor(header: Header, messages: readonly Message[]) {
+  constructor(header: Header, messages: readonly Message[], clock?: Clock) {
     const { version, session, ack = 0, broadcastAck = 0, credit = 0, writtenAtMs } = header;
     this.version = version;
     this.session = session;
@@ -46,6 +48,12 @@ export class FrameLetter implements Letter {
     this.credit = credit;
     this.messages = messages;
     this.writtenAtMs = writtenAtMs;
+    this.#clock = clock;
+  }
+
+  /** The time now. With an earlier one, a stall while the frame is written would be taken off its deadlines twice. */
+  stamp(): number | undefined {
+    return this.#clock && asWritten(this.#clock.now());
   }
 
   get kind(): "frame" {
@@ -74,8 +82,12 @@ export function frameApart(messages: readonly Message[], session = "", ack = 0):
 }
 
 /** A broadcast in sequence or not, written now. */
-export function broadcastFrame(messages: readonly Message[], session: string, nowMs: number): FrameLetter {
-  return new FrameLetter({ version: PROTOCOL_VERSION_MIN, session, writtenAtMs: asWritten(nowMs) }, messages);
+export function broadcastFrame(messages: readonly Message[], session: string, clock: Clock): FrameLetter {
+  return new FrameLetter(
+    { version: PROTOCOL_VERSION_MIN, session, writtenAtMs: asWritten(clock.now()) },
+    messages,
+    clock,
+  );
 }
 
 export function decodeCarried(carried: Carried, direction: "down" | "up"): Decoded {

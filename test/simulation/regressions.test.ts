@@ -82,3 +82,7 @@ it("a process that was given a child at run time ends at once when it is replace
 it("two roots whose clocks are 3 s apart start in the same millisecond of each, and all else holds", async () => {
   expect((await simulate({ seed: 501_132, nodes: 6 })).broken).toEqual([]);
 });
+
+it("a fenced node that stood still beyond its time to stop killed its child, and did not wait for the exit", async () => {
+  expect((await simulate({ seed: 506_161, nodes: 6 })).broken).toEqual([]);
+});

@@ -119,7 +119,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
   #write(message: Message, ttlMs: number): void {
     this.lastSentMs = this.#core.now();
     const messages = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
-    this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.lastSentMs), ttlMs);
+    this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
   }
 
   /** Acknowledgements first: a child that the message stops still needs them. */

@@ -170,12 +170,14 @@ export class Ending implements End {
     if (!owned.hasActive) return void (await this.ended);
     const { supervision } = owned;
     await new Promise<void>((resolve) => {
-      const kill = clock.setTimeout(() => supervision.killAll("the node's time to end is over"), timeoutMs);
       const hooksMs = hooks === null ? 0 : HOOKS_MIN_MS;
-      const giveUp = clock.setTimeout(resolve, timeoutMs + KILL_CONFIRMATION_MS + hooksMs);
+      let timer = clock.setTimeout(() => {
+        // Counted from the kill, which comes late in a process that has stood still.
+        timer = clock.setTimeout(resolve, KILL_CONFIRMATION_MS + hooksMs);
+        supervision.killAll("the node's time to end is over");
+      }, timeoutMs);
       void this.ended.then(() => {
-        clock.clearTimeout(kill);
-        clock.clearTimeout(giveUp);
+        clock.clearTimeout(timer);
         return resolve();
       });
     });
