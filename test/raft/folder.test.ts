@@ -1,5 +1,5 @@
 /** One member on a real folder. */
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { elect, memoryTransport, type Term } from "../../src/index.js";
@@ -107,4 +107,16 @@ it.each<[object, string]>([
   [{ peers: [] }, "one of the options"],
 ])("refuses the options %j", (options, message) => {
   expect(() => raftLog({ dir: "never", ...options })).toThrow(message);
+});
+
+it("acknowledges nothing once its folder was deleted under it", async () => {
+  using folder = scratchFolder();
+  const dir = join(folder.path, "data");
+  await using log = raftLog({ dir, onWarning: () => {} });
+  await using election = elect("x", { log });
+  const term = (await election.next()).value as Term;
+  await put(term, "kept");
+  rmSync(dir, { recursive: true });
+  await expect(put(term, "lost")).rejects.toBeInstanceOf(Error);
+  expect((await log.ended).reason).toBe("diskLost");
 });

@@ -1,5 +1,5 @@
 /** A member's folder: the file `wal`, and a lock. */
-import { constants } from "node:fs";
+import { constants, fstatSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { codeOf } from "../../mishaps.js";
@@ -50,6 +50,8 @@ export class Folder implements Disk {
     const isGrowing = this.#end + bytes.length > this.#size && bytes.length < GROWTH_BYTES / 4;
     const end = await writeAt(file, isGrowing ? Buffer.concat([bytes], GROWTH_BYTES) : bytes, this.#end);
     if (SYNC_FLAG === 0) await file.datasync();
+    // A deleted file takes writes as long as it is open, and keeps none.
+    if (fstatSync(file.fd).nlink === 0) throw failures.lostDisk(this.#whose);
     this.#size = Math.max(this.#size, end);
     this.#end += bytes.length;
   }

@@ -102,10 +102,14 @@ export class WorkstreamsRun implements Stage {
             log: { ...simulatedLog(this.#server, host, connection), recordBytesMax: 65_536 },
           })
         : this.#live(path, host);
+    this.#heed(life, host);
+    return { path, host, connection };
+  }
+
+  #heed(life: Promise<unknown>, host: SimulatedHost): void {
     life.catch(
       (error: unknown) => codeOf(error) === "NODE_ENDED" || this.breaks(`${host.name}: ${toError(error).stack}`),
     );
-    return { path, host, connection };
   }
 
   /** Each process at shop.x opens the group and waits for it, as a service does that is restarted. */
@@ -114,6 +118,8 @@ export class WorkstreamsRun implements Stage {
     const node = createNode({ path, clock, random, transport });
     const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimeout(resolve, ms));
     node.on("node.fenced", () => {});
+    // As a process manager does: a deposed root may have given it an outdated epoch (docs/guarantees.md).
+    void node.ended.then((reason) => reason === "fenced" && this.#heed(this.#live(path, host), host));
     await node.start();
     await workstreams(node).work(this.#workload.handlersAt({ name, node, host, pause }), {
       slots: pick(random, 1, 2, 4),
