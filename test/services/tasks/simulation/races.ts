@@ -103,5 +103,15 @@ function historyOf(turns: readonly Turn[]): readonly Timed<Move>[] {
   });
   const isTelling = ({ operation, returnedMs }: Timed<Move>): boolean =>
     operation.type !== "lost" || returnedMs < unclearMs;
-  return [...turns.flatMap(({ moves }) => moves).filter(isTelling), ...losses];
+  const all = turns.flatMap(({ moves }) => moves);
+  return [...all.filter(isTelling), ...losses, ...unseenWins(all)];
+}
+
+/** A claim that won gets nothing if the task is cancelled before the answer arrives. Nobody can win after it. */
+function unseenWins(moves: readonly Timed<Move>[]): readonly Timed<Move>[] {
+  const ofType = (type: Move["type"]) => moves.filter(({ operation }) => operation.type === type);
+  const cancelledMs = Math.min(...ofType("cancelled").map(({ calledMs }) => calledMs));
+  return ofType("lost")
+    .filter(({ returnedMs }) => returnedMs > cancelledMs)
+    .map(({ calledMs }) => ({ operation: { type: "won", token: Infinity }, calledMs, returnedMs: Infinity }));
 }

@@ -5,7 +5,8 @@ import { applyEdit } from "../../../simulation/mutations/mutation.js";
 import { BoardRun } from "./board-run.js";
 import { BOARD_MUTATIONS } from "./mutations.js";
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])("seed %i keeps every promise", async (seed) => {
+// In 1,211 a task is cancelled while the answer to the claim that won it is under way.
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 1_211])("seed %i keeps every promise", async (seed) => {
   const run = new BoardRun(seed);
   const { broken, calls } = await run.run();
   expect(broken, run.journal.join("\n")).toEqual([]);
