@@ -58,10 +58,13 @@ function areAll(views: readonly RaftStatus[]): boolean {
   return members.every((each) => views.some(({ member }) => member === each));
 }
 
-async function sendOrder(transport: Transport, order: Order): Promise<void> {
+/** A member that ends over an order, as one does that was just removed, leaves it to another. */
+async function sendOrder(transport: Transport, order: Order, ended: readonly string[] = []): Promise<void> {
+  const startMs = realClock.now();
   const { signal, timeoutMs = ERRAND_MS, ...options } = order.options;
   const wait = { timeoutMs: delay("timeoutMs", timeoutMs), ...(signal && { signal }) };
-  const isFit = ({ member, leader }: RaftStatus): boolean => leader !== null && member !== order.member;
+  const isFit = ({ member, leader }: RaftStatus): boolean =>
+    leader !== null && member !== order.member && !ended.includes(member);
   const views = await gather(transport, { ...wait, timeoutMs: Math.min(timeoutMs, ROUND_TRIP_MS) }, (some) =>
     some.some(isFit),
   );
@@ -74,7 +77,11 @@ async function sendOrder(transport: Transport, order: Order): Promise<void> {
   });
   if (answer === undefined)
     throw new WaitTimeoutError(`an answer of ${to}`, timeoutMs, "look at the status, or ask again");
-  if (answer.refusal !== undefined) throw new RequestRefusedError(answer.refusal);
+  if (answer.refusal === undefined) return;
+  const leftMs = Math.floor(timeoutMs - (realClock.now() - startMs));
+  if (answer.refusal.code !== "RAFT_MEMBER_ENDED" || ended.includes(to) || leftMs <= 0)
+    throw new RequestRefusedError(answer.refusal);
+  await sendOrder(transport, { ...order, options: { ...order.options, timeoutMs: leftMs } }, [...ended, to]);
 }
 
 type Wait = RaftWaitOptions & { readonly timeoutMs: number };
