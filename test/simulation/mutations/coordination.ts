@@ -153,7 +153,8 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
   {
     name: "works-before-confirmed",
     bug: "a process that stood still starts handlers before its parent has confirmed that it holds its path",
-    withinSeeds: 200,
+    withinSeeds: 2_000,
+    nodes: 8,
     edits: [
       {
         file: "src/node/heartbeat/lease.ts",

@@ -46,7 +46,12 @@ export async function hunt(
     await copyWith(mutation, folder, simulator.copied);
     await simulator.prepare?.(folder);
     const program = pathToFileURL(join(folder, simulator.program));
-    const options = { ...(jobs === undefined ? {} : { jobs }), nodes, program, stopsAtFirst: true };
+    const options = {
+      ...(jobs === undefined ? {} : { jobs }),
+      nodes: mutation.nodes ?? nodes,
+      program,
+      stopsAtFirst: true,
+    };
     return await runUntilCaught(simulator, mutation, options);
   } finally {
     await rm(folder, { recursive: true, force: true });

@@ -6,6 +6,8 @@ export interface Mutation {
   readonly edits: readonly Edit[];
   /** Within so many seeds, from 1 on, the simulator has to notice. */
   readonly withinSeeds: number;
+  /** Of the largest tree, for a bug that needs a rare coincidence at one node: small trees try more of them in the same time. */
+  readonly nodes?: number;
 }
 
 export interface Edit {
