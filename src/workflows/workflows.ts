@@ -66,6 +66,15 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
   return service;
 }
 
+const observing = new WeakMap<Endpoint, Workflows>();
+
+/** The node's own workflows. While it has none, others that run nothing and do not keep `workflows` from taking options later. */
+export function workflowsToObserve(node: Endpoint): Workflows {
+  let service = services.get(node) ?? observing.get(node);
+  if (service === undefined) observing.set(node, (service = new WorkflowsOfNode(node, { runsMax: 0 }, 0)));
+  return service;
+}
+
 /** Why it is refused, or null. */
 type Decide<Options> = (run: Run, options: Options) => string | null;
 

@@ -1,11 +1,11 @@
 /** The model of `top`, on a tree with services in virtual time. */
 import { expect, test } from "vitest";
-import { EXPLAIN } from "../../src/cli/terminal/explanations.js";
 import { servicePages, waysOf } from "../../src/cli/terminal/pages.js";
 import { Screen } from "../../src/cli/terminal/screen.js";
 import { toJson } from "../../src/cli/terminal/text.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
+import { Observer } from "../../src/observe/observer.js";
 import { locks, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { forever } from "../node/kit.js";
@@ -14,9 +14,8 @@ import { hostedTree } from "../services/kit.js";
 async function stage({ allowsActions = true, rows = 10 } = {}) {
   const tree = await hostedTree();
   const client = tree.world.client();
-  const runs = workflows(client, { runsMax: 0 });
   const within = { timeoutMs: 5_000, signal: new AbortController().signal };
-  const visit = { client, path: "shop", who: "ada", within, runs: () => Promise.resolve(runs) };
+  const visit = { client, path: "shop", who: "ada", within, observer: new Observer(client, within) };
   const view = await tree.world.settle(client.followTree("shop"));
   const page = new TreePage(view, (path) => waysOf(visit, "node", path));
   void (async () => {
@@ -94,7 +93,8 @@ test("explains a node by those below it, and one that cannot be seen by its ance
   const { world, a, visit } = await stage();
   world.kill(a);
   await world.run(15_000);
-  const lines = async (path: string) => (await world.settle(EXPLAIN.node(visit, path))).lines;
+  const lines = async (path: string) =>
+    (await world.settle(visit.observer.read("explain", { kind: "node", id: path }))).lines;
   const dead = "shop.a is DISCONNECTED (dead); the child fell silent";
   expect(await lines("shop")).toEqual(["shop is DEGRADED (children)", dead]);
   expect(await lines("shop.a.x")).toEqual(["shop.a.x is not to be seen from the root", dead]);

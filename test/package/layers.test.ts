@@ -20,7 +20,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   testing: ["testing/simulation"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
-  observe: ["services"],
+  observe: ["workflows"],
   workflows: ["workflows/orchestration"],
   "workflows/orchestration": ["workflows/execution"],
   "workflows/execution": ["workflows/handoff"],

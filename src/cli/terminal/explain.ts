@@ -1,10 +1,9 @@
 /** `fractal-tree explain` */
+import { KINDS } from "../../observe/explanations.js";
 import { parseArguments, UsageError } from "../usage.js";
-import { EXPLAIN, type Kind } from "./explanations.js";
 import { printLines, toJson } from "./text.js";
-import { inTime, printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const KINDS = Object.keys(EXPLAIN) as readonly Kind[];
 const USAGE = `usage: fractal-tree explain ${KINDS.join("|")} ID [--json]`;
 const HELP = "Says why a node, a task, a lock, a group of workstreams or the run of a workflow does not go on.\n";
 
@@ -16,7 +15,7 @@ export async function explain(args: readonly string[]): Promise<number> {
   if (kind === undefined) throw new UsageError(`the kind must be one of ${KINDS.join(", ")}, got '${word}'`, USAGE);
   if (id === undefined) throw new UsageError("ID is missing", USAGE);
   return visit({ flags, usage: USAGE, path: kind === "node" ? id : undefined }, async (here) => {
-    const explanation = await inTime(here, EXPLAIN[kind](here, id));
+    const explanation = await here.observer.read("explain", { kind, id }, { payloads: true });
     printLines(flags.json === true ? [toJson({ kind, id, ...explanation })] : explanation.lines);
   });
 }

@@ -1,7 +1,7 @@
 /** `fractal-tree hold` */
 import { parseArguments, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
-import { inTime, printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree hold run ID [--step ID] [--reason TEXT] [--release] [--json]";
 const HELP = `Holds the run of a workflow: what has begun finishes, and nothing new begins until it is released.
@@ -23,10 +23,8 @@ export async function hold(args: readonly string[]): Promise<number> {
   const { step, reason, release = false } = flags;
   if (kind !== "run") throw new UsageError(`the kind must be run, got '${kind}'`, USAGE);
   if (id === undefined) throw new UsageError("ID is missing", USAGE);
-  return visit({ flags, usage: USAGE }, async (here) => {
-    const options = { by: here.who, ...(step !== undefined && { step }), ...(reason !== undefined && { reason }) };
-    await inTime(here, (await here.runs())[release ? "resume" : "pause"](id, options));
-    const text = `${step === undefined ? "" : `step ${step} of `}${kind} ${id} is ${release ? "released" : "held"}`;
-    printLines([flags.json === true ? toJson({ kind, id, held: !release, ...options }) : text]);
+  return visit({ flags, usage: USAGE }, async ({ observer, who }) => {
+    const { effect } = await observer.act(release ? "run.release" : "run.hold", { id, step, reason }, { who });
+    printLines([flags.json === true ? toJson({ kind, id, held: !release, by: who, step, reason }) : effect]);
   });
 }

@@ -1,10 +1,10 @@
 /** The pages of `top` that are read again and again while they are shown. */
 import { textOf } from "../../mishaps.js";
 import { locks, tasks, workstreams } from "../../services.js";
-import { EXPLAIN, type Kind } from "./explanations.js";
+import type { Kind } from "../../observe/explanations.js";
 import type { Action, Item, Page } from "./page.js";
 import { toJson } from "./text.js";
-import { inTime, type Visit } from "./visit.js";
+import type { Visit } from "./visit.js";
 
 /** Items of one list, at most. */
 const LISTED = { limit: 200 };
@@ -41,7 +41,9 @@ class ReadPage implements Page {
   async refresh(): Promise<void> {
     try {
       this.#reading ??= this.#listing.read(this.#visit).finally(() => (this.#reading = null));
-      this.#items = new Map((await inTime(this.#visit, this.#reading)).map((item) => [item.id, item]));
+      this.#items = new Map(
+        (await this.#visit.observer.inTime("an answer", this.#reading)).map((item) => [item.id, item]),
+      );
       this.ids = [...this.#items.keys()];
       this.problem = "";
     } catch (error) {
@@ -62,8 +64,16 @@ export function linesOf(facts: unknown): readonly string[] {
 /** Enter leads to all that is known of it, `e` to its explanation. */
 export function waysOf(visit: Visit, kind: Kind, id: string): Required<Pick<Item, "open" | "explain">> {
   return {
-    open: () => textPage(visit, id, async () => linesOf((await EXPLAIN[kind](visit, id)).facts)),
-    explain: () => textPage(visit, `explain ${id}`, async () => (await EXPLAIN[kind](visit, id)).lines),
+    open: () =>
+      textPage(visit, id, async () =>
+        linesOf((await visit.observer.read("explain", { kind, id }, { payloads: true })).facts),
+      ),
+    explain: () =>
+      textPage(
+        visit,
+        `explain ${id}`,
+        async () => (await visit.observer.read("explain", { kind, id }, { payloads: true })).lines,
+      ),
   };
 }
 
@@ -123,7 +133,7 @@ const LISTINGS: Readonly<Record<string, Listing>> = {
   runs: {
     head: ["RUN", "WORKFLOW", "STATUS", "STEPS", "WAITS FOR"],
     async read(visit) {
-      const [runs, signed] = [await visit.runs(), { by: visit.who }];
+      const [runs, signed] = [await visit.observer.source.runs(), { by: visit.who }];
       return (await runs.list(LISTED)).map(({ id, name, status, progress, waitsFor }) => ({
         id,
         cells: [id, name, status, `${progress.ended}/${progress.total}`, waitsFor.join(" ")],

@@ -1,5 +1,7 @@
 /** Texts for a terminal. What nodes and their users named is never a control sequence. */
 import type { TreeRow } from "../../index.js";
+import { plain } from "../../observe/payloads.js";
+import { stateOf } from "../../observe/words.js";
 
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
@@ -19,12 +21,6 @@ export function toJson(value: unknown, indent = 0): string {
   );
 }
 
-function plain(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
-  const original = this[key];
-  if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
-  return typeof value === "bigint" ? String(value) : value;
-}
-
 export const TREE_HEAD = ["NODE", "STATE", "RESTARTS", "RUN", "QUEUE", "DONE", "LAG", "VERSION", "SERVES OR PROBLEM"];
 
 /** `name` is what stands for the node. */
@@ -33,15 +29,6 @@ export function treeCells(row: TreeRow, name: string): readonly string[] {
   const lag = row.lagMs === 0 ? "-" : `${(row.lagMs / 1_000).toFixed(1)}s`;
   const note = row.problem || row.unseen || row.serves.join(" ");
   return [name, stateOf(row), ...counts, lag, printable(row.version || "-"), printable(note)];
-}
-
-export function stateOf({ state, link, draining, reasons }: TreeRow): string {
-  const notes = [
-    ...(link === "alive" || link === "opening" ? [] : [link]),
-    ...reasons,
-    ...(draining ? ["draining"] : []),
-  ];
-  return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
 }
 
 /** The topmost by its path, the others by their ids, indented. */

@@ -1,8 +1,9 @@
 /** `fractal-tree tree` and `fractal-tree watch`: a subtree once, and its changes. */
 import type { TreeRow, TreeView } from "../../index.js";
+import { stateOf } from "../../observe/words.js";
 import { formatTable } from "../format.js";
 import { parseArguments } from "../usage.js";
-import { indented, printLines, stateOf, toJson, TREE_HEAD, treeCells } from "./text.js";
+import { indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS, wholeNumber } from "./visit.js";
 
 const TREE_USAGE = "usage: fractal-tree tree [PATH] [--depth N] [--json]";

@@ -1,15 +1,8 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
-import {
-  type Client,
-  CommandError,
-  createClient,
-  InvalidOptionError,
-  InvalidPathError,
-  WaitTimeoutError,
-} from "../../index.js";
+import { type Client, CommandError, createClient, InvalidOptionError, InvalidPathError } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
+import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
-import { Patience } from "../../services/client/patience.js";
 import type { Workflows } from "../../workflows.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, openTransport } from "../connection.js";
 import { interruptible } from "../interruption.js";
@@ -42,8 +35,7 @@ export interface Visit {
   readonly path: string;
   /** What actions are recorded with: the user of this machine, and the client. */
   readonly who: string;
-  /** Reads and changes runs, and executes none. */
-  readonly runs: () => Promise<Workflows>;
+  readonly observer: Observer;
   /** For each call. The signal aborts when the command is interrupted, or nobody reads its output any more. */
   readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
@@ -105,7 +97,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     client,
     path: path ?? root,
     who,
-    runs: () => (opened ??= openRuns(client)),
+    observer: new Observer(client, { timeoutMs, signal, runs: () => (opened ??= openRuns(client)) }),
     within: { timeoutMs, signal },
   });
   if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
@@ -118,14 +110,6 @@ async function openRuns(client: Client): Promise<Workflows> {
   const state = postgresState({ connectionString });
   client.onStop("database", () => state.close());
   return workflows(client, { runsMax: 0, state });
-}
-
-/** Services wait for their host without end; people do not. @throws WaitTimeoutError, the signal's reason */
-export function inTime<Value>({ client, within }: Visit, answer: Promise<Value>): Promise<Value> {
-  const why = (): string => `the root ${client.root} ${client.connected ? "is there" : "cannot be reached"}`;
-  const timedOut = (): Error => new WaitTimeoutError("an answer", within.timeoutMs, why());
-  const patience = new Patience({ clock: client.clock, ...within, timedOut });
-  return patience.for(answer).finally(() => patience.close());
 }
 
 function failed(error: unknown, { flags, usage }: Plan): number {

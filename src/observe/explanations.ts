@@ -1,9 +1,13 @@
 /** Why something does not go on, for each kind of thing that can wait. */
-import type { TreeRow } from "../../index.js";
-import { parentPath, pathBelow } from "../../protocol/path.js";
-import { type LockDescription, locks, tasks, workstreams } from "../../services.js";
-import { stateOf } from "./text.js";
-import type { Visit } from "./visit.js";
+import type { LockDescription } from "../../machines/locks/requests.js";
+import type { TreeRow } from "../node/view/tree-view.js";
+import { parentPath, pathBelow } from "../protocol/path.js";
+import { locks } from "../services/locks/locks.js";
+import { tasks } from "../services/tasks/tasks.js";
+import { workstreams } from "../services/workstreams/workstreams.js";
+import { param } from "./params.js";
+import { reading, type Source } from "./source.js";
+import { stateOf } from "./words.js";
 
 export interface Explanation {
   /** For people. */
@@ -12,34 +16,34 @@ export interface Explanation {
   readonly facts: unknown;
 }
 
-export const EXPLAIN = {
-  async node(visit: Visit, path: string): Promise<Explanation> {
-    const facts = await rowsAbout(visit, path);
+const EXPLAIN = {
+  async node(source: Source, path: string): Promise<Explanation> {
+    const facts = await rowsAbout(source, path);
     const told = facts.filter((row, at) => at === 0 || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED");
     const lines = told.map((row) => [`${row.path} is ${stateOf(row)}`, ...troublesOf(row)].join("; "));
     return { facts, lines: facts[0]?.path === path ? lines : [`${path} is not to be seen from the root`, ...lines] };
   },
 
-  async task({ client }: Visit, id: string): Promise<Explanation> {
-    const facts = await tasks(client).explain(id);
+  async task({ endpoint }: Source, id: string): Promise<Explanation> {
+    const facts = await tasks(endpoint).explain(id);
     const failures = facts.failures.map(({ worker, message }) => `failed at ${worker}: ${message}`);
     return { facts, lines: [facts.explanation, ...failures] };
   },
 
-  async lock({ client, within }: Visit, name: string): Promise<Explanation> {
-    const facts = await locks(client).describe(name, within);
+  async lock({ endpoint, within }: Source, name: string): Promise<Explanation> {
+    const facts = await locks(endpoint).describe(name, within);
     return { facts, lines: linesOfLock(facts) };
   },
 
-  async group({ client }: Visit, name: string): Promise<Explanation> {
-    const facts = await (await workstreams(client).get(name)).status();
+  async group({ endpoint }: Source, name: string): Promise<Explanation> {
+    const facts = await (await workstreams(endpoint).get(name)).status();
     return {
       facts,
       lines: [facts.explanation, ...facts.streams.map(({ id, explanation }) => `${id}: ${explanation}`)],
     };
   },
 
-  async run({ runs }: Visit, id: string): Promise<Explanation> {
+  async run({ runs }: Source, id: string): Promise<Explanation> {
     const facts = await (await runs()).explain(id);
     return { facts, lines: [facts.explanation, ...facts.steps.map((step) => `${step.id}: ${step.explanation}`)] };
   },
@@ -47,9 +51,15 @@ export const EXPLAIN = {
 
 export type Kind = keyof typeof EXPLAIN;
 
+export const KINDS = Object.keys(EXPLAIN) as readonly Kind[];
+
+export const EXPLANATION_READINGS = {
+  explain: reading({ kind: param.oneOf(KINDS), id: param.text }, (source, { kind, id }) => EXPLAIN[kind](source, id)),
+};
+
 /** The node as its parent sees it, and all below it; or else the nearest ancestor that can be seen. */
-async function rowsAbout({ client, within }: Visit, path: string): Promise<readonly TreeRow[]> {
-  const rows = await client.tree(client.root, { ...within, timeoutMs: Math.ceil(within.timeoutMs / 2) });
+async function rowsAbout({ endpoint, root, within }: Source, path: string): Promise<readonly TreeRow[]> {
+  const rows = await endpoint.tree(root, { ...within, timeoutMs: Math.ceil(within.timeoutMs / 2) });
   const below = rows.filter((row) => pathBelow(path, row.path) !== null);
   return below.length > 0
     ? below

@@ -1,0 +1,24 @@
+/** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
+import { EXPLANATION_READINGS } from "./explanations.js";
+import type { Given } from "./params.js";
+import { TASK_ACTIONS } from "./tasks.js";
+import { RUN_ACTIONS } from "./workflows.js";
+import { GROUP_ACTIONS } from "./workstreams.js";
+
+export const READINGS = {
+  ...EXPLANATION_READINGS,
+};
+
+export const ACTIONS = {
+  ...TASK_ACTIONS,
+  ...GROUP_ACTIONS,
+  ...RUN_ACTIONS,
+};
+
+export type ReadingName = keyof typeof READINGS;
+export type ReadingParams<Name extends ReadingName> = Given<(typeof READINGS)[Name]["params"]>;
+export type Read<Name extends ReadingName> = Awaited<ReturnType<(typeof READINGS)[Name]["read"]>>;
+
+export type ActionName = keyof typeof ACTIONS;
+export type ActionParams<Name extends ActionName> = Given<(typeof ACTIONS)[Name]["params"]>;
+export type Done<Name extends ActionName> = Awaited<ReturnType<(typeof ACTIONS)[Name]["run"]>>;

@@ -1,0 +1,114 @@
+/** Runs readings and actions: checks their parameters, bounds their time, and discloses payloads. It does nothing while nobody asks. */
+import { WaitTimeoutError, WrongStateError } from "../errors.js";
+import type { Client } from "../node/client.js";
+import type { Endpoint } from "../node/node.js";
+import { delay, oneOf } from "../option-checks.js";
+import { rootOf } from "../protocol/path.js";
+import { Patience } from "../services/client/patience.js";
+import type { Workflows } from "../workflows/api.js";
+import {
+  type ActionName,
+  type ActionParams,
+  ACTIONS,
+  type Done,
+  type Read,
+  type ReadingName,
+  type ReadingParams,
+  READINGS,
+} from "./model.js";
+import { checkParams } from "./params.js";
+import { disclose, type PayloadPolicy } from "./payloads.js";
+import type { Action, Reading, Source } from "./source.js";
+
+export interface ObserverOptions {
+  /** How long a reading or an action may take, milliseconds. @default 10_000 */
+  readonly timeoutMs?: number;
+  /** Ends all waits. */
+  readonly signal?: AbortSignal;
+  /** @default the endpoint's own workflows, or else the runs in the store of the tree */
+  readonly runs?: () => Promise<Workflows>;
+}
+
+export interface ReadOptions {
+  /** @default false */
+  readonly payloads?: PayloadPolicy;
+}
+
+export interface ActOptions extends ReadOptions {
+  /** The person, for the record. */
+  readonly who: string;
+}
+
+/** Different readings under way, at most. */
+const OPEN_MAX = 256;
+
+export class Observer {
+  readonly source: Source;
+  /** Who asks the same shares the answer, also one that is overdue: readings must not pile up in an outage. */
+  readonly #open = new Map<string, Promise<unknown>>();
+  /** Counts actions: a reading that began before one is not shared after it. */
+  #acted = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(endpoint: Endpoint, options: ObserverOptions = {}) {
+    const { timeoutMs = 10_000, signal = new AbortController().signal, runs = () => runsOf(endpoint) } = options;
+    const within = { timeoutMs: delay("timeoutMs", timeoutMs), signal };
+    this.source = { endpoint, root: rootOf(endpoint.path), within, runs };
+  }
+
+  /** @throws InvalidOptionError or InvalidPathError for the name or a parameter; WaitTimeoutError, NotHostedError, what the service throws */
+  async read<Name extends ReadingName>(
+    name: Name,
+    given: ReadingParams<Name>,
+    { payloads = false }: ReadOptions = {},
+  ): Promise<Read<Name>> {
+    const reading = entryOf("reading", READINGS, name) as Reading;
+    const params = checkParams(reading.params, given);
+    const answer = this.#shared(JSON.stringify([this.#acted, name, params]), () => reading.read(this.source, params));
+    return disclose(await this.inTime("an answer", answer), payloads) as Read<Name>;
+  }
+
+  /** Resolves to the effect, or rejects with the reason why there is none. Throws as `read` does. */
+  async act<Name extends ActionName>(
+    name: Name,
+    given: ActionParams<Name>,
+    { who, payloads = false }: ActOptions,
+  ): Promise<Done<Name>> {
+    const action = entryOf("action", ACTIONS, name) as Action;
+    const params = checkParams(action.params, given);
+    const done = await this.inTime(`${name}, which may still take effect,`, action.run(this.source, params, who));
+    this.#acted += 1;
+    return disclose(done, payloads) as Done<Name>;
+  }
+
+  #shared(key: string, read: () => Promise<unknown>): Promise<unknown> {
+    const open = this.#open.get(key);
+    if (open !== undefined) return open;
+    if (this.#open.size >= OPEN_MAX) throw new WrongStateError(`${OPEN_MAX} readings wait already: ${this.#why()}`);
+    const answer = read().finally(() => this.#open.delete(key));
+    this.#open.set(key, answer);
+    return answer;
+  }
+
+  /** Services wait for their host without end; people do not. */
+  inTime<Value>(what: string, answer: Promise<Value>): Promise<Value> {
+    const { endpoint, within } = this.source;
+    const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, this.#why());
+    const patience = new Patience({ clock: endpoint.clock, ...within, timedOut });
+    return patience.for(answer).finally(() => patience.close());
+  }
+
+  #why(): string {
+    const { endpoint, root } = this.source;
+    const isCutOff = (endpoint as Partial<Client>).connected === false;
+    return isCutOff ? `the root ${root} cannot be reached` : `does the root ${root} run, and reach its log?`;
+  }
+}
+
+function entryOf(kind: string, table: Readonly<Record<string, unknown>>, name: string): unknown {
+  return table[oneOf(kind, name, Object.keys(table))];
+}
+
+async function runsOf(endpoint: Endpoint): Promise<Workflows> {
+  return (await import("../workflows/workflows.js")).workflowsToObserve(endpoint);
+}

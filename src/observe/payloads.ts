@@ -1,0 +1,53 @@
+/** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
+
+export type Payload =
+  | { readonly kind: "shown"; readonly value: unknown }
+  /** Too long: the beginning of its JSON, and the length of the whole. */
+  | { readonly kind: "cut"; readonly text: string; readonly length: number }
+  | { readonly kind: "withheld" };
+
+/** `false` withholds all payloads. `hide` names fields whose values are replaced, at any depth and in any case of letters. */
+export type PayloadPolicy = boolean | { readonly hide: readonly string[] };
+
+/** Characters of JSON. */
+const SHOWN_MAX = 16_384;
+
+class Marked {
+  readonly kind = "shown";
+  readonly value: unknown;
+
+  constructor(value: unknown) {
+    this.value = value;
+  }
+}
+
+/** Marks a value as a user's own; null if there is none. */
+export function payload(value: unknown): Payload | null {
+  return value === undefined ? null : new Marked(value);
+}
+
+/** A copy in plain JSON, with each payload as the policy allows. */
+export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
+  return JSON.parse(jsonOf(value, (_key, each) => (each instanceof Marked ? allowed(each, policy) : each))) as Value;
+}
+
+function allowed({ value }: Marked, policy: PayloadPolicy): Payload {
+  if (policy === false) return { kind: "withheld" };
+  const hidden = new Set(policy === true ? [] : policy.hide.map((name) => name.toLowerCase()));
+  const text = jsonOf(value, (key, each) => (hidden.has(key.toLowerCase()) ? "[hidden]" : each));
+  if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
+  return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };
+}
+
+function jsonOf(value: unknown, replace: (key: string, value: unknown) => unknown): string {
+  return JSON.stringify(value ?? null, function (this: Readonly<Record<string, unknown>>, key, each: unknown) {
+    return replace(key, plain.call(this, key, each));
+  });
+}
+
+/** For `JSON.stringify`: bigints become decimal texts, and bytes base64. */
+export function plain(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  const original = this[key];
+  if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
+  return typeof value === "bigint" ? String(value) : value;
+}

@@ -1,0 +1,44 @@
+/** What readings and actions are made of. */
+import type { Endpoint } from "../node/node.js";
+import type { Workflows } from "../workflows/api.js";
+import type { Checked, Params } from "./params.js";
+
+/** The tree as readings and actions reach it. */
+export interface Source {
+  /** A node of the tree, or a client. */
+  readonly endpoint: Endpoint;
+  readonly root: string;
+  /** For each call. */
+  readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
+  /** Reads and changes the runs of workflows. */
+  readonly runs: () => Promise<Workflows>;
+}
+
+export interface Reading<Of extends Params = Params, Value = unknown> {
+  readonly params: Of;
+  /** Changes nothing. The value is bounded, and whatever in it is a user's own is marked by `payload`. */
+  read(source: Source, params: Checked<Of>): Promise<Value>;
+}
+
+/** What an action has done. */
+export interface Effect {
+  /** One sentence for people. */
+  readonly effect: string;
+}
+
+export interface Action<Of extends Params = Params, Done extends Effect = Effect> {
+  readonly params: Of;
+  /** An action that has no effect throws the reason. */
+  run(source: Source, params: Checked<Of>, who: string): Promise<Done>;
+}
+
+export function reading<Of extends Params, Value>(params: Of, read: Reading<Of, Value>["read"]): Reading<Of, Value> {
+  return { params, read };
+}
+
+export function action<Of extends Params, Done extends Effect>(
+  params: Of,
+  run: Action<Of, Done>["run"],
+): Action<Of, Done> {
+  return { params, run };
+}
