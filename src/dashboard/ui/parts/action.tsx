@@ -1,0 +1,62 @@
+/** A button that asks before it acts, and then tells the effect or why there was none. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { ActionName, ActionParams, Done } from "../../../observe/model.js";
+import { act, type Failure } from "../api.js";
+import { session } from "../stream.js";
+import { dialog, Dialog, DialogButtons } from "./controls.js";
+import { Notice, type Parent } from "./layout.js";
+
+/** The children stand in the dialog's form: what the action means, and fields. */
+interface ActionProps<Name extends ActionName> extends Parent {
+  readonly name: Name;
+  readonly label: string;
+  /** What is acted on: "task 17". */
+  readonly target: string;
+  /** A function makes them of the form's fields; what it throws is shown. */
+  readonly params: ActionParams<Name> | ((form: FormData) => ActionParams<Name>);
+  /** Disables the button. */
+  readonly whyNot?: string | undefined;
+  /** Shows more than the effect. */
+  readonly result?: (done: Done<Name>) => ComponentChildren;
+}
+
+/** Draws nothing for a person who may not use the action. */
+export function ActionButton<Name extends ActionName>(props: ActionProps<Name>) {
+  const { name, label, whyNot } = props;
+  if (!session.value?.actions.includes(name)) return null;
+  const open = () => (dialog.value = <ActionDialog key={performance.now()} {...props} />);
+  return <button disabled={Boolean(whyNot)} title={whyNot} onClick={open}>{label}</button>;
+}
+
+function ActionDialog<Name extends ActionName>({ name, label, target, params, result, children }: ActionProps<Name>) {
+  const [{ isBusy, done, failure }, setState] = useState<{ isBusy?: true; done?: Done<Name>; failure?: Failure }>({});
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    const form = new FormData(event.target as HTMLFormElement);
+    setState({ isBusy: true });
+    try {
+      setState({ done: await act(name, typeof params === "function" ? params(form) : params) });
+    } catch (error) {
+      setState({ failure: error as Failure });
+    }
+  };
+  return (
+    <Dialog title={`${label} ${target}`}>
+      <form class="stack" onSubmit={(event) => void submit(event)}>
+        {children}
+        <p class="muted">Recorded as done by {session.value?.who}.</p>
+        {failure && <Notice tone="bad">{failure.message}</Notice>}
+        {done && <Notice tone="good">{done.effect}</Notice>}
+        {done && result?.(done)}
+        <DialogButtons>
+          <button class="primary" disabled={isBusy ?? done !== undefined}>{isBusy ? "Working…" : label}</button>
+        </DialogButtons>
+      </form>
+    </Dialog>
+  );
+}
+
+export function Field({ label, children }: Parent & { label: ComponentChildren }) {
+  return <label class="field"><span>{label}</span>{children}</label>;
+}

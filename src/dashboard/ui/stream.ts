@@ -1,0 +1,62 @@
+/** The page's one stream. It is read by `fetch`, since `EventSource` can neither send the token nor say why it was refused. */
+import { batch, computed, effect, signal } from "@preact/signals";
+import { PULSE_MS, type Session, type StreamEvent } from "../wire.js";
+import { type Failure, isVisible, repeat, request, token } from "./api.js";
+import { takeRows, tree } from "./tree.js";
+
+const RETRY_MS = 1_000;
+const SILENCE_MS = 3 * PULSE_MS;
+
+export const session = signal<Session | null>(null);
+export const failure = signal<Failure | null>(null);
+
+/** Why the tree on the screen may be out of date; empty while it is live. */
+export const whyStale = computed(() => failure.value?.message ?? tree.value.top?.row.unseen ?? "");
+
+/** When the tree was last known to be live. */
+export const liveAtMs = signal(0);
+
+effect(() => {
+  const left = new AbortController();
+  void token.value; // a new token is tried at once
+  if (isVisible.value) void repeat(() => follow(left.signal), RETRY_MS, left.signal);
+  return () => left.abort();
+});
+
+async function follow(left: AbortSignal): Promise<void> {
+  const over = new AbortController();
+  let timer = setTimeout(() => over.abort(), SILENCE_MS);
+  try {
+    const response = await request({ follow: "tree" }, { signal: AbortSignal.any([left, over.signal]) });
+    for await (const events of eventsOf(response)) {
+      clearTimeout(timer);
+      timer = setTimeout(() => over.abort(), SILENCE_MS);
+      batch(() => events.forEach(take));
+      if (whyStale.peek() === "" && tree.peek().top) liveAtMs.value = Date.now();
+    }
+  } catch (error) {
+    if (!left.aborted) failure.value = error as Failure;
+  }
+  over.abort();
+}
+
+/** For each piece that arrives, the events that it completes. */
+async function* eventsOf({ body }: Response): AsyncGenerator<readonly StreamEvent[]> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ""; ; ) {
+    const piece = await reader?.read().catch(() => null);
+    if (piece?.value === undefined) throw new Error("the connection to the dashboard's server is lost");
+    const lines = (rest + piece.value).split("\n");
+    rest = lines.pop() ?? "";
+    yield lines.filter((line) => line.startsWith("data:")).map((line) => JSON.parse(line.slice(5)) as StreamEvent);
+  }
+}
+
+function take(event: StreamEvent): void {
+  if (event.kind === "problem") throw new Error(event.message);
+  if (event.kind === "session") session.value = event.session;
+  else {
+    takeRows(event);
+    failure.value = null;
+  }
+}
