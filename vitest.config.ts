@@ -3,7 +3,7 @@ import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
-  "test/{benchmarks,cli,examples,nats,package,postgres}/**/*.test.ts",
+  "test/{benchmarks,cli,dashboard,examples,nats,package,postgres}/**/*.test.ts",
   "test/supervision/separate-*.test.ts",
   "test/telemetry/traces.test.ts",
   "test/time/{batch,timing-wheel}.test.ts",

@@ -81,7 +81,10 @@ class Routes {
     if (visitor === null) return file === undefined ? sendPage(response) : sendFile(file, response);
     if (act !== undefined) return sendJson(response, await this.#act(act as ActionName, request, visitor));
     if (read === undefined) return this.#follow(response, visitor);
-    return sendJson(response, await this.#observer.read(read as ReadingName, parsed("params", params) as never, visitor));
+    return sendJson(
+      response,
+      await this.#observer.read(read as ReadingName, parsed("params", params) as never, visitor),
+    );
   }
 
   async #act(name: ActionName, request: IncomingMessage, visitor: Visitor): Promise<unknown> {

@@ -55,7 +55,14 @@ const NONE: ResolvedRights = { allowActions: [], payloads: false };
 
 /** All but the rights, and what the guard checks. @throws InvalidOptionError */
 export function checkOptions(options: DashboardOptions): void {
-  known("options", record("options", options), [...Object.keys(NONE), "authorize", "token", "origins", "timeoutMs", "runs"]);
+  known("options", record("options", options), [
+    ...Object.keys(NONE),
+    "authorize",
+    "token",
+    "origins",
+    "timeoutMs",
+    "runs",
+  ]);
   if (options.authorize !== undefined) callable("authorize", options.authorize);
   if (options.runs !== undefined) callable("runs", options.runs);
   if (options.timeoutMs !== undefined) delay("timeoutMs", options.timeoutMs);
@@ -73,6 +80,7 @@ export function resolveRights(rights: Rights, defaults = NONE): ResolvedRights {
 
 function actionsOf(allowed: boolean | readonly ActionName[]): readonly ActionName[] {
   if (typeof allowed === "boolean") return allowed ? NAMES : [];
-  if (!Array.isArray(allowed)) throw new InvalidOptionError("allowActions", allowed, "true, false or a list of actions");
+  if (!Array.isArray(allowed))
+    throw new InvalidOptionError("allowActions", allowed, "true, false or a list of actions");
   return allowed.map((name: ActionName) => oneOf("allowActions", name, NAMES));
 }

@@ -2,7 +2,7 @@
  * The house: `machines/` decides and knows nothing else; the rooms of `src/` import in one direction only. Read from
  * the import statements of the files, so that a new file is held to the rule without being listed.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
@@ -16,10 +16,12 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
-  entries: ["telemetry", "raft", "observe", "workflows", "testing"],
+  entries: ["telemetry", "raft", "dashboard", "workflows", "testing"],
   testing: ["testing/simulation"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
+  "dashboard/ui": ["dashboard"],
+  dashboard: ["observe"],
   observe: ["workflows"],
   workflows: ["workflows/orchestration"],
   "workflows/orchestration": ["workflows/execution"],
@@ -108,13 +110,18 @@ function withoutComments(text: string): string {
 
 function toImport(file: string, specifier: string, isType: boolean): Import {
   const isRelative = specifier.startsWith(".");
-  const target = isRelative ? join(dirname(file), specifier).replace(/\.js$/, ".ts") : null;
+  const target = isRelative ? sourceOf(join(dirname(file), specifier)) : null;
   return { file, specifier, target, isType };
+}
+
+function sourceOf(imported: string): string {
+  const file = imported.replace(/\.js$/, ".ts");
+  return existsSync(join(ROOT, `${file}x`)) ? `${file}x` : file;
 }
 
 function filesBelow(folder: string): readonly string[] {
   return readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith(".ts"))
+    .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name))
     .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)))
     .toSorted();
 }

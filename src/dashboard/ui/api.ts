@@ -61,7 +61,11 @@ export interface Live<Value> {
 }
 
 /** Reads again and again while the component is on a visible screen, `pauseMs` after each answer. */
-export function useReading<Name extends ReadingName>(name: Name, params: ReadingParams<Name>, pauseMs = 1_000): Live<Read<Name>> {
+export function useReading<Name extends ReadingName>(
+  name: Name,
+  params: ReadingParams<Name>,
+  pauseMs = 1_000,
+): Live<Read<Name>> {
   const query = { read: name, params: JSON.stringify(params) };
   const key = name + query.params;
   const [live, setLive] = useState<Live<unknown> & { key: string }>({ key });

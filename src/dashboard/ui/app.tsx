@@ -18,16 +18,27 @@ function Side() {
   const current = SCREENS[route.value.screen]?.under ?? route.value.screen;
   return (
     <header class="side">
-      <div class="brand"><img src={LOGO} alt="" width={24} height={24} />fractal-tree</div>
+      <div class="brand">
+        <img src={LOGO} alt="" width={24} height={24} />
+        fractal-tree
+      </div>
       <nav aria-label="Screens">
         {MENU.map(({ name, title, icon }, place) => (
           <a key={name} href={href(name)} aria-current={name === current && "page"}>
-            <Icon path={icon} />{title}<kbd aria-hidden="true">{place + 1}</kbd>
+            <Icon path={icon} />
+            {title}
+            <kbd aria-hidden="true">{place + 1}</kbd>
           </a>
         ))}
       </nav>
-      <button onClick={switchTheme}><Icon path="M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10z" />Theme<kbd aria-hidden="true">t</kbd></button>
-      <button onClick={showKeys}><Icon path="M2 6h20v13H2zM7 10v0M12 10v0M17 10v0M8 15h8" />Keys<kbd aria-hidden="true">?</kbd></button>
+      <button onClick={switchTheme}>
+        <Icon path="M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10z" />
+        Theme<kbd aria-hidden="true">t</kbd>
+      </button>
+      <button onClick={showKeys}>
+        <Icon path="M2 6h20v13H2zM7 10v0M12 10v0M17 10v0M8 15h8" />
+        Keys<kbd aria-hidden="true">?</kbd>
+      </button>
       <Presence />
     </header>
   );
@@ -57,7 +68,11 @@ function Main() {
 
 function Stale() {
   const since = liveAtMs.value === 0 ? "Not connected" : `Stale since ${time(liveAtMs.value)}`;
-  return <Notice tone="bad"><b>{since}:</b> {whyStale.value}. Trying again…</Notice>;
+  return (
+    <Notice tone="bad">
+      <b>{since}:</b> {whyStale.value}. Trying again…
+    </Notice>
+  );
 }
 
 function Screen() {
@@ -75,7 +90,10 @@ function Locked() {
       {failure.value?.status === 401 && (
         <label class="row">
           Or paste the token
-          <input type="password" onInput={({ currentTarget }) => (token.value = currentTarget.value.replaceAll(/[^!-~]/g, ""))} />
+          <input
+            type="password"
+            onInput={({ currentTarget }) => (token.value = currentTarget.value.replaceAll(/[^!-~]/g, ""))}
+          />
         </label>
       )}
     </main>
@@ -83,4 +101,10 @@ function Locked() {
 }
 
 addEventListener("keydown", onKey);
-render(<><Side /><Main /></>, document.querySelector("#app") as Element);
+render(
+  <>
+    <Side />
+    <Main />
+  </>,
+  document.querySelector("#app") as Element,
+);

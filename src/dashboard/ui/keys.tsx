@@ -36,13 +36,28 @@ export function switchTheme(): void {
 }
 
 export function showKeys(): void {
-  dialog.value = <Dialog title="Keys"><Facts of={HELP} /><DialogButtons /></Dialog>;
+  dialog.value = (
+    <Dialog title="Keys">
+      <Facts of={HELP} />
+      <DialogButtons />
+    </Dialog>
+  );
 }
 
 export function onKey(event: KeyboardEvent): void {
   const target = event.target as HTMLElement;
-  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
-  const inField: typeof KEYS = { Escape: () => target.blur(), ...(target.matches("[type=search]") && { Enter: () => focusRow(1) }) };
+  if (
+    event.defaultPrevented ||
+    event.ctrlKey ||
+    event.metaKey ||
+    event.altKey ||
+    document.querySelector("dialog[open]")
+  )
+    return;
+  const inField: typeof KEYS = {
+    Escape: () => target.blur(),
+    ...(target.matches("[type=search]") && { Enter: () => focusRow(1) }),
+  };
   const run = (target.matches("input, textarea, select") ? inField : KEYS)[event.key];
   if (run === undefined) return;
   event.preventDefault();
@@ -50,7 +65,9 @@ export function onKey(event: KeyboardEvent): void {
 }
 
 function focusRow(step: number): void {
-  const links = Array.from(document.querySelectorAll("tbody tr"), (row) => row.querySelector<HTMLElement>("a, button:enabled"));
+  const links = Array.from(document.querySelectorAll("tbody tr"), (row) =>
+    row.querySelector<HTMLElement>("a, button:enabled"),
+  );
   const stops = [document.querySelector<HTMLElement>("[role=treegrid]"), ...links].filter((stop) => stop !== null);
   stops[Math.max(0, stops.indexOf(document.activeElement as HTMLElement) + step)]?.focus();
 }

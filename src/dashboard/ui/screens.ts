@@ -12,7 +12,10 @@ interface Screen {
 }
 
 export const SCREENS: Readonly<Record<string, Screen>> = {
-  tree: { view: TreeScreen, menu: { title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" } },
+  tree: {
+    view: TreeScreen,
+    menu: { title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" },
+  },
 };
 
 /** In the order of the keys 1, 2, 3, … */

@@ -43,7 +43,7 @@ async function follow(left: AbortSignal): Promise<void> {
 /** For each piece that arrives, the events that it completes. */
 async function* eventsOf({ body }: Response): AsyncGenerator<readonly StreamEvent[]> {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ; ) {
+  for (let rest = ""; ;) {
     const piece = await reader?.read().catch(() => null);
     if (piece?.value === undefined) throw new Error("the connection to the dashboard's server is lost");
     const lines = (rest + piece.value).split("\n");

@@ -15,7 +15,9 @@ const ORDER = new Intl.Collator("en", { numeric: true });
 const entries = new Map<string, Entry>();
 
 /** Entries change in place; the signal gets a new value after each event. */
-export const tree = signal<{ readonly top?: Entry | undefined; readonly entries: ReadonlyMap<string, Entry> }>({ entries });
+export const tree = signal<{ readonly top?: Entry | undefined; readonly entries: ReadonlyMap<string, Entry> }>({
+  entries,
+});
 
 export function takeRows({ isFirst, changed, removed }: RowsEvent): void {
   if (isFirst) entries.clear();
@@ -35,7 +37,13 @@ function applyPatches(patches: RowsEvent["changed"]): readonly Entry[] {
     const entry = entries.get(patch.path);
     row = { ...(entry?.row ?? row), ...patch } as TreeRow;
     if (entry !== undefined) entry.row = row;
-    else added.push({ row, id: row.path.slice(row.path.lastIndexOf(".") + 1), parentPath: parentOf(row.path), children: [] });
+    else
+      added.push({
+        row,
+        id: row.path.slice(row.path.lastIndexOf(".") + 1),
+        parentPath: parentOf(row.path),
+        children: [],
+      });
   }
   for (const entry of added) entries.set(entry.row.path, entry);
   return added;
@@ -55,6 +63,7 @@ function parentOf(path: string): string {
 /** Each node before its children, but nothing below the closed ones. */
 export function flatten(entry: Entry, closed?: ReadonlySet<string>, list: Entry[] = []): readonly Entry[] {
   list.push(entry);
-  if (entry.children.length > 0 && !closed?.has(entry.row.path)) for (const child of entry.children) flatten(child, closed, list);
+  if (entry.children.length > 0 && !closed?.has(entry.row.path))
+    for (const child of entry.children) flatten(child, closed, list);
   return list;
 }

@@ -26,7 +26,11 @@ export function ActionButton<Name extends ActionName>(props: ActionProps<Name>) 
   const { name, label, whyNot } = props;
   if (!session.value?.actions.includes(name)) return null;
   const open = () => (dialog.value = <ActionDialog key={performance.now()} {...props} />);
-  return <button disabled={Boolean(whyNot)} title={whyNot} onClick={open}>{label}</button>;
+  return (
+    <button disabled={Boolean(whyNot)} title={whyNot} onClick={open}>
+      {label}
+    </button>
+  );
 }
 
 function ActionDialog<Name extends ActionName>({ name, label, target, params, result, children }: ActionProps<Name>) {
@@ -50,7 +54,9 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
         {done && <Notice tone="good">{done.effect}</Notice>}
         {done && result?.(done)}
         <DialogButtons>
-          <button class="primary" disabled={isBusy ?? done !== undefined}>{isBusy ? "Working…" : label}</button>
+          <button class="primary" disabled={isBusy ?? done !== undefined}>
+            {isBusy ? "Working…" : label}
+          </button>
         </DialogButtons>
       </form>
     </Dialog>
@@ -58,5 +64,10 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
 }
 
 export function Field({ label, children }: Parent & { label: ComponentChildren }) {
-  return <label class="field"><span>{label}</span>{children}</label>;
+  return (
+    <label class="field">
+      <span>{label}</span>
+      {children}
+    </label>
+  );
 }

@@ -8,18 +8,34 @@ import type { Parent } from "./layout.js";
 /** The key `/` leads here. */
 export function Filter({ label, name = "q" }: { label: string; name?: string }) {
   return (
-    <input type="search" aria-label={label} placeholder={label} spellcheck={false} value={route.value.query[name] ?? ""}
-      onInput={({ currentTarget }) => setQuery({ [name]: currentTarget.value })} />
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      spellcheck={false}
+      value={route.value.query[name] ?? ""}
+      onInput={({ currentTarget }) => setQuery({ [name]: currentTarget.value })}
+    />
   );
 }
 
 /** `options` are labels by value; the value "" is the default. */
-export function Choice({ label, name, options }: { label: string; name: string; options: Readonly<Record<string, string>> }) {
+export function Choice({
+  label,
+  name,
+  options,
+}: {
+  label: string;
+  name: string;
+  options: Readonly<Record<string, string>>;
+}) {
   const chosen = route.value.query[name] ?? "";
   return (
     <div class="choice" role="group" aria-label={label}>
       {Object.entries(options).map(([value, text]) => (
-        <button key={value} aria-pressed={value === chosen} onClick={() => setQuery({ [name]: value })}>{text}</button>
+        <button key={value} aria-pressed={value === chosen} onClick={() => setQuery({ [name]: value })}>
+          {text}
+        </button>
       ))}
     </div>
   );
@@ -49,7 +65,9 @@ export function Dialog({ title, children }: Parent & { title: string }) {
 export function DialogButtons({ children }: Parent) {
   return (
     <footer class="row">
-      <button type="button" onClick={({ currentTarget }) => currentTarget.closest("dialog")?.close()}>Close</button>
+      <button type="button" onClick={({ currentTarget }) => currentTarget.closest("dialog")?.close()}>
+        Close
+      </button>
       {children}
     </footer>
   );

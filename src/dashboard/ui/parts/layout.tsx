@@ -80,11 +80,19 @@ export function Table<Row>({ rows, columns, keyOf, empty }: TableProps<Row>) {
   return (
     <div class="scrolls" tabIndex={0}>
       <table>
-        <thead><tr>{Object.keys(columns).map((name) => <th key={name}>{name}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            {Object.keys(columns).map((name) => (
+              <th key={name}>{name}</th>
+            ))}
+          </tr>
+        </thead>
         <tbody>
           {rows.map((row, place) => (
             <tr key={keyOf?.(row) ?? place}>
-              {Object.entries(columns).map(([name, cell]) => <td key={name}>{cell(row)}</td>)}
+              {Object.entries(columns).map(([name, cell]) => (
+                <td key={name}>{cell(row)}</td>
+              ))}
             </tr>
           ))}
         </tbody>
@@ -98,7 +106,11 @@ export function Badge({ tone = "plain", children }: Parent & { tone?: Tone | und
 }
 
 export function Notice({ tone, children }: Parent & { tone: Tone }) {
-  return <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>{children}</div>;
+  return (
+    <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>
+      {children}
+    </div>
+  );
 }
 
 export function Json({ value }: { value: unknown }) {
@@ -115,5 +127,9 @@ export function NodeLink({ path }: { path: string }) {
 
 /** `path` is drawn as a line on a grid of 24 by 24. */
 export function Icon({ path }: { path: string }) {
-  return <svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d={path} /></svg>;
+  return (
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
+      <path d={path} />
+    </svg>
+  );
 }

@@ -30,7 +30,10 @@ export function Ancestors({ path, screen }: { path: string; screen: string }) {
   return (
     <nav class="row" aria-label="Ancestors">
       {ids.slice(0, -1).map((id, place) => (
-        <Fragment key={place}><a href={href(screen, ids.slice(0, place + 1).join("."))}>{id}</a><span>/</span></Fragment>
+        <Fragment key={place}>
+          <a href={href(screen, ids.slice(0, place + 1).join("."))}>{id}</a>
+          <span>/</span>
+        </Fragment>
       ))}
       <span>{ids.at(-1)}</span>
     </nav>

@@ -9,13 +9,29 @@ import { dialog, Dialog, DialogButtons } from "./controls.js";
 import { Json, Notice } from "./layout.js";
 
 /** Draws the value once it is there, and says when it is stale. Its child is a plain function: it may use no hooks. */
-export function Loaded<Value>({ live, children }: { live: Live<Value>; children: (value: Value) => ComponentChildren }) {
+export function Loaded<Value>({
+  live,
+  children,
+}: {
+  live: Live<Value>;
+  children: (value: Value) => ComponentChildren;
+}) {
   const { value, failure, atMs = 0 } = live;
   if (value === undefined)
-    return failure ? <Notice tone="warning">{failure.message}</Notice> : <p class="empty" aria-busy="true">Loading…</p>;
+    return failure ? (
+      <Notice tone="warning">{failure.message}</Notice>
+    ) : (
+      <p class="empty" aria-busy="true">
+        Loading…
+      </p>
+    );
   return (
     <>
-      {failure && !whyStale.value ? <Notice tone="warning">Stale since {time(atMs)}: {failure.message}</Notice> : null}
+      {failure && !whyStale.value ? (
+        <Notice tone="warning">
+          Stale since {time(atMs)}: {failure.message}
+        </Notice>
+      ) : null}
       {children(value)}
     </>
   );
@@ -23,11 +39,27 @@ export function Loaded<Value>({ live, children }: { live: Live<Value>; children:
 
 export function Explanation({ kind, id }: ReadingParams<"explain">) {
   const live = useReading("explain", { kind, id }, 2_000);
-  return <Loaded live={live}>{({ lines }) => <div>{lines.map((line, place) => <p key={place}>{line}</p>)}</div>}</Loaded>;
+  return (
+    <Loaded live={live}>
+      {({ lines }) => (
+        <div>
+          {lines.map((line, place) => (
+            <p key={place}>{line}</p>
+          ))}
+        </div>
+      )}
+    </Loaded>
+  );
 }
 
 export function ExplainButton({ kind, id }: ReadingParams<"explain">) {
-  const open = () => (dialog.value = <Dialog title={`Explain ${kind} ${id}`}><Explanation kind={kind} id={id} /><DialogButtons /></Dialog>);
+  const open = () =>
+    (dialog.value = (
+      <Dialog title={`Explain ${kind} ${id}`}>
+        <Explanation kind={kind} id={id} />
+        <DialogButtons />
+      </Dialog>
+    ));
   return <button onClick={open}>Explain</button>;
 }
 
@@ -35,5 +67,9 @@ export function PayloadView({ payload }: { payload: Payload | null }) {
   if (payload === null) return <span class="muted">none</span>;
   if (payload.kind === "withheld") return <span class="muted">Withheld: you may not see payloads here.</span>;
   if (payload.kind === "shown") return <Json value={payload.value} />;
-  return <pre>{payload.text}… ({count(payload.length)} characters in all)</pre>;
+  return (
+    <pre>
+      {payload.text}… ({count(payload.length)} characters in all)
+    </pre>
+  );
 }

@@ -12,7 +12,13 @@ const ROW_PX = 32;
 const SPARE_ROWS = 4;
 
 /** The columns by which the list can be sorted, largest first. */
-export const SORTS = { Restarts: "restarts", Running: "running", Queued: "queued", Handled: "handled", Lag: "lagMs" } as const;
+export const SORTS = {
+  Restarts: "restarts",
+  Running: "running",
+  Queued: "queued",
+  Handled: "handled",
+  Lag: "lagMs",
+} as const;
 
 interface GridProps {
   readonly entries: readonly Entry[];
@@ -25,24 +31,46 @@ export function TreeGrid(props: GridProps) {
   const { ref, height } = useSize();
   const [scrolled, setScrolled] = useState(0);
   const [chosenPath, setChosenPath] = useState("");
-  const chosen = chosenPath === "" ? 0 : Math.max(0, entries.findIndex(({ row }) => row.path === chosenPath));
+  const chosen =
+    chosenPath === ""
+      ? 0
+      : Math.max(
+          0,
+          entries.findIndex(({ row }) => row.path === chosenPath),
+        );
   const page = Math.ceil(height / ROW_PX);
   const first = Math.max(0, Math.min(scrolled, entries.length - page) - SPARE_ROWS);
   const inSight = entries.slice(first, first + page + 2 * SPARE_ROWS);
   const choose = (wanted: number): void => {
     const place = Math.max(0, Math.min(wanted, entries.length - 1));
     setChosenPath(entries[place]?.row.path ?? "");
-    ref.current?.scrollTo({ top: Math.min(place * ROW_PX, Math.max(ref.current.scrollTop, (place + 2) * ROW_PX - height)) });
+    ref.current?.scrollTo({
+      top: Math.min(place * ROW_PX, Math.max(ref.current.scrollTop, (place + 2) * ROW_PX - height)),
+    });
   };
   return (
-    <div ref={ref} role="treegrid" aria-label="Nodes" aria-rowcount={entries.length + 1} tabIndex={0}
+    <div
+      ref={ref}
+      role="treegrid"
+      aria-label="Nodes"
+      aria-rowcount={entries.length + 1}
+      tabIndex={0}
       aria-activedescendant={inSight[chosen - first] && `row-${chosen}`}
       onScroll={({ currentTarget }) => setScrolled(Math.floor(currentTarget.scrollTop / ROW_PX))}
-      onKeyDown={(event) => onKey(event, { ...props, chosen, page, choose })}>
+      onKeyDown={(event) => onKey(event, { ...props, chosen, page, choose })}
+    >
       <Head />
       <div role="rowgroup" style={{ height: `${entries.length * ROW_PX}px`, paddingTop: `${first * ROW_PX}px` }}>
-        {inSight.map((entry, at) => <Row key={entry.row.path} {...props} entry={entry} place={first + at} isChosen={first + at === chosen} />)}
-        {entries.length === 0 && <div role="row"><span role="gridcell" class="muted">No node matches.</span></div>}
+        {inSight.map((entry, at) => (
+          <Row key={entry.row.path} {...props} entry={entry} place={first + at} isChosen={first + at === chosen} />
+        ))}
+        {entries.length === 0 && (
+          <div role="row">
+            <span role="gridcell" class="muted">
+              No node matches.
+            </span>
+          </div>
+        )}
       </div>
     </div>
   );
@@ -59,7 +87,14 @@ const VI_KEYS: Readonly<Record<string, string>> = { j: "ArrowDown", k: "ArrowUp"
 
 function onKey(event: KeyboardEvent, { entries, closed, chosen, page, choose }: Cursor): void {
   const entry = entries[chosen];
-  if (entry === undefined || event.target instanceof HTMLButtonElement || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (
+    entry === undefined ||
+    event.target instanceof HTMLButtonElement ||
+    event.ctrlKey ||
+    event.metaKey ||
+    event.altKey
+  )
+    return;
   const isOpen = openness(entry, closed);
   const run = {
     ArrowDown: () => choose(chosen + 1),
@@ -68,7 +103,8 @@ function onKey(event: KeyboardEvent, { entries, closed, chosen, page, choose }: 
     PageUp: () => choose(chosen - page + 2),
     Home: () => choose(0),
     End: () => choose(Infinity),
-    ArrowLeft: () => (isOpen ? toggle(entry, closed) : choose(entries.findIndex(({ row }) => row.path === entry.parentPath))),
+    ArrowLeft: () =>
+      isOpen ? toggle(entry, closed) : choose(entries.findIndex(({ row }) => row.path === entry.parentPath)),
     ArrowRight: () => (isOpen === false ? toggle(entry, closed) : choose(chosen + 1)),
     Enter: () => location.assign(href("node", entry.row.path)),
   }[VI_KEYS[event.key] ?? event.key];
@@ -91,7 +127,11 @@ function Head() {
   const { sort } = route.value.query;
   return (
     <div role="row" class="head" aria-rowindex={1}>
-      {["Node", "State", "Epoch"].map((name) => <span key={name} role="columnheader">{name}</span>)}
+      {["Node", "State", "Epoch"].map((name) => (
+        <span key={name} role="columnheader">
+          {name}
+        </span>
+      ))}
       {Object.entries(SORTS).map(([name, field]) => (
         <span key={name} role="columnheader" class="number" aria-sort={sort === field ? "descending" : "none"}>
           <button onClick={() => setQuery({ sort: sort === field ? "" : field })}>{name}</button>
@@ -102,28 +142,59 @@ function Head() {
   );
 }
 
-function Row({ entry, entries, closed, place, isChosen }: GridProps & { entry: Entry; place: number; isChosen: boolean }) {
+function Row({
+  entry,
+  entries,
+  closed,
+  place,
+  isChosen,
+}: GridProps & { entry: Entry; place: number; isChosen: boolean }) {
   const { row } = entry;
   const depth = closed === null ? 0 : row.path.slice(entries[0]?.row.path.length).split(".").length - 1;
   const isOpen = openness(entry, closed);
   const trouble = troubleOf(row);
   const note = trouble || [row.version, ...row.serves].filter(Boolean).join(" · ");
   return (
-    <div role="row" id={`row-${place}`} aria-rowindex={place + 2} aria-level={depth + 1} aria-expanded={isOpen} aria-selected={isChosen}>
+    <div
+      role="row"
+      id={`row-${place}`}
+      aria-rowindex={place + 2}
+      aria-level={depth + 1}
+      aria-expanded={isOpen}
+      aria-selected={isChosen}
+    >
       <span role="gridcell" class="name">
         <span class="guides" style={{ width: `${depth * 18}px` }} />
-        {isOpen === undefined ? closed && <span class="leaf" /> : <span class="fold" onClick={() => toggle(entry, closed)}><Icon path="m9 6 6 6-6 6" /></span>}
-        <a href={href("node", row.path)} title={row.path} tabIndex={-1}>{closed === null ? row.path : entry.id}</a>
-        {row.nodes > 1 && <small class="muted">{count(row.available)}/{count(row.nodes)}</small>}
+        {isOpen === undefined ? (
+          closed && <span class="leaf" />
+        ) : (
+          <span class="fold" onClick={() => toggle(entry, closed)}>
+            <Icon path="m9 6 6 6-6 6" />
+          </span>
+        )}
+        <a href={href("node", row.path)} title={row.path} tabIndex={-1}>
+          {closed === null ? row.path : entry.id}
+        </a>
+        {row.nodes > 1 && (
+          <small class="muted">
+            {count(row.available)}/{count(row.nodes)}
+          </small>
+        )}
       </span>
-      <span role="gridcell"><StateBadge row={row} /></span>
-      <span role="gridcell" class="muted epoch" title={row.epoch}>{row.epoch}</span>
+      <span role="gridcell">
+        <StateBadge row={row} />
+      </span>
+      <span role="gridcell" class="muted epoch" title={row.epoch}>
+        {row.epoch}
+      </span>
       {Object.values(SORTS).map((field) => (
         <span key={field} role="gridcell" class={row[field] === 0 ? "number muted" : "number"}>
           {row[field] === 0 ? "–" : (field === "lagMs" ? duration : count)(row[field])}
         </span>
       ))}
-      <span role="gridcell" class={`note ${trouble ? toneOf(row) : "plain"}`} title={note}>{note}</span>
+      <span role="gridcell" class={`note ${trouble ? toneOf(row) : "plain"}`} title={note}>
+        {note}
+      </span>
     </div>
   );
 }

@@ -3,7 +3,7 @@ import { count } from "../format.js";
 import { toneOf } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
 import { href } from "../router.js";
-import type { Entry } from "../tree.js";
+import { type Entry, tree } from "../tree.js";
 
 const [SLOT_PX, LEVEL_PX, MARGIN_PX, LETTER_PX] = [18, 54, 22, 6.5];
 const DEPTH_MAX = 3;
@@ -24,14 +24,17 @@ interface Mark extends Slot {
 }
 
 export function TreeMap({ top }: { top: Entry }) {
+  void tree.value; // entries change in place
   const { ref, width } = useSize();
   const marks = marksOf([top], { left: MARGIN_PX, width: width - 2 * MARGIN_PX, depth: 0, parentX: 0 });
-  const height = Math.max(...marks.map(yOf)) + 32;
+  const height = Math.max(...marks.map(yOf)) + 38;
   return (
     <div class="card map" ref={ref}>
       <svg role="img" aria-label="Map of the nodes that are listed below" width="100%" height={height}>
         <path d={marks.slice(1).map(branchTo).join("")} />
-        {marks.map((mark) => <Dot key={mark.entries[0]?.row.path} {...mark} />)}
+        {marks.map((mark) => (
+          <Dot key={mark.entries[0]?.row.path} {...mark} />
+        ))}
       </svg>
     </div>
   );
@@ -47,7 +50,9 @@ function marksOf(entries: readonly Entry[], slot: Slot): readonly Mark[] {
 /** Each group of siblings gets the least slot, and of the remaining room its share. */
 function marksBelow(children: readonly Entry[], parent: Slot): readonly Mark[] {
   const size = Math.ceil(children.length / Math.floor(parent.width / SLOT_PX));
-  const groups = Array.from({ length: Math.ceil(children.length / size) }, (_, at) => children.slice(at * size, (at + 1) * size));
+  const groups = Array.from({ length: Math.ceil(children.length / size) }, (_, at) =>
+    children.slice(at * size, (at + 1) * size),
+  );
   const sparePerNode = (parent.width - groups.length * SLOT_PX) / sizeOf(children);
   let right = parent.left;
   return groups.flatMap((group) => {
@@ -65,10 +70,23 @@ function Dot(mark: Mark) {
   const fits = label.length * LETTER_PX < (isBeside ? width / 2 : width - 4);
   const link = isMany ? href("tree", entries.length > 1 ? parentPath : row.path) : href("node", row.path);
   return (
-    <g class={isMany ? worstOf(entries) : toneOf(row)} transform={`translate(${xOf(mark)} ${yOf(mark)})`} onClick={() => location.assign(link)}>
+    <g
+      class={isMany ? worstOf(entries) : toneOf(row)}
+      transform={`translate(${xOf(mark)} ${yOf(mark)})`}
+      onClick={() => location.assign(link)}
+    >
       <title>{isMany ? `${row.path} and ${count(sizeOf(entries) - 1)} more` : `${row.path}: ${row.state}`}</title>
       <rect x={-5} y={-5} width={10} height={10} rx={isMany ? 2 : 5} />
-      {fits && (isBeside ? <text x={13} y={4}>{label}</text> : <text y={22} text-anchor="middle">{label}</text>)}
+      {fits &&
+        (isBeside ? (
+          <text x={13} y={4}>
+            {label}
+          </text>
+        ) : (
+          <text y={22} text-anchor="middle">
+            {label}
+          </text>
+        ))}
     </g>
   );
 }

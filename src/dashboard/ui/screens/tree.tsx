@@ -18,7 +18,10 @@ const SHOWN = new Map<string, (row: TreeRow) => boolean>([
 
 export function TreeScreen({ id, query }: Route) {
   const top = id === "" ? tree.value.top : tree.value.entries.get(id);
-  if (top === undefined) return <Heading title={id || "Tree"} note={tree.value.top ? "The tree has no such node now." : "Reading the tree…"} />;
+  if (top === undefined)
+    return (
+      <Heading title={id || "Tree"} note={tree.value.top ? "The tree has no such node now." : "Reading the tree…"} />
+    );
   const all = flatten(top);
   const isFlat = Boolean(query["q"] || query["show"] || query["sort"]);
   const closed = new Set(query["closed"]?.split(" "));
@@ -31,10 +34,20 @@ export function TreeScreen({ id, query }: Route) {
       <section class="card nodes" aria-label="Nodes">
         <header class="row">
           <Filter label="Filter by path, state or version" />
-          <Choice label="Show" name="show" options={{ "": "All", troubled: "Troubled", busy: "Busy", restarted: "Restarted" }} />
-          <span class="muted">{count(listed.length)} of {count(all.length)}</span>
+          <Choice
+            label="Show"
+            name="show"
+            options={{ "": "All", troubled: "Troubled", busy: "Busy", restarted: "Restarted" }}
+          />
+          <span class="muted">
+            {count(listed.length)} of {count(all.length)}
+          </span>
         </header>
-        <TreeGrid key={[query["q"], query["show"], query["sort"]].join()} entries={listed} closed={isFlat ? null : closed} />
+        <TreeGrid
+          key={[query["q"], query["show"], query["sort"]].join()}
+          entries={listed}
+          closed={isFlat ? null : closed}
+        />
       </section>
     </>
   );
@@ -49,8 +62,17 @@ function Sums({ entries }: { entries: readonly Entry[] }) {
     sums.queued += row.queued;
   }
   return (
-    <Stats of={[["Nodes", entries.length], ["Healthy", sums.good, "good"], ["Impaired", sums.warning, "warning"], ["Down", sums.bad, "bad"],
-      ["Restarts", sums.restarts], ["Calls running", sums.running], ["Calls queued", sums.queued]]} />
+    <Stats
+      of={[
+        ["Nodes", entries.length],
+        ["Healthy", sums.good, "good"],
+        ["Impaired", sums.warning, "warning"],
+        ["Down", sums.bad, "bad"],
+        ["Restarts", sums.restarts],
+        ["Calls running", sums.running],
+        ["Calls queued", sums.queued],
+      ]}
+    />
   );
 }
 
@@ -66,7 +88,8 @@ const texts = new WeakMap<TreeRow, string>();
 
 /** `!word` matches where the word is not. */
 function matches(row: TreeRow, word: string): boolean {
-  const text = texts.get(row) ?? [row.path, row.state, row.version, troubleOf(row), ...row.serves].join(" ").toLowerCase();
+  const text =
+    texts.get(row) ?? [row.path, row.state, row.version, troubleOf(row), ...row.serves].join(" ").toLowerCase();
   texts.set(row, text);
   return word.startsWith("!") ? !text.includes(word.slice(1)) : text.includes(word);
 }
