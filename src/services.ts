@@ -5,6 +5,7 @@ export { readGuarded, writeGuarded } from "./services/guards/file.js";
 export { guardRequests, TOKEN_HEADER } from "./services/guards/http.js";
 export { GUARD_TABLE, guardTransaction } from "./services/guards/postgres.js";
 export { hosting } from "./services/host/hosting.js";
+export { hostStatus } from "./services/client/host-status.js";
 export { locks } from "./services/locks/locks.js";
 export { useMachine } from "./services/client/machine-service.js";
 export { replicas } from "./services/replicas/replicas.js";
@@ -17,6 +18,7 @@ export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barri
 export type { Elections, Leadership, NodeElectOptions } from "./services/elections/elections.js";
 export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./services/guards/http.js";
 export type { SqlClient } from "./services/guards/postgres.js";
+export type { HostStatus } from "./services/host/host-contract.js";
 export type { Hosting } from "./services/host/hosting.js";
 export type { HostingOptions } from "./services/host/hosting-options.js";
 export type { HeldLock } from "./services/locks/held-lock.js";
@@ -36,8 +38,9 @@ export type {
   StoreWatchOptions,
 } from "./services/store/store.js";
 export type { ClaimedTask, RunningTask } from "./services/tasks/claimed-task.js";
-export type { Blocker, BlockerOptions, Severity } from "./services/tasks/task-blockers.js";
+export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
+export type { ListOptions, TaskListOptions } from "./services/tasks/task-lists.js";
 export type { TrailOptions } from "./services/tasks/task-trail.js";
 export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
 export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";
@@ -62,6 +65,7 @@ export type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../machin
 export type {
   TaskDescription,
   TaskFailure,
+  TaskQueue,
   TasksStats,
   TaskSummary,
   TrailEntry,

@@ -69,6 +69,8 @@ export function createBarriers(
 
 function answer(hall: Hall, { request, lease }: Proposal<BarrierRequest>, facts: Facts, limits: Limits): Outcome {
   if (request.type === "barrier.create") return create(hall, request, facts, limits);
+  if (request.type === "barrier.list")
+    return { type: "barrier.listed", names: Array.from(hall.entries("barriers"), ([name]) => name) };
   const { name } = request;
   const plan = hall.plan(name);
   const counts = hall.counts(name);

@@ -42,6 +42,7 @@ export type BarrierRequest =
   /** One less is expected; who is the last to leave removes the barrier. */
   | { readonly type: "barrier.leave"; readonly name: string; readonly participant: string }
   | { readonly type: "barrier.remove"; readonly name: string }
+  | { readonly type: "barrier.list" }
   | { readonly type: "barrier.describe"; readonly name: string };
 
 export interface BarrierCounts {
@@ -65,6 +66,7 @@ export type BarrierAnswer =
   | { readonly type: "barrier.joined" }
   | { readonly type: "barrier.left" }
   | { readonly type: "barrier.removed" }
+  | { readonly type: "barrier.listed"; readonly names: readonly string[] }
   | { readonly type: "barrier.described"; readonly barrier: BarrierDescription };
 
 export type BreakReason = "timeout" | "crash" | "removed" | "parent";

@@ -81,6 +81,8 @@ function answer(
   facts: Facts,
   limits: Limits,
 ): Outcome {
+  if (request.type === "election.list")
+    return { type: "election.listed", names: Array.from(roll.entries("leaders"), ([name]) => name) };
   const { name } = request;
   switch (request.type) {
     case "election.stand":

@@ -23,6 +23,7 @@ export type ElectionRequest =
     }
   | { readonly type: "election.watch"; readonly name: string }
   | { readonly type: "election.unwatch"; readonly name: string }
+  | { readonly type: "election.list" }
   | { readonly type: "election.describe"; readonly name: string };
 
 export interface ElectionCandidate {
@@ -44,6 +45,7 @@ export type ElectionAnswer =
   | { readonly type: "election.withdrawn" }
   | { readonly type: "election.watched"; readonly leader: ElectionLeader | null }
   | { readonly type: "election.unwatched" }
+  | { readonly type: "election.listed"; readonly names: readonly string[] }
   | {
       readonly type: "election.described";
       readonly leader: ElectionLeader | null;

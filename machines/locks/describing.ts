@@ -26,8 +26,11 @@ function blockerOf(book: Book, place: Place) {
 
 type List = Extract<LockRequest, { readonly type: "lock.list" }>;
 
-export function listLocks(book: Book, { prefix, limit }: List): LockAnswer {
-  const names = Array.from(book.entries("locks"), ([name]) => name).filter((name) => name.startsWith(prefix));
+export function listLocks(book: Book, { prefix, limit, by }: List): LockAnswer {
+  const isUsed = (name: string) => [...book.holders(name), ...book.queue(name)].some(({ caller }) => caller === by);
+  const names = Array.from(book.entries("locks"), ([name]) => name)
+    .filter((name) => name.startsWith(prefix) && (by === undefined || isUsed(name)))
+    .toSorted((one, other) => book.size(`queue ${other}`) - book.size(`queue ${one}`));
   return { type: "lock.listed", names: names.slice(0, limit), total: names.length };
 }
 

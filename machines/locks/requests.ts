@@ -38,8 +38,8 @@ export type LockRequest =
   /** From write to read, by the same token. */
   | { readonly type: "lock.downgrade"; readonly owner: string; readonly lock: LockToken }
   | { readonly type: "lock.describe"; readonly name: string }
-  /** Locks that are held or waited for. */
-  | { readonly type: "lock.list"; readonly prefix: string; readonly limit: number };
+  /** Locks that are held or waited for, by anybody or by the node at `by`. The longest queue comes first. */
+  | { readonly type: "lock.list"; readonly prefix: string; readonly limit: number; readonly by?: string };
 
 /** Sorted by name. */
 export interface LockGrant {

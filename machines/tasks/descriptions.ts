@@ -65,6 +65,28 @@ export interface WorkerDescription {
   readonly health: "ready" | "full" | "failing";
 }
 
+/** Waiting tasks that the same workers can run, and that are equally urgent. */
+export interface TaskQueue {
+  readonly type: string;
+  readonly needs: Needs;
+  readonly priority: number;
+  /** How many tasks wait in it. */
+  readonly waiting: number;
+  /** The id of its first task, and since when that waits, milliseconds since 1970. */
+  readonly next: string;
+  readonly sinceMs: number;
+  /** No worker in the tree can run its tasks, whatever is free. */
+  readonly isUnrunnable: boolean;
+  /** Why its first task waits. */
+  readonly explanation: string;
+}
+
+/** A task that is to remove a blocker. Its input says what blocks whom. */
+export interface HelpTask extends TaskSummary {
+  readonly explanation: string;
+  readonly input: unknown;
+}
+
 /** The board in numbers. */
 export interface TasksStats {
   /** How many are in each state. */

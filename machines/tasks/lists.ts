@@ -1,15 +1,45 @@
-/** Tasks and workers, a page at a time. */
+/** Tasks, queues, blockers and workers, a page at a time. */
 import { bytesOfData } from "../plain-data.js";
 import type { Board } from "./board.js";
-import { describeWorker, summaryOf } from "./explaining.js";
+import type { Demand } from "./crew.js";
+import type { TaskQueue } from "./descriptions.js";
+import { describeWorker, explain, summaryOf } from "./explaining.js";
+import { findObstacle } from "./obstacles.js";
 import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
 import { type StandRow, toStand } from "./rows.js";
 
 export function listTasks(board: Board, request: RequestOf<"task.list">): TaskAnswer {
-  const isWanted = (row: unknown): boolean =>
-    request.state === null || toStand(row as StandRow).state === request.state;
+  const { state, taskType, capability } = request;
+  const isWanted = (row: unknown, id: string): boolean =>
+    (state === null || toStand(row as StandRow).state === state) &&
+    (taskType === undefined || board.task(id).type === taskType) &&
+    (capability === undefined || Object.hasOwn(board.task(id).needs, capability));
   const describe = (id: string) => summaryOf(board.task(id), board.stand(id));
   return { type: "task.listed", ...pageOf(keysOf(board, "stands", isWanted), request, describe) };
+}
+
+/** First those that nobody can run, then the longest. */
+export function listQueues(board: Board, request: PageWish): TaskAnswer {
+  const queues = Array.from(board.entries("queues"), ([id, demand]) => ({
+    id,
+    waiting: board.size(`queue ${id}`),
+    isUnrunnable: findObstacle(board, demand as Demand) !== null,
+  })).toSorted((one, other) => Number(other.isUnrunnable) - Number(one.isUnrunnable) || other.waiting - one.waiting);
+  const page = pageOf(queues, request, ({ id, ...counted }): TaskQueue => {
+    const { id: next, type, needs, priority } = board.task(board.first(`queue ${id}`) ?? "");
+    const { sinceMs } = board.stand(next);
+    return { type, needs, priority, next, sinceMs, explanation: explain(board, next), ...counted };
+  });
+  return { type: "queue.listed", ...page };
+}
+
+export function listBlockers(board: Board, request: PageWish): TaskAnswer {
+  const ids = keysOf(board, "blocks", () => true);
+  const page = pageOf(ids, request, (id) => {
+    const task = board.task(id);
+    return { ...summaryOf(task, board.stand(id)), explanation: explain(board, id), input: task.input };
+  });
+  return { type: "blocker.listed", ...page };
 }
 
 export function listWorkers(board: Board, request: PageWish): TaskAnswer {
@@ -17,11 +47,11 @@ export function listWorkers(board: Board, request: PageWish): TaskAnswer {
   return { type: "worker.listed", ...pageOf(ids, request, (id) => describeWorker(board, id)) };
 }
 
-function* keysOf(board: Board, table: string, isWanted: (row: unknown) => boolean): Iterable<string> {
-  for (const [key, row] of board.entries(table)) if (isWanted(row)) yield key;
+function* keysOf(board: Board, table: string, isWanted: (row: unknown, key: string) => boolean): Iterable<string> {
+  for (const [key, row] of board.entries(table)) if (isWanted(row, key)) yield key;
 }
 
-function pageOf<Item>(ids: Iterable<string>, { offset, limit }: PageWish, describe: (id: string) => Item | null) {
+function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {
   const items: Item[] = [];
   let [place, bytes] = [0, 0];
   for (const id of ids) {

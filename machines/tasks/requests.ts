@@ -7,7 +7,9 @@
  */
 import type { Refusal } from "../log-machine.js";
 import type {
+  HelpTask,
   TaskDescription,
+  TaskQueue,
   TaskError,
   TasksStats,
   TaskSummary,
@@ -107,7 +109,14 @@ export type TaskRequest =
   /** Has the client told how it ends. */
   | { readonly type: "task.follow"; readonly id: string }
   | { readonly type: "task.describe"; readonly id: string }
-  | ({ readonly type: "task.list"; readonly state: TaskState | null } & PageWish)
+  | ({
+      readonly type: "task.list";
+      readonly state: TaskState | null;
+      readonly taskType?: string;
+      readonly capability?: string;
+    } & PageWish)
+  | ({ readonly type: "queue.list" } & PageWish)
+  | ({ readonly type: "blocker.list" } & PageWish)
   | { readonly type: "task.read"; readonly id: string; readonly what: "input" | "result" }
   | { readonly type: "task.claim"; readonly worker: string; readonly id: string }
   /** Takes up an offer. */
@@ -197,6 +206,8 @@ export type TaskAnswer =
   | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null }
   | { readonly type: "task.described"; readonly task: TaskDescription }
   | ({ readonly type: "task.listed" } & Page<TaskSummary>)
+  | ({ readonly type: "queue.listed" } & Page<TaskQueue>)
+  | ({ readonly type: "blocker.listed" } & Page<HelpTask>)
   | { readonly type: "task.value"; readonly value?: unknown }
   | { readonly type: "task.claimed"; readonly assignment: Assignment }
   /** Somebody else has it, or it has ended, or is not due. */

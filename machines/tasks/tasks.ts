@@ -17,7 +17,7 @@ import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./creation.js";
 import { describeTask, describeWorker } from "./explaining.js";
-import { listTasks, listWorkers } from "./lists.js";
+import { listBlockers, listQueues, listTasks, listWorkers } from "./lists.js";
 import { refuseWorker, unknownTask, unknownWorker } from "./refusals.js";
 import type { RequestOf, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
 import { statsOf } from "./stats.js";
@@ -91,6 +91,10 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return reportWorkerBlocker(board, request);
     case "task.list":
       return listTasks(board, request);
+    case "queue.list":
+      return listQueues(board, request);
+    case "blocker.list":
+      return listBlockers(board, request);
     case "task.stats":
       return { type: "task.counted", stats: statsOf(board) };
     case "worker.register":

@@ -59,7 +59,7 @@ export interface RunExplanation {
   readonly status: RunStatus;
   /** One sentence about the whole. */
   readonly explanation: string;
-  /** Of steps that have not completed, 100 at most: first those that hold up others. */
+  /** Of steps that have not completed, 100 unless more were asked for: first those that hold up others. */
   readonly steps: readonly StepExplanation[];
 }
 
@@ -78,12 +78,9 @@ const URGENCY: readonly StepStatus[] = [
 ];
 
 /** `orchestrators` are those that are alive. */
-export function explain(run: Run, orchestrators: readonly string[]): RunExplanation {
+export function explain(run: Run, orchestrators: readonly string[], limit = EXPLAINED_MAX): RunExplanation {
   const all = [...run.steps.byId.values()];
-  const shown = URGENCY.flatMap((status) => all.filter(({ record }) => record.status === status)).slice(
-    0,
-    EXPLAINED_MAX,
-  );
+  const shown = URGENCY.flatMap((status) => all.filter(({ record }) => record.status === status)).slice(0, limit);
   const steps = shown.map((step) => ({ id: step.id, status: step.record.status, explanation: explainStep(run, step) }));
   const { id, progress } = run.summary;
   const first = steps[0] === undefined ? "" : `; step ${steps[0].id} ${steps[0].explanation}`;

@@ -15,6 +15,10 @@ export interface Term {
   readonly number: number;
   /** This term's fencing token: larger than all that were given out before. Whatever checks it is safe from former leaders. */
   readonly token: number;
+  /** The name under which this process holds the log. */
+  readonly holder: string;
+  /** How many records of the log have counted so far. */
+  readonly index: number;
   /** How long what a process holds is kept for it without a word, milliseconds, unless somebody wants it otherwise: that of the log. */
   readonly leaseMs: number;
   /**
@@ -60,6 +64,7 @@ export class HeldTerm implements Term {
   readonly log: string;
   readonly number: number;
   readonly token: number;
+  readonly holder: string;
   readonly ended: Promise<void>;
   readonly #member: Member;
   readonly #controller = guardedController("a term");
@@ -73,7 +78,12 @@ export class HeldTerm implements Term {
     this.#member = member;
     this.number = member.place.term;
     this.token = member.place.token;
+    this.holder = member.place.holder;
     this.ended = new Promise((resolve) => (this.#end = resolve));
+  }
+
+  get index(): number {
+    return this.#member.place.index;
   }
 
   get leaseMs(): number {

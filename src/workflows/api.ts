@@ -59,8 +59,8 @@ export interface Workflows extends AsyncDisposable {
   result(id: string, options?: WaitOptions): Promise<WorkflowState>;
   /** A run with all its steps, now or at an earlier version (whose `owner` is not kept). */
   get(id: string, options?: { readonly version?: number }): Promise<WorkflowState>;
-  /** Why a run does not go on, step by step. */
-  explain(id: string): Promise<RunExplanation>;
+  /** Why a run does not go on, step by step. @default at most 100 steps */
+  explain(id: string, options?: { readonly limit?: number }): Promise<RunExplanation>;
   /** What each version has changed, and who did what. @default from version 1, at most 1_000 */
   history(id: string, options?: { readonly from?: number; readonly limit?: number }): Promise<readonly RunChange[]>;
   /** The latest first. */

@@ -36,6 +36,7 @@ export const CHECKS = {
   create: fields(RUN),
   run: fields({ ...RUN, ...WAIT }),
   get: fields({ version: positiveInteger }),
+  explain: fields({ limit: positiveInteger }),
   history: fields({ from: positiveInteger, limit: positiveInteger }),
   pause: fields({ ...CHANGE, step: checkStepId, branch: checkStepId }),
   cancel: fields({ ...CHANGE, mode: words("graceful", "immediate"), branch: checkStepId }),

@@ -11,6 +11,9 @@ import { wallMs } from "./execution/waiting.js";
 import { runNotFound } from "./orchestration/run-writer.js";
 import type { StateManager } from "./state/state-manager.js";
 
+/** Steps of which an explanation says where they run: each may be a question to the board. */
+const PLACED_MAX = 100;
+
 export async function loadRun(state: StateManager, id: string): Promise<Run> {
   const stored = await state.load(checkName("id", id));
   if (stored === null) throw runNotFound(id);
@@ -29,14 +32,21 @@ export async function loadVersion(state: StateManager, id: string, version: numb
   return run;
 }
 
-export async function explainRun(node: Endpoint, state: StateManager, id: string): Promise<RunExplanation> {
+export async function explainRun(
+  node: Endpoint,
+  state: StateManager,
+  id: string,
+  limit?: number,
+): Promise<RunExplanation> {
   const run = await loadRun(state, id);
   run.nowMs = wallMs(node.clock);
   const explained = explain(
     run,
     (await state.peers()).map((peer) => peer.id),
+    limit,
   );
-  return { ...explained, steps: await Promise.all(explained.steps.map((step) => withPlace(node, run, step))) };
+  const placed = await Promise.all(explained.steps.slice(0, PLACED_MAX).map((step) => withPlace(node, run, step)));
+  return { ...explained, steps: [...placed, ...explained.steps.slice(PLACED_MAX)] };
 }
 
 /** Says where an attempt is, and what the board knows of its task. */

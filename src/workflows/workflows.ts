@@ -140,8 +140,9 @@ class WorkflowsOfNode implements Workflows {
     return stateOf(await (version === undefined ? loadRun(this.#state, id) : loadVersion(this.#state, id, version)));
   }
 
-  explain(id: string) {
-    return explainRun(this.#node, this.#state, id);
+  async explain(id: string, options: { readonly limit?: number } = {}) {
+    CHECKS.explain("options", options);
+    return explainRun(this.#node, this.#state, id, options.limit);
   }
 
   async history(id: string, options: { readonly from?: number; readonly limit?: number } = {}) {

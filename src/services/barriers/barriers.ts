@@ -68,6 +68,10 @@ export interface Barriers {
    * @throws RequestRefusedError (`reason`: `INVALID_BARRIER`, `OTHER_BARRIER`, `TOO_MANY_BARRIERS`, `CYCLE`, …), NotHostedError
    */
   open(name: string, options: BarrierOptions, wait?: HostWaitOptions): Promise<Barrier>;
+  /** The names of all barriers, oldest first. */
+  list(options?: HostWaitOptions): Promise<readonly string[]>;
+  /** Who is at a barrier and who is missing, without opening it. @throws RequestRefusedError (`UNKNOWN_BARRIER`) */
+  describe(name: string, options?: HostWaitOptions): Promise<BarrierDescription>;
 }
 
 const BARRIERS = "barriers";
@@ -97,6 +101,15 @@ class BarriersOfNode implements Barriers {
     client.listen(BARRIERS, (content) => {
       for (const barrier of this.#awaited) barrier.notified(content as BarrierNotice);
     });
+  }
+
+  async list(options: HostWaitOptions = {}): Promise<readonly string[]> {
+    const outcome = await this.#client.askWithin(options, { service: BARRIERS, request: { type: "barrier.list" } });
+    return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.listed" }>).names;
+  }
+
+  describe(name: string, options: HostWaitOptions = {}): Promise<BarrierDescription> {
+    return describe(this.#client, name, options);
   }
 
   async open(name: string, options: BarrierOptions, wait: HostWaitOptions = {}): Promise<Barrier> {
@@ -166,10 +179,8 @@ class OpenBarrier implements Barrier {
     await this.#propose({ type: "barrier.leave", name: this.name, participant: text("participant", participant) });
   }
 
-  async describe(options: HostWaitOptions = {}): Promise<BarrierDescription> {
-    const request = { type: "barrier.describe", name: this.name };
-    const outcome = await this.#client.askWithin(options, { service: BARRIERS, request });
-    return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.described" }>).barrier;
+  describe(options: HostWaitOptions = {}): Promise<BarrierDescription> {
+    return describe(this.#client, this.name, options);
   }
 
   async remove(): Promise<void> {
@@ -270,4 +281,10 @@ class OpenBarrier implements Barrier {
     this.#lease = await this.#client.lease();
     keepForGood(this.#lease);
   }
+}
+
+async function describe(client: ServiceClient, name: string, wait: HostWaitOptions): Promise<BarrierDescription> {
+  const request = { type: "barrier.describe", name: text("name", name) };
+  const outcome = await client.askWithin(wait, { service: BARRIERS, request });
+  return (answerOf(outcome) as Extract<BarrierAnswer, { readonly type: "barrier.described" }>).barrier;
 }

@@ -2,9 +2,10 @@
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError, WaitTimeoutError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
+import type { Callable, Given } from "../../node/options/operation.js";
 import { delay, known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
-import { clientContract, type Asked, type Outcome, type Telling } from "../host/host-contract.js";
+import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
 import { HostCalls } from "./host-calls.js";
 import { Patience } from "./patience.js";
 import { UsedLease } from "./used-lease.js";
@@ -88,10 +89,19 @@ export class ServiceClient {
   }
 
   /** Asks what changes nothing. */
-  async ask(asked: Asked, until?: AbortSignal): Promise<Outcome> {
+  ask(asked: Asked, until?: AbortSignal): Promise<Outcome> {
+    return this.#question(this.#calls.contract.ask, asked, until);
+  }
+
+  status(wait: HostWaitOptions): Promise<HostStatus> {
+    known("options", wait, WAIT_OPTIONS);
+    return this.within(wait, (until) => this.#question(this.#calls.contract.status, null, until));
+  }
+
+  async #question<Input, Output>(operation: Callable<Input, Output>, input: Given<Input>, until?: AbortSignal) {
     const both = until === undefined ? null : firstOf(until, this.#over.signal);
     try {
-      return (await this.#calls.untilAnswered(this.#calls.contract.ask, () => asked, both ?? this.#over)).answer;
+      return (await this.#calls.untilAnswered(operation, () => input, both ?? this.#over)).answer;
     } finally {
       both?.forget();
     }

@@ -45,6 +45,8 @@ export interface Elections {
   elect(name: string, options?: NodeElectOptions): AsyncIterableIterator<Leadership>;
   /** Yields who leads: at once, and at each change; null for nobody. The loop throws NotHostedError. */
   watch(name: string, options?: Pick<NodeElectOptions, "signal">): AsyncIterableIterator<ElectionLeader | null>;
+  /** The names of the elections in which somebody stands, oldest first. */
+  list(options?: HostWaitOptions): Promise<readonly string[]>;
   /** Who leads and who stands, since when. */
   describe(
     name: string,
@@ -139,6 +141,11 @@ class ElectionsOfNode implements Elections {
       );
     void this.#watch(name, stream, ended.signal).catch((error: unknown) => stream.fail(error));
     return stream;
+  }
+
+  async list(options: HostWaitOptions = {}): Promise<readonly string[]> {
+    const outcome = await this.#client.askWithin(options, { service: ELECTIONS, request: { type: "election.list" } });
+    return (answerOf(outcome) as Extract<ElectionAnswer, { readonly type: "election.listed" }>).names;
   }
 
   async describe(name: string, options: HostWaitOptions = {}) {

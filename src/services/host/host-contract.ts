@@ -63,6 +63,26 @@ export interface Opening {
 export type Opened = { readonly status: "opened"; readonly lease: string; readonly leaseMs: number };
 type Renewed = { readonly status: "renewed"; readonly leaseMs: number; readonly notices: readonly Told[] };
 
+/** The host of services, as it sees itself. */
+export interface HostStatus {
+  /** Of the node that hosts. */
+  readonly path: string;
+  /** Where its process runs. */
+  readonly hostname: string;
+  readonly pid: number;
+  /** The name of the log, and the name under which the process holds it. */
+  readonly log: string;
+  readonly holder: string;
+  /** Grows from holder to holder. */
+  readonly term: number;
+  /** How many records of the log have counted. */
+  readonly index: number;
+  /** Whether no other process can hold the log now. While it is false, the services answer nobody. */
+  readonly isSure: boolean;
+  /** How long what a silent process holds is kept for it at least, milliseconds. */
+  readonly leaseMs: number;
+}
+
 const OPERATIONS = {
   /** Has the host keep a lease for the node that calls. */
   open: operation<Opening, Opened | Gone | Unsure>(),
@@ -71,6 +91,8 @@ const OPERATIONS = {
   propose: operation<Proposed, Outcomes | Gone | Unsure>(),
   /** Asks what changes nothing, without a lease. */
   ask: operation<Asked, Outcome | Unsure>(),
+  /** Answered from memory, also by a host that is not sure. */
+  status: operation<null, HostStatus>(),
   /** Gives the lease back with all that is held by it. */
   leave: operation<{ readonly lease: string }, Gone | Unsure>(),
 };

@@ -2,9 +2,10 @@
  * The host of services during one term: decides on the log, hears its clients and tells them, and ends the leases of those who
  * are silent.
  *
- * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing.
+ * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing but its `status`.
  * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
  */
+import { hostname } from "node:os";
 import { LeaseBook } from "../../../machines/log/lease-book.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import type { Decide } from "../../log/decisions.js";
@@ -15,7 +16,7 @@ import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
-import type { Gone, hostContract, Opened, Opening, Outcome, Renewal, Unsure } from "./host-contract.js";
+import type { Gone, hostContract, HostStatus, Opened, Opening, Outcome, Renewal, Unsure } from "./host-contract.js";
 import {
   type Consequences,
   GONE,
@@ -123,6 +124,7 @@ export class Host {
         return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
       }),
     ask: (asked, { caller }) => this.#ifSure(() => this.#port.term.decide(this.#decisions.ask(asked, caller))),
+    status: () => this.#status(),
     leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
   };
 
@@ -130,6 +132,12 @@ export class Host {
   readonly exits: ServiceHandlers<typeof exits> = {
     ended: ({ boots }, { caller }) => this.#endBoots(boots, caller),
   };
+
+  #status(): HostStatus {
+    const { node, leaseMs } = this.#port;
+    const { log, holder, number: term, index, isSure } = this.#port.term;
+    return { path: node.path, hostname: hostname(), pid: process.pid, log, holder, term, index, isSure, leaseMs };
+  }
 
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
     const leaseMs = this.#lengthFor(wantedMs);

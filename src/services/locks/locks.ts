@@ -55,8 +55,14 @@ export interface Locks {
   tryAcquire(what: Lockable, options?: Omit<AcquireOptions, "timeoutMs">): Promise<HeldLock | null>;
   /** Who holds a lock, who waits for it and for whom, since when. */
   describe(name: string, options?: HostWaitOptions): Promise<LockDescription>;
-  /** The names of locks that are held or waited for, at most `limit`. @default all that begin with "", at most 100 */
-  list(options?: HostWaitOptions & { readonly prefix?: string; readonly limit?: number }): Promise<readonly string[]>;
+  /**
+   * The names of locks that are held or waited for, the longest queue first. `by` is the path of a node that holds them or waits.
+   *
+   * @default all that begin with "", by any node, at most 100
+   */
+  list(
+    options?: HostWaitOptions & { readonly prefix?: string; readonly by?: string; readonly limit?: number },
+  ): Promise<readonly string[]>;
 }
 
 const serviceOf = perHost((client) => new LocksOfNode(client));
@@ -107,10 +113,11 @@ class LocksOfNode implements Locks {
   }
 
   async list(options: Parameters<Locks["list"]>[0] = {}): Promise<readonly string[]> {
-    known("options", options, ["prefix", "limit", ...WAIT_OPTIONS]);
-    const { prefix = "", limit = 100, ...wait } = options;
+    known("options", options, ["prefix", "by", "limit", ...WAIT_OPTIONS]);
+    const { prefix = "", by, limit = 100, ...wait } = options;
     positiveInteger("limit", limit);
-    const answer = await this.#ask<"lock.listed">({ type: "lock.list", prefix: prefixOf(prefix), limit }, wait);
+    const wanted = { prefix: prefixOf(prefix), limit, ...(by !== undefined && { by: text("by", by) }) };
+    const answer = await this.#ask<"lock.listed">({ type: "lock.list", ...wanted }, wait);
     return answer.names;
   }
 

@@ -1,5 +1,6 @@
 /** What stops a worker, and whom it asks to remove that. */
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
+import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Needs } from "../../../machines/tasks/fitting.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
@@ -34,6 +35,12 @@ export interface Blocker {
   /** The task that is blocked; null if the worker as a whole is. */
   readonly task: string | null;
   readonly worker: string;
+}
+
+/** A blocker that nobody has removed yet. */
+export interface OpenBlocker extends Blocker {
+  /** The task that is to remove it, and why that is where it is. */
+  readonly help: TaskSummary & { readonly explanation: string };
 }
 
 export interface Blocked {

@@ -1,23 +1,26 @@
 /** Tasks for whoever is in the tree: the board at its root finds the workers. */
 import type {
   TaskDescription,
+  TaskQueue,
   TasksStats,
   TaskSummary,
   TrailEntry,
   WorkerDescription,
 } from "../../../machines/tasks/descriptions.js";
-import type { Page, PageWish, TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
-import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
+import type { TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import type { TaskState } from "../../../machines/tasks/task.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
-import { callable, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { callable, known, record } from "../../option-checks.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
+import type { Blocker, OpenBlocker } from "./task-blockers.js";
 import { RemoteBoard } from "./task-board.js";
 import { Crew } from "./task-crew.js";
+import { collect, type ListOptions, listTasks, type TaskListOptions } from "./task-lists.js";
 import { fitsTask, taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
 import { packValue, shortText, unpackValue } from "./task-values.js";
@@ -73,10 +76,16 @@ export interface Tasks {
   explain(id: string): Promise<TaskDescription>;
   /** The worker that has it now; null if none has. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   owner(id: string): Promise<string | null>;
-  /** The oldest tasks that the board knows, at most `limit`. @default in any state, 100 */
-  list(options?: { readonly state?: TaskState; readonly limit?: number }): Promise<readonly TaskSummary[]>;
-  /** Who works, with what and how much. @default 100 */
-  workers(options?: { readonly limit?: number }): Promise<readonly WorkerDescription[]>;
+  /** Its input, and its result if it has completed. It does not wait. @throws RequestRefusedError (`UNKNOWN_TASK`) */
+  values(id: string): Promise<{ readonly input: unknown; readonly result: unknown }>;
+  /** The tasks that the board knows, oldest first. */
+  list(options?: TaskListOptions): Promise<readonly TaskSummary[]>;
+  /** The waiting tasks, counted by type and needs: first those that no worker can run, then the longest queues. */
+  queues(options?: ListOptions): Promise<readonly TaskQueue[]>;
+  /** What workers have reported to block them and nobody has removed yet, oldest first. */
+  blockers(options?: ListOptions): Promise<readonly OpenBlocker[]>;
+  /** Who works, with what and how much. */
+  workers(options?: ListOptions): Promise<readonly WorkerDescription[]>;
   /** One worker's statistics and health; null if it is not registered. */
   worker(id: string): Promise<WorkerDescription | null>;
   /** How many tasks wait, run and have ended, and how much the workers have to do. */
@@ -180,14 +189,26 @@ class TasksOfNode implements Tasks {
     return state === "running" ? worker : null;
   }
 
-  async list(options: { readonly state?: TaskState; readonly limit?: number } = {}): Promise<readonly TaskSummary[]> {
-    known("options", record("options", options), ["state", "limit"]);
-    const state = options.state === undefined ? null : oneOf("state", options.state, TASK_STATES);
-    return collect(options, (page) => this.#board.ask<"task.listed">({ type: "task.list", state, ...page }));
+  async values(id: string) {
+    taskName("id", id);
+    const [input, result] = await Promise.all([this.#board.read(id, "input"), this.#board.read(id, "result")]);
+    return { input, result };
   }
 
-  async workers(options: { readonly limit?: number } = {}): Promise<readonly WorkerDescription[]> {
-    known("options", record("options", options), ["limit"]);
+  list(options: TaskListOptions = {}): Promise<readonly TaskSummary[]> {
+    return listTasks(this.#board, options);
+  }
+
+  queues(options: ListOptions = {}): Promise<readonly TaskQueue[]> {
+    return collect(options, (page) => this.#board.ask<"queue.listed">({ type: "queue.list", ...page }));
+  }
+
+  async blockers(options: ListOptions = {}): Promise<readonly OpenBlocker[]> {
+    const all = await collect(options, (page) => this.#board.ask<"blocker.listed">({ type: "blocker.list", ...page }));
+    return all.map(({ input, ...help }) => Object.assign(unpackValue(input) as Blocker, { help }));
+  }
+
+  async workers(options: ListOptions = {}): Promise<readonly WorkerDescription[]> {
     const workers = await collect(options, (page) =>
       this.#board.ask<"worker.listed">({ type: "worker.list", ...page }),
     );
@@ -279,18 +300,6 @@ class TasksOfNode implements Tasks {
     const follower = this.#followed.add(id);
     await this.#followed.follow(follower);
     return { id, result: follower.result };
-  }
-}
-
-async function collect<Item>(
-  { limit = 100 }: { readonly limit?: number },
-  read: (page: PageWish) => Promise<Page<Item>>,
-): Promise<readonly Item[]> {
-  positiveInteger("limit", limit);
-  const all: Item[] = [];
-  for (;;) {
-    const { items, hasMore } = await read({ offset: all.length, limit: limit - all.length });
-    if (all.push(...items) >= limit || !hasMore) return all;
   }
 }
 

@@ -3,7 +3,7 @@ import { isSameData } from "../../../machines/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { GroupSettings } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
-import { callable } from "../../option-checks.js";
+import { callable, known, positiveInteger, record } from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import type { Store, StoreHistory } from "../store/store.js";
 import { copyOf } from "./copy.js";
@@ -33,8 +33,8 @@ export interface SharedState {
   update<Value>(key: string, change: (value: Value | undefined) => Value | Promise<Value>): Promise<Value>;
   /** Reads `snapshot` anew. */
   sync(): Promise<void>;
-  /** Every version of every key that the store remembers, oldest first. */
-  changeLog(): Promise<readonly StateChange[]>;
+  /** Every version of every key that the store remembers, oldest first; with `limit` only the latest so many. */
+  changeLog(options?: { readonly limit?: number }): Promise<readonly StateChange[]>;
 }
 
 interface StatePort {
@@ -93,16 +93,27 @@ export class StateInStore implements SharedState {
     for (const entry of (await this.#port.store.list(this.#prefix)).entries) this.#learn(this.#toChange(entry));
   }
 
-  async changeLog(): Promise<readonly StateChange[]> {
-    const changes: StateChange[] = [];
-    for (const { key, revision } of (await this.#port.store.list(this.#prefix)).entries) {
-      for (let before: number | undefined = revision + 1; before !== undefined;) {
-        const page: StoreHistory = await this.#port.store.history(key, { before });
-        changes.push(...page.versions.map((version) => this.#toChange(version)));
-        before = page.rest === "more" ? page.versions.at(-1)?.revision : undefined;
-      }
+  async changeLog(options: { readonly limit?: number } = {}): Promise<readonly StateChange[]> {
+    known("options", record("options", options), ["limit"]);
+    const limit = positiveInteger("limit", options.limit ?? Number.MAX_SAFE_INTEGER);
+    const latest = (all: readonly StoreVersion[]) =>
+      all.toSorted((one, other) => one.revision - other.revision).slice(-limit);
+    const versions: (readonly StoreVersion[])[] = [];
+    for (const entry of latest((await this.#port.store.list(this.#prefix)).entries))
+      versions.push(await this.#versions(entry, limit));
+    return latest(versions.flat()).map((version) => this.#toChange(version));
+  }
+
+  /** This version of a key and those before it, at most `limit`. */
+  async #versions(last: StoreVersion, limit: number): Promise<readonly StoreVersion[]> {
+    const versions = [last];
+    for (let oldest = last; oldest.version > 1 && versions.length < limit; oldest = versions.at(-1) ?? last) {
+      const wanted = { before: oldest.revision, limit: Math.min(limit - versions.length, 100) };
+      const page: StoreHistory = await this.#port.store.history(last.key, wanted);
+      versions.push(...page.versions);
+      if (page.rest !== "more") break;
     }
-    return changes.toSorted((one, other) => one.revision - other.revision);
+    return versions;
   }
 
   async #read(key: string): Promise<StateChange | null> {
