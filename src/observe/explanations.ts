@@ -1,13 +1,17 @@
 /** Why something does not go on, for each kind of thing that can wait. */
+import type { BarrierDescription } from "../../machines/barriers/requests.js";
 import type { LockDescription } from "../../machines/locks/requests.js";
 import type { TreeRow } from "../node/view/tree-view.js";
 import { parentPath, pathBelow } from "../protocol/path.js";
+import { barriers } from "../services/barriers/barriers.js";
+import { elections } from "../services/elections/elections.js";
 import { locks } from "../services/locks/locks.js";
-import { tasks } from "../services/tasks/tasks.js";
-import { workstreams } from "../services/workstreams/workstreams.js";
+import { heirsOf } from "./agreement.js";
 import { param } from "./params.js";
 import { reading, type Source } from "./source.js";
+import { describeTask } from "./tasks.js";
 import { stateOf } from "./words.js";
+import { describeGroup } from "./workstreams.js";
 
 export interface Explanation {
   /** For people. */
@@ -24,8 +28,8 @@ const EXPLAIN = {
     return { facts, lines: facts[0]?.path === path ? lines : [`${path} is not to be seen from the root`, ...lines] };
   },
 
-  async task({ endpoint }: Source, id: string): Promise<Explanation> {
-    const facts = await tasks(endpoint).explain(id);
+  async task(source: Source, id: string): Promise<Explanation> {
+    const facts = await describeTask(source, id);
     const failures = facts.failures.map(({ worker, message }) => `failed at ${worker}: ${message}`);
     return { facts, lines: [facts.explanation, ...failures] };
   },
@@ -35,8 +39,24 @@ const EXPLAIN = {
     return { facts, lines: linesOfLock(facts) };
   },
 
-  async group({ endpoint }: Source, name: string): Promise<Explanation> {
-    const facts = await (await workstreams(endpoint).get(name)).status();
+  async barrier({ endpoint, within }: Source, name: string): Promise<Explanation> {
+    const facts = await barriers(endpoint).describe(name, within);
+    return { facts, lines: linesOfBarrier(facts) };
+  },
+
+  async election({ endpoint, within }: Source, name: string): Promise<Explanation> {
+    const facts = await elections(endpoint).describe(name, within);
+    const { leader } = facts;
+    if (leader === null) return { facts, lines: [`nobody stands for ${name}`] };
+    const leads = `${leader.candidate} leads ${name} (token ${leader.token}) until it resigns or its lease ends`;
+    const wait = heirsOf(facts).map(
+      (each) => `${each.candidate} stands (priority ${each.priority}) ${since(each.sinceMs)}`,
+    );
+    return { facts, lines: [leads, ...wait] };
+  },
+
+  async group(source: Source, name: string): Promise<Explanation> {
+    const facts = await describeGroup(source, name);
     return {
       facts,
       lines: [facts.explanation, ...facts.streams.map(({ id, explanation }) => `${id}: ${explanation}`)],
@@ -77,6 +97,23 @@ function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeR
 }
 
 const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
+
+function linesOfBarrier({
+  name,
+  state,
+  arrived,
+  expected,
+  parent,
+  present,
+  missing,
+}: BarrierDescription): readonly string[] {
+  return [
+    `${name}: ${arrived} of ${expected} have arrived`,
+    state === "complete" ? `they wait until the barrier ${parent} is released` : "",
+    missing.length > 0 ? `missing: ${missing.join(", ")}` : "",
+    present.length > 0 ? `there: ${present.join(", ")}` : "",
+  ].filter(Boolean);
+}
 
 function linesOfLock({ name, holders, held, queue, waiting }: LockDescription): readonly string[] {
   return [

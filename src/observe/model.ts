@@ -1,11 +1,16 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
+import { AGREEMENT_READINGS } from "./agreement.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import type { Given } from "./params.js";
-import { TASK_ACTIONS } from "./tasks.js";
-import { RUN_ACTIONS } from "./workflows.js";
-import { GROUP_ACTIONS } from "./workstreams.js";
+import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
+import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
+import { GROUP_ACTIONS, GROUP_READINGS } from "./workstreams.js";
 
 export const READINGS = {
+  ...AGREEMENT_READINGS,
+  ...TASK_READINGS,
+  ...GROUP_READINGS,
+  ...RUN_READINGS,
   ...EXPLANATION_READINGS,
 };
 

@@ -6,6 +6,7 @@ import { delay, oneOf } from "../option-checks.js";
 import { rootOf } from "../protocol/path.js";
 import { Patience } from "../services/client/patience.js";
 import type { Workflows } from "../workflows/api.js";
+import { Memo } from "./memo.js";
 import {
   type ActionName,
   type ActionParams,
@@ -53,7 +54,7 @@ export class Observer {
   constructor(endpoint: Endpoint, options: ObserverOptions = {}) {
     const { timeoutMs = 10_000, signal = new AbortController().signal, runs = () => runsOf(endpoint) } = options;
     const within = { timeoutMs: delay("timeoutMs", timeoutMs), signal };
-    this.source = { endpoint, root: rootOf(endpoint.path), within, runs };
+    this.source = { endpoint, root: rootOf(endpoint.path), within, runs, memo: new Memo(endpoint) };
   }
 
   /** @throws InvalidOptionError or InvalidPathError for the name or a parameter; WaitTimeoutError, NotHostedError, what the service throws */
@@ -65,7 +66,7 @@ export class Observer {
     const reading = entryOf("reading", READINGS, name) as Reading;
     const params = checkParams(reading.params, given);
     const answer = this.#shared(JSON.stringify([this.#acted, name, params]), () => reading.read(this.source, params));
-    return disclose(await this.inTime("an answer", answer), payloads) as Read<Name>;
+    return disclose(await this.#inTime("an answer", answer), payloads) as Read<Name>;
   }
 
   /** Resolves to the effect, or rejects with the reason why there is none. Throws as `read` does. */
@@ -76,8 +77,9 @@ export class Observer {
   ): Promise<Done<Name>> {
     const action = entryOf("action", ACTIONS, name) as Action;
     const params = checkParams(action.params, given);
-    const done = await this.inTime(`${name}, which may still take effect,`, action.run(this.source, params, who));
+    const done = await this.#inTime(`${name}, which may still take effect,`, action.run(this.source, params, who));
     this.#acted += 1;
+    this.source.memo.clear();
     return disclose(done, payloads) as Done<Name>;
   }
 
@@ -91,7 +93,7 @@ export class Observer {
   }
 
   /** Services wait for their host without end; people do not. */
-  inTime<Value>(what: string, answer: Promise<Value>): Promise<Value> {
+  #inTime<Value>(what: string, answer: Promise<Value>): Promise<Value> {
     const { endpoint, within } = this.source;
     const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, this.#why());
     const patience = new Patience({ clock: endpoint.clock, ...within, timedOut });

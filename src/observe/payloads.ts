@@ -15,15 +15,17 @@ const SHOWN_MAX = 16_384;
 class Marked {
   readonly kind = "shown";
   readonly value: unknown;
+  readonly field: string;
 
-  constructor(value: unknown) {
+  constructor(value: unknown, field: string) {
+    this.field = field;
     this.value = value;
   }
 }
 
-/** Marks a value as a user's own; null if there is none. */
-export function payload(value: unknown): Payload | null {
-  return value === undefined ? null : new Marked(value);
+/** Marks a value as a user's own; null if there is none. `field` is the name that its user gave it, by which it can be hidden. */
+export function payload(value: unknown, field = ""): Payload | null {
+  return value === undefined ? null : new Marked(value, field);
 }
 
 /** A copy in plain JSON, with each payload as the policy allows. */
@@ -31,10 +33,10 @@ export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
   return JSON.parse(jsonOf(value, (_key, each) => (each instanceof Marked ? allowed(each, policy) : each))) as Value;
 }
 
-function allowed({ value }: Marked, policy: PayloadPolicy): Payload {
+function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
   if (policy === false) return { kind: "withheld" };
   const hidden = new Set(policy === true ? [] : policy.hide.map((name) => name.toLowerCase()));
-  const text = jsonOf(value, (key, each) => (hidden.has(key.toLowerCase()) ? "[hidden]" : each));
+  const text = jsonOf(value, (key, each) => (hidden.has((key || field).toLowerCase()) ? "[hidden]" : each));
   if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
   return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };
 }

@@ -1,6 +1,7 @@
 /** What readings and actions are made of. */
 import type { Endpoint } from "../node/node.js";
 import type { Workflows } from "../workflows/api.js";
+import type { Memo } from "./memo.js";
 import type { Checked, Params } from "./params.js";
 
 /** The tree as readings and actions reach it. */
@@ -12,6 +13,7 @@ export interface Source {
   readonly within: { readonly timeoutMs: number; readonly signal: AbortSignal };
   /** Reads and changes the runs of workflows. */
   readonly runs: () => Promise<Workflows>;
+  readonly memo: Memo;
 }
 
 export interface Reading<Of extends Params = Params, Value = unknown> {

@@ -1,18 +1,104 @@
 /** The board of tasks. */
+import type { TasksStats, TaskSummary } from "../../machines/tasks/descriptions.js";
+import { describeNeed, type Needs } from "../../machines/tasks/fitting.js";
+import { TASK_STATES } from "../../machines/tasks/task.js";
 import { WrongStateError } from "../errors.js";
 import { tasks } from "../services/tasks/tasks.js";
-import { param } from "./params.js";
-import { action } from "./source.js";
+import { mapped, type Range, readWindow } from "./lists.js";
+import { param, WINDOW } from "./params.js";
+import { payload } from "./payloads.js";
+import { action, reading, type Source } from "./source.js";
+import { signature } from "./words.js";
+
+const FILTER = {
+  state: param.optional(param.oneOf(TASK_STATES)),
+  type: param.optional(param.text),
+  capability: param.optional(param.text),
+};
+
+/** To count or to filter, the root looks at every task: it is asked to look at no more than so many a millisecond. */
+const TASKS_PER_MS = 20;
+
+export const TASK_READINGS = {
+  board: reading({}, statsOf),
+
+  tasks: reading({ ...FILTER, ...WINDOW }, async (source, wanted) => {
+    const stats = await statsOf(source);
+    const inState = wanted.state === undefined ? sizeOf(stats) : stats.tasks[wanted.state];
+    const list = (range: Range) => tasks(source.endpoint).list({ ...wanted, ...range });
+    const window = await source.memo.get(
+      ["tasks", wanted],
+      () => readWindow(wanted, list),
+      () => keptMs(stats),
+    );
+    return { ...mapped(window, withActions), total: (wanted.type ?? wanted.capability) === undefined ? inState : null };
+  }),
+
+  queues: reading(WINDOW, async ({ endpoint }, wanted) => {
+    const window = await readWindow(wanted, (range) => tasks(endpoint).queues(range));
+    return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
+  }),
+
+  blockers: reading(WINDOW, ({ endpoint }, wanted) => readWindow(wanted, (range) => tasks(endpoint).blockers(range))),
+
+  workers: reading(WINDOW, async ({ endpoint }, wanted) => {
+    const window = await readWindow(wanted, (range) => tasks(endpoint).workers(range));
+    return mapped(window, (each) => ({
+      ...each,
+      capabilities: labelsOf(each.capabilities),
+      metadata: payload(each.metadata),
+    }));
+  }),
+
+  task: reading({ id: param.text }, async (source, { id }) => {
+    const [task, { input, result }] = await Promise.all([describeTask(source, id), tasks(source.endpoint).values(id)]);
+    return { ...withActions(task), needs: labelsOf(task.needs), input: payload(input), result: payload(result) };
+  }),
+};
 
 export const TASK_ACTIONS = {
   "task.retry": action({ id: param.text }, async ({ endpoint }, { id }) => {
     await tasks(endpoint).redrive(id);
-    return { effect: `task ${id} is tried anew` };
+    return { effect: `task ${id} is tried anew, with all its attempts` };
   }),
 
-  "task.cancel": action({ id: param.text }, async ({ endpoint }, { id }, who) => {
-    const state = await tasks(endpoint).cancel(id, `by ${who}`);
-    if (state !== "cancelled") throw new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
-    return { effect: `task ${id} is cancelled` };
-  }),
+  "task.cancel": action(
+    { id: param.text, reason: param.optional(param.text) },
+    async ({ endpoint }, { id, reason }, who) => {
+      const before = (await tasks(endpoint).explain(id)).state;
+      const state = await tasks(endpoint).cancel(id, signature(who, reason));
+      if (state !== "cancelled" || state === before)
+        throw new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
+      return { effect: `task ${id} is cancelled` };
+    },
+  ),
 };
+
+export async function describeTask({ endpoint }: Source, id: string) {
+  const task = await tasks(endpoint).explain(id);
+  return { ...task, progress: payload(task.progress) };
+}
+
+function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
+  return memo.get(["board"], () => tasks(endpoint).stats(), keptMs);
+}
+
+function sizeOf(stats: TasksStats): number {
+  return Object.values(stats.tasks).reduce((sum, count) => sum + count, 0);
+}
+
+function keptMs(stats: TasksStats): number {
+  return sizeOf(stats) / TASKS_PER_MS;
+}
+
+/** Adds what its state allows. */
+function withActions<Task extends TaskSummary>(
+  task: Task,
+): Task & { readonly actions: readonly (keyof typeof TASK_ACTIONS)[] } {
+  if (task.state === "completed") return { ...task, actions: [] };
+  return { ...task, actions: [["dead", "cancelled", "expired"].includes(task.state) ? "task.retry" : "task.cancel"] };
+}
+
+function labelsOf(needs: Needs): readonly { readonly label: string; readonly text: string }[] {
+  return Object.entries(needs).map(([label, need]) => ({ label, text: describeNeed(label, need) }));
+}

@@ -1,5 +1,6 @@
 /** Words that the dashboard and the terminal share. It runs in browsers, too. */
 import type { TreeRow } from "../node/view/tree-view.js";
+import type { Payload } from "./payloads.js";
 
 export function stateOf({ state, link, draining, reasons }: TreeRow): string {
   const notes = [
@@ -8,4 +9,45 @@ export function stateOf({ state, link, draining, reasons }: TreeRow): string {
     ...(draining ? ["draining"] : []),
   ];
   return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
+}
+
+/** For services that keep a reason, and no person. */
+export function signature(who: string, reason: string | undefined): string {
+  return reason === undefined ? `by ${who}` : `${reason} (by ${who})`;
+}
+
+const TONES = {
+  active: ["running", "full"],
+  good: ["completed", "complete", "converged", "arrived", "ready"],
+  warning: ["waiting", "limited", "queued", "retrying", "paused", "questioned", "cancelling"],
+  bad: ["failed", "failing", "dead", "expired", "unrunnable"],
+};
+
+/** The colour for a state of a task, a worker, a group, a stream, a run or a step. */
+export function toneOfState(state: string): keyof typeof TONES | "plain" {
+  return (Object.keys(TONES) as (keyof typeof TONES)[]).find((tone) => TONES[tone].includes(state)) ?? "plain";
+}
+
+/** `2 running, 5 completed` */
+export function countsText(counts: Readonly<Record<string, number>>): string {
+  return Object.entries(counts)
+    .flatMap(([state, count]) => (count === 0 ? [] : [`${count} ${state}`]))
+    .join(", ");
+}
+
+/** The step of a workflow's definition: `resize` for the element `resize[7]`. */
+export function declaredId(step: string): string {
+  return step.split("[", 1).join();
+}
+
+/** In a span with this status no attempt of its step runs. */
+export function isWait(status: string): boolean {
+  return ["waiting", "retrying", "unrunnable"].includes(status);
+}
+
+/** On one line. */
+export function payloadText(payload: Payload | null): string {
+  if (payload === null) return "";
+  if (payload.kind === "withheld") return "withheld";
+  return payload.kind === "cut" ? `${payload.text}…` : JSON.stringify(payload.value);
 }

@@ -1,6 +1,80 @@
 /** The runs of workflows. */
-import { type Checked, param } from "./params.js";
-import { action } from "./source.js";
+import { type RunStatus, runTable } from "../../machines/workflows/lifecycles.js";
+import type { RunQuery } from "../workflows/state/state-manager.js";
+import { mapped, readWindow, tally, windowOf } from "./lists.js";
+import { type Checked, param, WINDOW } from "./params.js";
+import { loadPicture, STEP_STATUSES, withActions } from "./run-picture.js";
+import { action, reading } from "./source.js";
+
+const RUN_STATUSES = Object.keys(runTable) as readonly RunStatus[];
+
+/** The latest runs that are counted by status. */
+const COUNTED_MAX = 1_000;
+/** How long a list is kept for each run that was counted, and a run for each of its steps and versions. */
+const [RUN_KEPT_MS, STEP_KEPT_MS] = [3, 1];
+
+const RUNS = {
+  status: param.optional(param.oneOf(RUN_STATUSES)),
+  name: param.optional(param.text),
+  parent: param.optional(param.text),
+  ...WINDOW,
+};
+
+/** `step` selects one, and `status` filters the steps. `limit` is that of both the steps and the events. */
+const RUN = {
+  id: param.text,
+  step: param.optional(param.text, ""),
+  status: param.optional(param.oneOf(STEP_STATUSES)),
+  eventOffset: WINDOW.offset,
+  ...WINDOW,
+};
+
+export const RUN_READINGS = {
+  /** The latest first. `isPartial`: there may be older runs than those that `counts` are of. */
+  runs: reading(RUNS, async ({ runs, memo }, { status, name, parent, ...range }) => {
+    const scope = { ...(name !== undefined && { name }), ...(parent !== undefined && { parent }) };
+    const list = (query: RunQuery, counted = 0) =>
+      memo.get(
+        ["runs", query],
+        async () => (await runs()).list(query),
+        ({ length }) => RUN_KEPT_MS * Math.max(length, counted),
+      );
+    const latest = await list({ ...scope, limit: COUNTED_MAX });
+    const isPartial = latest.length === COUNTED_MAX;
+    const window = isPartial
+      ? await readWindow(range, (part) =>
+          list({ ...scope, ...part, ...(status !== undefined && { status }) }, COUNTED_MAX),
+        )
+      : windowOf(
+          latest.filter((run) => run.status === (status ?? run.status)),
+          range,
+        );
+    return {
+      ...mapped(window, withActions),
+      isPartial,
+      counts: tally(
+        RUN_STATUSES,
+        latest.map((run) => run.status),
+      ),
+    };
+  }),
+
+  run: reading(RUN, async ({ endpoint, runs, memo }, { id, step, status, eventOffset, ...range }) => {
+    const picture = await memo.get(
+      ["run", id],
+      async () => loadPicture(await runs(), id),
+      ({ size }) => STEP_KEPT_MS * size,
+    );
+    return {
+      ...picture.summary,
+      nowMs: endpoint.clock.wallNow(),
+      graph: picture.graph(step),
+      steps: mapped(windowOf(picture.steps(step, status), range), (each) => picture.row(each)),
+      events: windowOf(picture.events(step), { ...range, offset: eventOffset }),
+      selected: picture.detail(step),
+    };
+  }),
+};
 
 const TARGET = { id: param.text, step: param.optional(param.text), reason: param.optional(param.text) };
 
@@ -18,13 +92,13 @@ export const RUN_ACTIONS = {
   }),
 
   "run.retry": action(TARGET, async ({ runs }, target, who) => {
-    await (await runs()).rerun(target.id, signed(target, "from", who));
-    return { effect: `${nameOf(target)} runs again` };
+    const { reset, kept } = await (await runs()).rerun(target.id, signed(target, "from", who));
+    return { effect: `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})` };
   }),
 
   "run.cancel": action(TARGET, async ({ runs }, target, who) => {
     await (await runs()).cancel(target.id, signed(target, "branch", who));
-    return { effect: `${nameOf(target)} is cancelled` };
+    return { effect: `${nameOf(target)} is cancelled; attempts under way may finish` };
   }),
 };
 

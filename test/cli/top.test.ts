@@ -1,7 +1,8 @@
 /** The model of `top`, on a tree with services in virtual time. */
 import { expect, test } from "vitest";
-import { servicePages, waysOf } from "../../src/cli/terminal/pages.js";
+import { waysOf } from "../../src/cli/terminal/pages.js";
 import { Screen } from "../../src/cli/terminal/screen.js";
+import { servicePages } from "../../src/cli/terminal/service-pages.js";
 import { toJson } from "../../src/cli/terminal/text.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";

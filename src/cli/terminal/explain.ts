@@ -5,7 +5,8 @@ import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = `usage: fractal-tree explain ${KINDS.join("|")} ID [--json]`;
-const HELP = "Says why a node, a task, a lock, a group of workstreams or the run of a workflow does not go on.\n";
+const HELP =
+  "Says why a node, a task, a lock, a barrier, an election, a group of workstreams or the run of a workflow does not go on.\n";
 
 export async function explain(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, VISIT_OPTIONS, { usage: USAGE, wordsMax: 2 });

@@ -2,7 +2,8 @@
 import type { TreeView } from "../../index.js";
 import { formatTable } from "../format.js";
 import { parseArguments } from "../usage.js";
-import { linesOf, servicePages, textPage, waysOf } from "./pages.js";
+import { linesOf, textPage, waysOf } from "./pages.js";
+import { servicePages } from "./service-pages.js";
 import { Terminal } from "./terminal.js";
 import { KEYS, Top } from "./top.js";
 import { TreePage } from "./tree-page.js";

@@ -1,0 +1,89 @@
+/** The pages of `top` for the runs of workflows. */
+import { mapped } from "../../observe/lists.js";
+import type { Read } from "../../observe/model.js";
+import { LIMIT_MAX as limit } from "../../observe/params.js";
+import type { Span } from "../../observe/run-history.js";
+import { countsText, isWait } from "../../observe/words.js";
+import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
+import type { Page } from "./page.js";
+import { linesOf, textPage, waysOf } from "./pages.js";
+import type { Visit } from "./visit.js";
+
+const TIMELINE_COLUMNS = 24;
+
+export function runs(visit: Visit): Page {
+  return listPage(visit, "runs", {
+    read: (offset) => read(visit, "runs", { offset, limit }),
+    columns: {
+      RUN: ({ id }) => id,
+      WORKFLOW: ({ name }) => name,
+      STATUS: ({ status }) => status,
+      STEPS: ({ progress }) => `${progress.ended}/${progress.total}`,
+      "WAITS FOR": ({ waitsFor }) => waitsFor.join(" "),
+    },
+    item: ({ id, status, actions }) => ({
+      id,
+      tone: toneOf(status),
+      ...waysOf(visit, "run", id),
+      open: () => menu(visit, id, { timeline, graph, events: runEvents }),
+      actions: actionsOf(visit, actions, { id }),
+    }),
+  });
+}
+
+/** Enter unfolds a mapped step, and shows all of any other. */
+function timeline(visit: Visit, id: string, unfolded = ""): Page {
+  const detail = (step: string) =>
+    textPage(visit, step, async () => linesOf((await read(visit, "run", { id, step })).selected));
+  return listPage(visit, unfolded || "timeline", {
+    async read(offset) {
+      const run = await read(visit, "run", { id, step: unfolded, offset, limit });
+      return mapped(run.steps, (step) => ({ ...step, bar: barOf(run, step.spans) }));
+    },
+    columns: {
+      STEP: (step) => step.id,
+      STATUS: ({ status }) => status,
+      TIME: ({ bar }) => bar,
+      WHY: ({ explanation }) => explanation,
+    },
+    item: ({ id: step, status, elements, actions }) => ({
+      id: step,
+      tone: toneOf(status),
+      open: () => (elements > 0 && step !== unfolded ? timeline(visit, id, step) : detail(step)),
+      actions: actionsOf(visit, actions, { id, step }),
+    }),
+  });
+}
+
+function barOf({ createdMs, endedMs, nowMs }: Read<"run">, spans: readonly Span[]): string {
+  const columnOf = (atMs: number) =>
+    Math.floor((TIMELINE_COLUMNS * (atMs - createdMs)) / ((endedMs ?? nowMs) - createdMs + 1));
+  const bar = Array.from({ length: TIMELINE_COLUMNS }, () => "·");
+  for (const { status, fromMs, toMs } of spans)
+    bar.fill(isWait(status) ? "░" : "█", Math.max(0, columnOf(fromMs)), columnOf(toMs ?? nowMs) + 1);
+  return bar.join("");
+}
+
+function graph(visit: Visit, id: string): Page {
+  return listPage(visit, "graph", {
+    read: async () => whole((await read(visit, "run", { id })).graph.vertices),
+    columns: {
+      STEP: (step) => step.id,
+      STATUS: ({ status, counts }) => countsText(counts) || status,
+      AFTER: ({ dependencies }) => dependencies.join(", "),
+    },
+  });
+}
+
+function runEvents(visit: Visit, id: string): Page {
+  return listPage(visit, "events", {
+    read: async (eventOffset) => (await read(visit, "run", { id, eventOffset, limit })).events,
+    columns: {
+      TIME: timeOf,
+      EVENT: ({ what }) => what,
+      STEP: ({ step }) => step,
+      BY: ({ by }) => by,
+      MESSAGE: ({ message }) => message,
+    },
+  });
+}

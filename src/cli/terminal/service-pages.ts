@@ -1,0 +1,213 @@
+/** The pages of `top` for agreement, tasks and workstreams. */
+import type { ReadingParams } from "../../observe/model.js";
+import { LIMIT_MAX as limit } from "../../observe/params.js";
+import { countsText, payloadText } from "../../observe/words.js";
+import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
+import type { Page } from "./page.js";
+import { linesOf, textPage, waysOf } from "./pages.js";
+import { runs } from "./run-pages.js";
+import type { Visit } from "./visit.js";
+
+/** By the names that follow `:`. */
+export function servicePages(visit: Visit): Readonly<Record<string, () => Page>> {
+  const pages = { host, locks, barriers, elections, tasks, board, queues, workers, blockers, groups, runs };
+  return Object.fromEntries(Object.entries(pages).map(([name, page]) => [name, () => page(visit)]));
+}
+
+// Agreement
+
+function host(visit: Visit): Page {
+  return listPage(visit, "host", {
+    read: async () => whole([await read(visit, "host", {})]),
+    columns: {
+      LOG: ({ log }) => log,
+      HOLDER: ({ hostname, pid }) => `${hostname}, pid ${pid}`,
+      TERM: ({ term }) => term,
+      POSITION: ({ index }) => index,
+      STATE: ({ isSure }) => (isSure ? "holds the log" : "cannot reach the log: the services wait"),
+    },
+  });
+}
+
+function locks(visit: Visit): Page {
+  return listPage(visit, "locks", {
+    read: (offset) => read(visit, "locks", { offset, limit }),
+    columns: {
+      LOCK: ({ name }) => name,
+      WAITING: ({ waiting }) => waiting,
+      HOLDERS: ({ holders }) => holders.map(({ caller }) => caller).join(" "),
+      QUEUE: ({ queue }) => queue.map(({ caller }) => caller).join(" "),
+    },
+    item: ({ name }) => ({ id: name, ...waysOf(visit, "lock", name) }),
+  });
+}
+
+function barriers(visit: Visit): Page {
+  return listPage(visit, "barriers", {
+    read: (offset) => read(visit, "barriers", { offset, limit }),
+    columns: {
+      BARRIER: ({ name }) => name,
+      ARRIVED: ({ arrived, expected }) => `${arrived}/${expected}`,
+      MISSING: ({ missing }) => missing.join(" "),
+    },
+    item: ({ name }) => ({ id: name, ...waysOf(visit, "barrier", name) }),
+  });
+}
+
+function elections(visit: Visit): Page {
+  return listPage(visit, "elections", {
+    read: (offset) => read(visit, "elections", { offset, limit }),
+    columns: {
+      ELECTION: ({ name }) => name,
+      LEADER: ({ leader }) => leader?.candidate,
+      NEXT: ({ heirs }) => heirs.map(({ candidate }) => candidate).join(" "),
+    },
+    item: ({ name }) => ({ id: name, ...waysOf(visit, "election", name) }),
+  });
+}
+
+// Tasks
+
+function board(visit: Visit): Page {
+  return listPage(visit, "board", {
+    async read() {
+      const stats = await read(visit, "board", {});
+      return whole(Object.entries({ ...stats.tasks, unrunnable: stats.unrunnable }));
+    },
+    columns: { STATE: ([state]) => state, TASKS: ([, count]) => count },
+    item: ([state]) => ({ open: () => (state === "unrunnable" ? queues(visit) : tasks(visit, { state })) }),
+  });
+}
+
+function tasks(visit: Visit, filter: ReadingParams<"tasks"> = {}): Page {
+  return listPage(visit, [...Object.values(filter), "tasks"].join(" "), {
+    read: (offset) => read(visit, "tasks", { ...filter, offset, limit }),
+    columns: {
+      TASK: ({ id }) => id,
+      TYPE: ({ type }) => type,
+      STATE: ({ state }) => state,
+      WORKER: ({ worker }) => worker,
+    },
+    item: ({ id, state, actions }) => ({
+      id,
+      tone: toneOf(state),
+      ...waysOf(visit, "task", id),
+      open: () => textPage(visit, id, async () => linesOf(await read(visit, "task", { id }))),
+      actions: actionsOf(visit, actions, { id }),
+    }),
+  });
+}
+
+function queues(visit: Visit): Page {
+  return listPage(visit, "queues", {
+    read: (offset) => read(visit, "queues", { offset, limit }),
+    columns: {
+      TYPE: ({ type }) => type,
+      NEEDS: ({ needs }) => needs.map(({ text }) => text).join(", "),
+      WAITING: ({ waiting }) => waiting,
+      WHY: ({ explanation }) => explanation,
+    },
+    item: ({ type, next, isUnrunnable }) => ({
+      tone: isUnrunnable ? "bad" : "plain",
+      ...waysOf(visit, "task", next),
+      open: () => tasks(visit, { state: "waiting", type }),
+    }),
+  });
+}
+
+function workers(visit: Visit): Page {
+  return listPage(visit, "workers", {
+    read: (offset) => read(visit, "workers", { offset, limit }),
+    columns: {
+      WORKER: ({ id }) => id,
+      HEALTH: ({ health }) => health,
+      SLOTS: ({ used, slots }) => `${used}/${slots}`,
+      DONE: ({ completed }) => completed,
+      FAILED: ({ failed }) => failed,
+      TYPES: ({ types }) => types.join(" "),
+      CAPABILITIES: ({ capabilities }) => capabilities.map(({ text }) => text).join(", "),
+    },
+    item: ({ id, health }) => ({ id, tone: toneOf(health) }),
+  });
+}
+
+function blockers(visit: Visit): Page {
+  return listPage(visit, "blockers", {
+    read: (offset) => read(visit, "blockers", { offset, limit }),
+    columns: {
+      BLOCKED: ({ task, worker }) => task ?? worker,
+      SEVERITY: ({ severity }) => severity,
+      BY: ({ message }) => message,
+    },
+    item: ({ help }) => ({ id: help.id, ...waysOf(visit, "task", help.id) }),
+  });
+}
+
+// Workstreams
+
+function groups(visit: Visit): Page {
+  return listPage(visit, "groups", {
+    read: (offset) => read(visit, "groups", { offset }),
+    columns: {
+      GROUP: ({ name }) => name,
+      STATE: ({ state }) => state,
+      STREAMS: ({ counts }) => countsText(counts),
+      WHY: ({ explanation }) => explanation,
+    },
+    item: ({ name: id, state, actions }) => ({
+      id,
+      tone: toneOf(state),
+      ...waysOf(visit, "group", id),
+      open: () => menu(visit, id, { streams, contentions, changes, events: groupEvents }),
+      actions: actionsOf(visit, actions, { id }),
+    }),
+  });
+}
+
+function streams(visit: Visit, id: string): Page {
+  return listPage(visit, "streams", {
+    read: async () => whole((await read(visit, "group", { id })).streams),
+    columns: {
+      STREAM: (stream) => stream.id,
+      STATE: ({ state }) => state,
+      WORKER: ({ worker }) => worker,
+      WHY: ({ explanation }) => explanation,
+    },
+    item: ({ state }) => ({ tone: toneOf(state) }),
+  });
+}
+
+function contentions(visit: Visit, id: string): Page {
+  return listPage(visit, "contentions", {
+    read: async () => whole((await read(visit, "group", { id })).contentions),
+    columns: {
+      RESOURCE: ({ resource }) => resource,
+      HOLDERS: ({ holders }) => holders.map(({ stream }) => stream).join(" "),
+      QUEUE: ({ waiters }) => waiters.map(({ stream }) => stream).join(" "),
+    },
+  });
+}
+
+function changes(visit: Visit, id: string): Page {
+  return listPage(visit, "changes", {
+    read: (offset) => read(visit, "group.changes", { id, offset, limit }),
+    columns: {
+      TIME: timeOf,
+      KEY: ({ key }) => key,
+      STREAM: ({ stream }) => stream,
+      VALUE: ({ value }) => payloadText(value),
+    },
+  });
+}
+
+function groupEvents(visit: Visit, id: string): Page {
+  return listPage(visit, "events", {
+    read: (offset) => read(visit, "group.events", { id, offset, limit }),
+    columns: {
+      TIME: timeOf,
+      EVENT: ({ what }) => what,
+      STREAM: ({ stream }) => stream,
+      MESSAGE: ({ message }) => message,
+    },
+  });
+}
