@@ -36,9 +36,8 @@ export interface AgreementResult extends AgreementFacts {
 
 /** JetStream needs up to so long for a new leader: with a server away all the time, nothing would be decided. */
 const ELECTION_MS = 10_000;
-/** Faults come in waves, each followed by a lull: whoever stands still in a queue holds it up, and without lulls few locks are granted. */
-const WAVE_MS = 50_000;
-const LULL_MS = 25_000;
+/** Share of the faults that wait until counting has gone on; the others fall on top of those under way. */
+const AFTER_RECOVERY = 0.6;
 /** Two of three are to run most of the time. */
 const ENGINES = {
   jetstream: { members: 6, longestMs: 15_000 },
@@ -111,9 +110,8 @@ class Run {
     const startMs = performance.now();
     const { forMs, tell } = this.#options;
     while (performance.now() - startMs < forMs) {
-      if (this.#options.engine === "raft" && this.#random() < 0.6) await this.#untilCounted();
+      if (this.#random() < AFTER_RECOVERY) await this.#untilCounted();
       await sleep(500 + this.#random() * 2_500);
-      if ((performance.now() - startMs) % WAVE_MS > WAVE_MS - LULL_MS) continue;
       const what = this.#fault();
       this.faults[what] = (this.faults[what] ?? 0) + 1;
       tell(`${Math.round((performance.now() - startMs) / 1_000)} s: ${what}`);
@@ -135,7 +133,7 @@ class Run {
     for (const member of this.#members) member.kill("SIGKILL");
   }
 
-  /** Of three, faults without a pause leave a slow machine no majority that has got as far as to work. */
+  /** Faults without a pause would leave few locks granted, and so little to check. */
   async #untilCounted(): Promise<void> {
     const { folder } = this.#world;
     const [before, untilMs] = [await countIn(folder, "file"), performance.now() + 2 * END_MS];
