@@ -85,7 +85,8 @@ export class Jobs {
       attempts: 2,
       backoffMs: 100,
       ...sort,
-      ...(kind === "endless" && { runMs: 300 }),
+      // The revocation after a millisecond may overtake the answer that has the claim.
+      ...(kind === "endless" && { runMs: pick(random, 1, 300) }),
     };
     const job = {
       creator,
