@@ -29,6 +29,7 @@ export interface Simulation {
 export const TREES: Simulation = {
   what: "trees",
   program: new URL("seed-worker.ts", import.meta.url),
+  compiled: "test/simulation/seed-worker.js",
   mutations: MUTATIONS,
   runMutation,
   tell: async (seed, nodes) => {

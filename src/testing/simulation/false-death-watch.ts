@@ -20,7 +20,10 @@ class FalseDeathWatch {
   readonly #forgivenMs: number;
   /** Time before a death in which what explains it has happened, milliseconds. */
   readonly #windowMs: number;
-  /** Since when each process has had its parent's session all the time; Infinity while it has none. */
+  /**
+   * When each process got back the session that it had lost; Infinity while it lacks it. Its first session counts from
+   * -Infinity: to be young is no excuse, since most simulated processes live for less than the window.
+   */
   readonly #attachedSinceMs = new Map<SimulatedProcess, number>();
 
   constructor(
@@ -36,30 +39,37 @@ class FalseDeathWatch {
     process.node.on("state.changed", (change) => this.#noteState(process, change));
     /** When each child was killed: its session ends with it. */
     const killedAtMs = new Map<string, number>();
+    /** Children for which it has started a process. */
+    const started = new Set<string>();
     process.node.on("supervision.decided", ({ id, decision, atMs }) => {
       if (decision === "killed") killedAtMs.set(id, atMs);
+      if (decision === "started") started.add(id);
     });
     process.node.on("child.changed", (change) => {
       const wasHeldAlive = change.from === "alive" || change.from === "suspect";
       const isDeath = change.state === "dead" && wasHeldAlive && killedAtMs.get(change.id) !== change.atMs;
       // A parent that failed closes all links: its state is known a moment later.
-      if (isDeath) this.#tree.clock.defer(() => this.#judge(process, change));
+      if (isDeath) this.#tree.clock.defer(() => this.#judge(process, change, started));
     });
   }
 
   #noteState(process: SimulatedProcess, { state, reasons }: StateChange): void {
     const isAttached = state === "SYNCHRONIZED" || (state === "DEGRADED" && !reasons.includes("uplink"));
-    const sinceMs = this.#attachedSinceMs.get(process) ?? Infinity;
-    if (!isAttached) this.#attachedSinceMs.set(process, Infinity);
+    const sinceMs = this.#attachedSinceMs.get(process);
+    if (sinceMs === undefined) {
+      if (isAttached) this.#attachedSinceMs.set(process, -Infinity);
+    } else if (!isAttached) this.#attachedSinceMs.set(process, Infinity);
     else if (sinceMs === Infinity) this.#attachedSinceMs.set(process, this.#tree.nowMs);
   }
 
-  #judge(parent: SimulatedProcess, { id, epoch }: ChildChange): void {
+  #judge(parent: SimulatedProcess, { id, epoch }: ChildChange, started: ReadonlySet<string>): void {
     const { node, path, name } = parent;
     if (!isLiving(parent) || (node.state !== "SYNCHRONIZED" && node.state !== "DEGRADED")) return;
     const isIt = (child: SimulatedProcess): boolean => child.path === `${path}.${id}` && child.node.epoch === epoch;
     const child = this.#tree.everyone().findLast(isIt);
     if (child === undefined || this.#isExplained(parent, child)) return;
+    // An orphan that came too late to be adopted holds the session only until the process started in its place comes, or ends.
+    if (started.has(id) && child.owner !== parent) return;
     this.#tree.journal.violated(
       "no-false-death",
       `${name} declared ${child.name} dead, which lives and could be heard`,
