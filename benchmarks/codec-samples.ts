@@ -102,6 +102,9 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     ...provenance,
   }),
   "status.cancelRequest": () => ({ requestId: call() }),
+  "status.incidents": () => ({
+    data: [{ id: "b1.1", atMs: 1, kind: "loss", path: "shop.a", text: "lost", by: "", caller: "" }],
+  }),
   "status.data": () => ({ data: { temperature: 21.5, at: "ams" } }),
   "error.command": () => ({ commandId: call(), ...failure, ...failureDetails }),
   "error.fenced": () => ({ boot: boot(), epoch }),

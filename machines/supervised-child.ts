@@ -75,6 +75,8 @@ export interface SupervisedChild {
   isMissed: boolean;
   /** It is to end because of a sibling, and then to start again. */
   cycling: boolean;
+  /** Why an operator has it end and start again; null while none does. */
+  renewedFor: string | null;
   /** Terminated by a user, or ended for good: it stays so until a user restarts it. */
   terminated: boolean;
   /** Its first start was asked for by a user, who is told if it fails: then it is not tried again. */
@@ -103,6 +105,7 @@ export function newChild(plan: ChildPlan, { isTrial }: { readonly isTrial: boole
     wanted: true,
     isMissed: true,
     cycling: false,
+    renewedFor: null,
     terminated: false,
     trial: isTrial ? "new" : null,
     ending: null,

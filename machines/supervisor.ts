@@ -133,6 +133,18 @@ export class Supervisor {
     return this.#settle(nowMs);
   }
 
+  /** An operator wants a new incarnation now, without a backoff. That is no failure: it is not counted, and no sibling follows. */
+  renew(id: string, reason: string, nowMs: number): readonly SupervisorAction[] {
+    const child = this.#order.get(id);
+    if (child === undefined || !child.wanted) return this.restart(id, nowMs);
+    child.notBeforeMs = 0;
+    if (child.state === "running") {
+      child.renewedFor = reason;
+      this.#stop(child, nowMs);
+    }
+    return this.#settle(nowMs);
+  }
+
   /** Forgets a child that does not run. */
   remove(id: string): readonly SupervisorAction[] {
     const child = this.#order.get(id);
@@ -348,7 +360,8 @@ export class Supervisor {
   #endedAsTold(child: SupervisedChild, exit: SupervisedExit, nowMs: number): void {
     // With a sibling, or with a supervisor that has begun anew meanwhile.
     const isToStart = child.wanted && !this.#order.isHalted;
-    const reason = child.cycling ? "a sibling failed" : "the supervisor started anew";
+    const reason = child.cycling ? "a sibling failed" : (child.renewedFor ?? "the supervisor started anew");
+    child.renewedFor = null;
     child.cycling = false;
     this.#order.sort(child);
     if (isToStart) {

@@ -52,6 +52,7 @@ export { failureOf } from "./node/options/failures.js";
 export { validated } from "./node/options/commands.js";
 export { createClient } from "./node/client.js";
 export { clientName } from "./protocol/client-path.js";
+export { nodeOperations } from "./node/operating/node-operations.js";
 export { createNode } from "./node/create-node.js";
 export {
   CHILD_DEFAULTS,
@@ -174,3 +175,15 @@ export type { Activity, ActivityEnd, ActivityKind, Measurement } from "./node/op
 export type { Client, ClientOptions } from "./node/client.js";
 export type { ClientView } from "./node/clients/client-desk.js";
 export type { TreeChange, TreeOptions, TreeRow, TreeView } from "./node/view/tree-view.js";
+export type { LoggedEvent } from "./node/core/last-events.js";
+export type { NodeHold } from "./node/handlers/hold.js";
+export type {
+  ActionRecord,
+  CallUnderWay,
+  ChildDetail,
+  NodeAction,
+  NodeActionInput,
+  NodeActionResult,
+  NodeDetail,
+} from "./node/operating/node-operations.js";
+export type { Incident, IncidentKind } from "./protocol/incident.js";

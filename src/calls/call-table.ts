@@ -64,6 +64,10 @@ export class CallTable implements AlarmPort {
     return this.#entries.size;
   }
 
+  get underWay(): Iterable<CallEntry> {
+    return this.#entries.values();
+  }
+
   /** Calls that can be sent without waiting. */
   get slack(): number {
     return this.#open && !this.#isHeld && this.#queue === null ? this.#credit - this.#sent : 0;

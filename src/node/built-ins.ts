@@ -1,11 +1,13 @@
 /** The operations that every node has. They are called by `call`, and travel as `routing/built-in-lane.ts` says. */
 import { PROFILE, VIEW } from "../protocol/view.js";
+import type { OperatedNode } from "./operating/operated-node.js";
+import { OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
 import { censusOf, type CensusPort } from "./view/census.js";
 import type { Work } from "./work.js";
 
 /** The parts of the node that they read, or act on. */
-export interface BuiltInsPort extends CensusPort {
+export interface BuiltInsPort extends CensusPort, OperatedNode {
   readonly work: Work;
 }
 
@@ -13,6 +15,7 @@ export interface BuiltInsPort extends CensusPort {
 type BuiltIn = (node: BuiltInsPort, input: unknown, context: BuiltInContext) => unknown;
 
 export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
+  ...OPERATOR_BUILT_INS,
   [VIEW]: (node, input, context) => censusOf(node).answer(input, context),
   [PROFILE]: ({ work }) => work.profile,
 };

@@ -13,33 +13,26 @@ import {
 } from "../protocol/messages.js";
 import { decodePayload } from "../protocol/payload.js";
 import type { ChildLink } from "./children/child-link.js";
-import type { Children, ChildrenPort } from "./children/children.js";
+import type { ChildrenPort } from "./children/children.js";
 import type { Rivalry } from "./children/rivalry.js";
-import type { Coordinator } from "./coordination/coordinator.js";
-import type { NodeCore, Phase } from "./core/core.js";
 import type { Ending } from "./ending/ending.js";
 import type { Pulse } from "./heartbeat/pulse.js";
-import type { Reporter } from "./heartbeat/reporter.js";
-import type { OwnedChildren } from "./owned-children/owned-children.js";
+import { holdAgain } from "./operating/child-actions.js";
+import type { OperatedNode } from "./operating/operated-node.js";
+import { witnessFencing, witnessLink } from "./operating/witness.js";
 import type { Work } from "./work.js";
 
 const ACKS = LAYOUTS["heartbeat.acks"];
 
 /** The parts of the node that its children's words concern. */
-export interface ChildInboxPort {
-  readonly core: NodeCore;
-  readonly children: Children;
+export interface ChildInboxPort extends OperatedNode {
   readonly work: Work;
-  readonly reporter: Reporter;
-  readonly owned: OwnedChildren;
-  readonly coordinator: Coordinator;
   readonly pulse: Pulse;
   readonly rivalry: Rivalry;
   readonly ending: Ending;
-  readonly phase: Phase;
   /** How many children are in which state has changed. */
   scheduleCounts(): void;
-  /** Of the node of a pool: a child may have begun to drain. */
+  /** Of the node of a pool: a child may have begun to drain, or been held or released. */
   membersChanged?(): void;
 }
 
@@ -73,6 +66,8 @@ export class ChildInbox implements ChildrenPort {
         return this.#port.work.childHas(link, message.version);
       case "status.data":
         return this.#data(link, message.data);
+      case "status.incidents":
+        return this.#port.needIncidents().receive(link, message.data);
       case "status.leaving":
         return this.#port.children.left(link, message.reason);
       case "complete.shutdown":
@@ -97,12 +92,14 @@ export class ChildInbox implements ChildrenPort {
     const change = { atMs: core.now(), id: link.id, from, state: link.state, epoch: formatEpoch(link.epoch) };
     core.log.info({ event: "child.changed", path: core.path, ...change }, `child ${link.id}: ${from} → ${link.state}`);
     core.emitter.emit("child.changed", change);
+    if (!ending.hasGivenUp) witnessLink(this.#port, link);
     ending.notices.linkChanged(link, { isOwned: owned.has(link.id), isJudging: !ending.hasGivenUp });
     owned.linkChanged(link);
     this.#port.work.lane?.linkChanged(link);
     if (from === "opening" && link.state === "alive") core.onReady?.(link.id);
     if (link.state === "opening") {
       this.#port.children.isEstablished = true;
+      holdAgain(this.#port, link);
       if (!link.isLocal || owned.requiresProgress) this.#port.pulse.keepPromise();
     }
     this.#port.scheduleCounts();
@@ -110,6 +107,7 @@ export class ChildInbox implements ChildrenPort {
 
   formerEnded(link: ChildLink): void {
     this.#port.work.lane?.linkChanged(link);
+    if (link.state !== "left") witnessFencing(this.#port, link);
     const { notices } = this.#port.ending;
     if (link.state === "left") notices.linkChanged(link, { isOwned: false, isJudging: true });
     else notices.childEnded(link, { kind: "failed", reason: "fenced" });
@@ -171,9 +169,9 @@ export class ChildInbox implements ChildrenPort {
   /** A report repeats what READY says, so that losing that does no harm. */
   #reported(link: ChildLink, report: StatusReport): void {
     const before = link.report;
-    const wasDraining = link.refuses("");
+    const wasPaused = link.isHeld || link.refuses("");
     link.noteReport(report);
-    if (link.refuses("") !== wasDraining) this.#port.membersChanged?.();
+    if ((link.isHeld || link.refuses("")) !== wasPaused) this.#port.membersChanged?.();
     this.#ready(link, report.state);
     this.#port.work.childHas(link, report.syncVersion);
     if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();

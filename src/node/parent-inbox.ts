@@ -9,11 +9,13 @@ import type { Lease } from "./heartbeat/lease.js";
 import type { Pulse } from "./heartbeat/pulse.js";
 import type { Reporter } from "./heartbeat/reporter.js";
 import type { Uplink, UplinkPort } from "./parent/uplink.js";
+import type { Incidents } from "./operating/incidents.js";
 import type { Work } from "./work.js";
 
 /** The parts of the node that the parent's word concerns. */
 export interface ParentInboxPort {
   readonly core: NodeCore;
+  readonly incidents: Incidents | null;
   readonly uplink: Uplink | null;
   readonly work: Work;
   readonly reporter: Reporter;
@@ -78,6 +80,7 @@ export class ParentInbox implements UplinkPort {
     }
     this.#port.pulse.quicken();
     this.#port.lease.opened();
+    this.#port.incidents?.sessionOpened();
   }
 
   /**

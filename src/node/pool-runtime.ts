@@ -82,7 +82,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     this.#isReviewDue = false;
     if (this.core.isOver) return;
     for (const link of this.children.all()) {
-      const isReady = link.state === "alive" && !link.refuses("");
+      const isReady = link.state === "alive" && !link.refuses("") && !link.isHeld;
       if (!isReady && link.pending > 0) link.calls.recall(`${link.path} is not ready`);
       if (link.state === "dead" && link.succession.offer === null) this.children.forget(link);
     }

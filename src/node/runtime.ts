@@ -25,6 +25,7 @@ import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js
 import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
 import { Hooks } from "./core/hooks.js";
+import { NO_EVENTS } from "./core/last-events.js";
 import { Ending } from "./ending/ending.js";
 import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
 import { describeHandlers } from "./handlers/prepared-handlers.js";
@@ -32,6 +33,8 @@ import { Lease } from "./heartbeat/lease.js";
 import { Pulse } from "./heartbeat/pulse.js";
 import { Reporter } from "./heartbeat/reporter.js";
 import { missingOf } from "./obstacles.js";
+import { Incidents } from "./operating/incidents.js";
+import { witnessDecision, witnessRootConnection, witnessRootState } from "./operating/witness.js";
 import type { ContextCalls } from "./options/commands.js";
 import { DESCRIBE } from "./options/contract.js";
 import type { ResolvedNodeOptions } from "./options/options.js";
@@ -69,6 +72,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   readonly reporter: Reporter;
   /** What its user has it do at its start and end; null for nothing. */
   hooks: Hooks | null = null;
+  incidents: Incidents | null = null;
   #operations: ChildOperations | null = null;
   #caller: Caller | null = null;
   #ending: Ending | null = null;
@@ -115,6 +119,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   needHooks(): Hooks {
     return (this.hooks ??= new Hooks(this.core));
+  }
+
+  needIncidents(): Incidents {
+    return (this.incidents ??= new Incidents(this));
   }
 
   get rest(): Rest {
@@ -195,6 +203,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.coordinator.start();
     this.pulse.quicken();
     if (this.uplink === null) {
+      this.needIncidents().note("root", this.core.path, "a process has begun as the root");
       this.#rivalRoots = new RivalRoots(this);
       return this.requestCoordination();
     }
@@ -269,6 +278,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.#isAvailable = this.coordinator.isAvailable;
     this.isWithdrawn = !this.coordinator.isCoordinating;
     this.core.log.info({ event: "state.changed", atMs, path, from, state, reasons, failure }, `${from} → ${state}`);
+    if (this.#isAvailable) this.core.lastEvents ??= NO_EVENTS;
+    if (this.isRoot) witnessRootState(this, change);
     const { code, details } = (failure === null ? null : this.#ending?.fault) ?? {};
     this.core.emitter.emit("state.changed", code === undefined ? change : { ...change, code, details });
     if (this.phase !== "running") return;
@@ -282,6 +293,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
     else
       log.warn({ event: "transport.disconnected", path }, "the transport is disconnected; nobody is judged meanwhile");
+    if (this.isRoot) witnessRootConnection(this, { connected });
+    this.incidents?.tellSoon();
     emitter.emit("transport.changed", { connected });
     if (!connected) this.core.probeTransport();
     this.core.troubled();
@@ -308,6 +321,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   decided(link: ChildLink | undefined, decision: SupervisionDecision): void {
+    if (link !== undefined) witnessDecision(this, link, decision);
     this.ending.notices.decided(link, decision);
   }
 

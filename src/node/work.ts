@@ -106,6 +106,10 @@ export class Work implements Workload {
     return this.#executor?.queued ?? 0;
   }
 
+  get isHeld(): boolean {
+    return this.#executor !== null && this.#executor.hold !== null;
+  }
+
   get isDraining(): boolean {
     return this.#executor?.isDraining === true;
   }

@@ -180,6 +180,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   ]),
   "status.cancelRequest": up(Type.STATUS, 5, [["requestId", "id"]]),
   "status.data": up(Type.STATUS, 6, [["data", "bin"]]),
+  "status.incidents": up(Type.STATUS, 8, [["data", "bin"]]),
   "error.command": up(Type.ERROR, 0, [["commandId", "id"], ...failure, ...failureDetails]),
   "error.fenced": up(Type.ERROR, 1, fencing),
   "error.unsupported": up(Type.ERROR, 2, unsupported),

@@ -275,6 +275,12 @@ export interface StatusData extends Sequenced {
   readonly data: Uint8Array;
 }
 
+/** Incidents of the child's subtree: a payload with a list of `Incident`. */
+export interface StatusIncidents extends Sequenced {
+  readonly kind: "status.incidents";
+  readonly data: Uint8Array;
+}
+
 export interface ErrorCommand extends Sequenced {
   readonly kind: "error.command";
   readonly commandId: string;
@@ -372,6 +378,7 @@ export type UpMessage =
   | StatusCall
   | StatusCancelRequest
   | StatusData
+  | StatusIncidents
   | ErrorCommand
   | ErrorFenced
   | ErrorUnsupported
@@ -420,3 +427,5 @@ export const REASON_UPLINK = 2;
 export const REASON_DRAINING = 4;
 /** Nor any for what is below it. */
 export const REASON_LEAVING = 8;
+/** An operator holds it: commands wait there. */
+export const REASON_HELD = 16;

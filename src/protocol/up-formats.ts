@@ -141,6 +141,11 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
     read: (reader, seq) => ({ kind: "status.data", seq, data: reader.bin() }),
   },
 
+  "status.incidents": {
+    write: (writer, { data }) => writer.bin(data),
+    read: (reader, seq) => ({ kind: "status.incidents", seq, data: reader.bin() }),
+  },
+
   "error.command": {
     optionals: countFailureDetails,
     write(writer, message, optionals) {

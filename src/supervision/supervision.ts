@@ -188,6 +188,10 @@ export class Supervision {
     this.#do(this.#machine.restart(id, this.#nowMs));
   }
 
+  renew(id: string, reason: string): void {
+    this.#do(this.#machine.renew(id, reason, this.#nowMs));
+  }
+
   remove(id: string): void {
     this.#do(this.#machine.remove(id));
   }

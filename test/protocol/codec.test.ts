@@ -147,6 +147,7 @@ describe("the layouts", () => {
       "status.call",
       "status.cancelRequest",
       "status.data",
+      "status.incidents",
       "error.command",
       "complete.command",
       "complete.shutdown",

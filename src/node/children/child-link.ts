@@ -11,6 +11,7 @@ import {
   type Frame,
   type Message,
   REASON_DRAINING,
+  REASON_HELD,
   REASON_LEAVING,
   STATES,
   type StatusReport,
@@ -96,6 +97,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   #sentMarkAtReport = 0;
   /** Processes that had the path before the latest one. */
   restarts = 0;
+  /** The process that told last that it is held; empty once that one has told otherwise. */
+  heldBoot = "";
 
   constructor(port: ChildLinkPort, id: string, options: { readonly critical: boolean; readonly listed: boolean }) {
     this.#port = port;
@@ -175,6 +178,11 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     this.channel?.send(message, sequenced);
   }
 
+  /** It has told that an operator holds it. */
+  get isHeld(): boolean {
+    return this.heldBoot !== "" && this.heldBoot === this.boot;
+  }
+
   /** It has told that it takes no new commands: none at all, or only those for what is below it. */
   refuses(target: string): boolean {
     const reasons = this.hasReported ? (this.report?.reasons ?? 0) : 0;
@@ -201,6 +209,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const next = new ChildLink(this.#port, this.id, this);
     const { state, wanted, proven, boot, epoch, session, report, reportAtMs } = this;
     const succession = this.succession.passOn();
+    next.heldBoot = this.heldBoot;
     const known = { state, wanted, proven, boot, epoch, session, report, reportAtMs, succession };
     return Object.assign(next, known, { hasHadOthers: true, pool: this.pool, restarts: this.restarts });
   }
@@ -282,6 +291,8 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     // No health beyond what there is.
     this.report = { ...report, localHealth: Math.min(LOCAL_HEALTH_MAX, report.localHealth) };
     this.hasReported = true;
+    if ((report.reasons & REASON_HELD) !== 0) this.heldBoot = this.boot;
+    else if (this.isHeld) this.heldBoot = "";
     this.#sentMarkAtReport = this.#calls?.sentMark ?? 0;
     this.reportAtMs = this.#port.core.now();
     if (this.detector !== null) {

@@ -5,6 +5,8 @@ import type { OutgoingCall } from "../../calls/call-entry.js";
 export interface PoolEntrance {
   /** Calls that were not answered. */
   readonly size: number;
+  /** Of those, what no member has. */
+  readonly waiting: Iterable<{ readonly call: OutgoingCall }>;
   submit(call: OutgoingCall): void;
   cancel(id: string, target: string, sink: CallSink): void;
   /** Looks anew at each call that waits: members have changed, or the parent has begun to stop. */

@@ -55,6 +55,11 @@ export class Coordinator {
     return this.context.failure === null ? null : this.#failure;
   }
 
+  /** Since it entered its state, or its time in that state began anew, milliseconds. */
+  get inStateMs(): number {
+    return this.#core.now() - this.#enteredAtMs;
+  }
+
   /** Has sessions with its children, or seeks them. */
   get isCoordinating(): boolean {
     return this.isAvailable || this.state === "CONNECTING";

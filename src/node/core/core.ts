@@ -13,6 +13,7 @@ import { randomId } from "../../time/clock.js";
 import type { Route, Subscription } from "../../transport/transport.js";
 import type { Logger, ResolvedNodeOptions } from "../options/options.js";
 import { NodeEmitter } from "./events.js";
+import { KeepingLogger, type LoggedEvent } from "./last-events.js";
 
 const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 
@@ -20,8 +21,6 @@ const NOTHING_DROPPED: ReadonlyMap<string, number> = new Map();
 const COPIES_IN_A_FRAME = 64;
 
 const NO_BYTES = new Uint8Array(0);
-
-const SILENT: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** Sender and reason pairs that were logged; beyond that drops are only counted. */
 const LOGGED_DROPS_MAX = 1_000;
@@ -64,7 +63,7 @@ export class NodeCore {
   /** This process's claim to the path: new at every start. */
   readonly boot: string;
   readonly emitter: NodeEmitter;
-  readonly log: Logger;
+  lastEvents: readonly LoggedEvent[] | null = null;
   /** Lifeguard's score of our own troubles, 0 to 7. */
   localHealth = 0;
   /** The node has ended: nothing waits any more. */
@@ -85,8 +84,12 @@ export class NodeCore {
     this.options = options;
     this.path = path;
     this.boot = randomId(options.random, 12);
-    this.log = options.logger ?? SILENT;
     this.emitter = new NodeEmitter(this);
+  }
+
+  /** Made for each use: no node holds one. */
+  get log(): Logger {
+    return new KeepingLogger(this);
   }
 
   /** It is no node of the tree: it speaks with the root, and to nobody else. */
@@ -102,7 +105,7 @@ export class NodeCore {
   /** Something of the user's has failed: a listener, for example. The node goes on; whoever runs it learns why. */
   complain(what: string, thrown: unknown): void {
     const { path } = this;
-    if (this.options.logger === null) return surface(thrown, `${what} at ${path} failed`);
+    if (this.options.logger === null) surface(thrown, `${what} at ${path} failed`);
     this.log.error({ event: "user.failed", path, what, err: toError(thrown) }, `${what} failed: ${textOf(thrown)}`);
   }
 

@@ -28,6 +28,7 @@ import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "../../guarded-signal.js";
+import { Hold, isHoldable, type NodeHold } from "./hold.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 
@@ -72,7 +73,7 @@ class Entry implements Invocation {
   readonly handler: PreparedHandler;
   readonly deadlineAtMs: number;
   sink: CallSink;
-  state: "new" | "queued" | "running" | "ended" = "new";
+  state: "new" | "held" | "queued" | "running" | "ended" = "new";
   /** Null unless it had to wait. */
   queuedAtMs: number | null = null;
   measured: Measured | undefined;
@@ -159,6 +160,7 @@ export class Executor implements AlarmPort {
   #hasUrgent = false;
   #handlers: Handlers;
   #draining = false;
+  #hold: Hold<Entry> | null = null;
   /** Its handler is being called: most that end at once are never looked for. */
   #starting: Entry | null = null;
   /** For the deadlines. */
@@ -191,11 +193,19 @@ export class Executor implements AlarmPort {
   }
 
   get running(): number {
-    return this.size - this.#queue.size;
+    return this.size - this.queued;
   }
 
   get queued(): number {
-    return this.#queue.size;
+    return this.#hold === null ? this.#queue.size : this.#queue.size + this.#hold.calls.size;
+  }
+
+  get underWay(): Iterable<Invocation & Pick<Entry, "state">> {
+    return this.#calls.values();
+  }
+
+  get handlers(): Handlers {
+    return this.#handlers;
   }
 
   get freeSlots(): number {
@@ -235,6 +245,7 @@ export class Executor implements AlarmPort {
     const nowMs = this.clock.now();
     const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
     const entry = new Entry(id, call, accepted, this.#core);
+    if (this.#hold !== null && isHoldable(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
     else this.#enqueue(entry, nowMs);
   }
@@ -286,9 +297,55 @@ export class Executor implements AlarmPort {
     this.#pump();
   }
 
+  /** Null unless it is held. */
+  get hold(): NodeHold | null {
+    return this.#hold?.who ?? null;
+  }
+
+  /** Starts none of the user's handlers until `release`. */
+  beginHold(who: NodeHold): void {
+    const hold = (this.#hold = new Hold<Entry>(who));
+    for (const entry of this.#queue.values()) {
+      if (!isHoldable(entry.name)) continue;
+      this.#queue.delete(entry.id);
+      this.#setAside(hold, entry);
+    }
+  }
+
+  release(): void {
+    for (const entry of this.#hold?.calls.keys() ?? []) this.#lineUp(entry);
+    this.#hold = null;
+    this.#pump();
+  }
+
+  #acceptHeld(hold: Hold<Entry>, entry: Entry, nowMs: number): void {
+    const { size } = hold.calls;
+    if (size >= this.#core.options.queueMax) {
+      return entry.sink.settle(hold.refusal("OVERLOADED", `${size} calls already wait`), entry.id);
+    }
+    entry.queuedAtMs = nowMs;
+    this.#keep(entry);
+    this.#setAside(hold, entry);
+  }
+
+  #setAside(hold: Hold<Entry>, entry: Entry): void {
+    entry.state = "held";
+    this.#alarm?.coverUntil(hold.add(entry, this.clock.now()));
+  }
+
+  /** Returns when the next one is due. */
+  #expireHeld(hold: Hold<Entry>, nowMs: number): number {
+    let nextMs = Infinity;
+    for (const [entry, untilMs] of hold.calls) {
+      if (untilMs <= nowMs) this.#finish(entry, hold.refusal("DEADLINE_EXCEEDED", "it did not start in time"));
+      else nextMs = Math.min(nextMs, untilMs);
+    }
+    return nextMs;
+  }
+
   /** Refuses what waits and needs a document of the parent: another parent's are not the same. */
   refuseInformed(why: string): void {
-    for (const entry of this.#queue.values()) {
+    for (const entry of [...this.#queue.values(), ...(this.#hold?.calls.keys() ?? [])]) {
       if ((entry.call.minSyncVersion ?? 0) > 0) this.#finish(entry, refused("UNAVAILABLE", why));
     }
   }
@@ -297,9 +354,13 @@ export class Executor implements AlarmPort {
     return this.#draining;
   }
 
-  /** Refuses new calls from now on. */
+  /** Refuses new calls from now on, and those that are held. */
   drain(): void {
     this.#draining = true;
+    const hold = this.#hold;
+    if (hold === null) return;
+    for (const entry of hold.calls.keys())
+      this.#finish(entry, hold.refusal("DRAINING", "it did not start before a stop or drain"));
   }
 
   /** Tells later whether those that are queued or running now have ended. */
@@ -311,7 +372,7 @@ export class Executor implements AlarmPort {
 
   /** Ends everything: aborts what runs, refuses what waits. */
   close(why: string): void {
-    this.#draining = true;
+    this.drain();
     for (const entry of this.#queue.values()) this.#finish(entry, refused("UNAVAILABLE", why));
     for (const entry of this.#calls.values()) this.#finish(entry, uncompleted("unknown", "EXECUTOR_LOST", why));
     if (this.#starting !== null) this.#finish(this.#starting, uncompleted("unknown", "EXECUTOR_LOST", why));
@@ -331,7 +392,7 @@ export class Executor implements AlarmPort {
 
   /** Ends what has expired, for the alarm. */
   wake(nowMs: number): number {
-    let nextMs = Infinity;
+    let nextMs = this.#hold === null ? Infinity : this.#expireHeld(this.#hold, nowMs);
     for (const entry of this.#calls.values()) {
       if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
       else nextMs = Math.min(nextMs, entry.deadlineAtMs);
@@ -371,8 +432,12 @@ export class Executor implements AlarmPort {
 
   #enqueue(entry: Entry, nowMs: number): void {
     entry.queuedAtMs = nowMs;
-    entry.state = "queued";
     this.#keep(entry);
+    this.#lineUp(entry);
+  }
+
+  #lineUp(entry: Entry): void {
+    entry.state = "queued";
     if (this.#queue === NO_CALLS) this.#queue = new Registry();
     this.#queue.add(entry.id, entry);
     this.#hasUrgent ||= entry.call.urgent;
@@ -466,6 +531,7 @@ export class Executor implements AlarmPort {
   #finish(entry: Entry, outcome: Outcome): void {
     if (entry.state === "ended") return; // X2
     if (entry.state === "queued") this.#queue.delete(entry.id);
+    else if (entry.state === "held") this.#hold?.calls.delete(entry);
     entry.state = "ended";
     if (this.#starting === entry) this.#starting = null;
     else this.#calls.delete(entry.id);

@@ -3,6 +3,7 @@ import type { DegradedReason } from "../../../machines/coordination.js";
 import {
   REASON_CHILDREN,
   REASON_DRAINING,
+  REASON_HELD,
   REASON_LEAVING,
   REASON_UPLINK,
   STATES,
@@ -32,6 +33,8 @@ export interface Workload {
   readonly queued: number;
   /** New commands are refused. */
   readonly isDraining: boolean;
+  /** Commands wait for an operator. */
+  readonly isHeld: boolean;
   /** The version of the parent's document that is here; 0 for none. */
   readonly receivedVersion: number;
   readonly profileNumber: number;
@@ -107,7 +110,7 @@ export class Reporter {
       nextInMs: Math.ceil(this.promiseMs),
       localHealth: core.localHealth,
       state: STATES.indexOf(coordinator.state),
-      reasons: toBits(coordinator.reasons) | closing,
+      reasons: toBits(coordinator.reasons) | closing | (work.isHeld ? REASON_HELD : 0),
       running,
       queued,
       ...countSubtree(children, coordinator.isAvailable),

@@ -81,7 +81,7 @@ export class ChildOperations {
       );
     }
     owned.add(spec);
-    return spec.owned === null ? this.#info(spec.id) : this.#started(spec.id);
+    return spec.owned === null ? this.info(spec.id) : this.#started(spec.id);
   }
 
   async terminate(id: string): Promise<void> {
@@ -119,7 +119,7 @@ export class ChildOperations {
   which(): readonly ChildInfo[] {
     return Array.from(this.#port.children.all())
       .filter(({ listed }) => listed)
-      .map(({ id }) => this.#info(id));
+      .map(({ id }) => this.info(id));
   }
 
   count(): ChildCount {
@@ -135,7 +135,7 @@ export class ChildOperations {
     const child = supervision.machine.get(id);
     // It may have become ready, or failed, at once.
     const decision = child?.state === "running" ? null : await supervision.started(id);
-    if (supervision.machine.get(id)?.state === "running") return this.#info(id);
+    if (supervision.machine.get(id)?.state === "running") return this.info(id);
     if (decision === null) throw new NodeEndedError(this.#port.core.path, "its children end with it");
     throw new ChildNotStartedError(this.#path(id), decision.reason);
   }
@@ -194,7 +194,7 @@ export class ChildOperations {
     return child;
   }
 
-  #info(id: string): ChildInfo {
+  info(id: string): ChildInfo {
     const { children, owned, core } = this.#port;
     const child = owned.supervision.machine.get(id);
     const remoteState = children.get(id)?.isOpen === true ? "running" : "stopped";

@@ -30,7 +30,7 @@ export class ProgressWatch {
 
   #lastProgress(link: ChildLink, whileIdle: boolean, nowMs: number): ProgressSeen {
     const { report } = link;
-    const isBusy = report !== null && (whileIdle || report.running + report.queued > 0);
+    const isBusy = report !== null && (report.running > 0 || (!link.isHeld && (whileIdle || report.queued > 0)));
     const seen = this.#seen.get(link);
     if (seen !== undefined && isBusy && link.isAttached && seen.progress === report.progress) return seen;
     const now: ProgressSeen = { progress: report?.progress ?? 0, atMs: nowMs };

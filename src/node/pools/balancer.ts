@@ -77,6 +77,10 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     return this.#calls.size;
   }
 
+  get waiting(): Iterable<PoolCall> {
+    return this.#waiting;
+  }
+
   get readyCount(): number {
     return this.members?.ready.length ?? 0;
   }

@@ -27,7 +27,7 @@ export class Member implements Choosable, Sparable {
   }
 
   get isReady(): boolean {
-    return this.link.state === "alive" && !this.isDraining;
+    return this.link.state === "alive" && !this.isDraining && !this.link.isHeld;
   }
 }
 

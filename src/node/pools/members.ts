@@ -1,7 +1,7 @@
 /**
  * The members of one pool node, and which of them may have a call.
  *
- * PM1. A member that is starting, suspect or draining gets nothing new.
+ * PM1. A member that is starting, suspect, held or draining gets nothing new.
  * PM2. A member that is spared gets only what no other one takes.
  * PM3. In a pool of one, the next member serves only when the last one has no unanswered call, and not for a mere suspicion.
  */
@@ -150,6 +150,7 @@ function withoutSpared(members: readonly Member[]): readonly Member[] {
 function stateOfIdle({ link, isDraining, isSpared }: Member): PoolMember["state"] {
   if (link.state === "suspect") return "suspect";
   if (isDraining) return "draining";
+  if (link.isHeld) return "held";
   if (link.state !== "alive") return "starting";
   return isSpared ? "spared" : "standby";
 }

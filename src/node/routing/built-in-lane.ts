@@ -25,12 +25,22 @@ export function isBuiltIn(name: string): boolean {
   return name.length > 2 && name[2] === "." && name.startsWith("ft.node.");
 }
 
+/** Whether it is a built-in operation that changes nothing. */
+export function onlyLooks(name: string): boolean {
+  return isBuiltIn(name) && !/\.(recover|drain|hold|release|restart|record)$/.test(name);
+}
+
 export interface BuiltInContext {
   /** Who calls, as handlers are told. */
   readonly caller: string | null;
   /** Aborts when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
+  /** Of a restart, which a parent answers: the child that it is for. */
+  readonly child: ChildLink | undefined;
 }
+
+/** An operation refuses its caller with this. */
+export class Forbidden extends Error {}
 
 export interface BuiltInLanePort {
   readonly core: NodeCore;
@@ -44,6 +54,8 @@ interface UnderWay {
   sent: { readonly id: string; readonly link: ChildLink; readonly channel: Channel } | null;
   controller: AbortController | null;
 }
+
+const RESTART = "ft.node.restart";
 
 const UNDER_WAY_MAX = 65_536;
 
@@ -65,14 +77,30 @@ export class BuiltInLane implements Way {
   }
 
   submit(call: OutgoingCall, target: string): void {
+    const entry = this.#admit(call);
+    if (entry === null) return;
+    const child = call.content.name === RESTART ? this.#port.children.get(target) : undefined;
+    if (target !== "" && child === undefined) this.#passOn(entry, target);
+    else void this.#run(entry, child).then((outcome) => this.#settle(entry, outcome));
+  }
+
+  /** As `submit`, but the child itself answers, whatever the operation. */
+  askChild(call: OutgoingCall, id: string): void {
+    const entry = this.#admit(call);
+    if (entry !== null) this.#passOn(entry, id);
+  }
+
+  #admit(call: OutgoingCall): UnderWay | null {
     const refusal = this.#refusal(call);
-    if (refusal !== null) return call.sink.settle(refusal, call.id);
+    if (refusal !== null) {
+      call.sink.settle(refusal, call.id);
+      return null;
+    }
     const entry: UnderWay = { call, sent: null, controller: null };
     this.#calls.set(call.id, entry);
     this.#alarm.coverUntil(call.content.deadlineAtMs);
     call.sink.sent?.();
-    if (target === "") void this.#run(entry).then((outcome) => this.#settle(entry, outcome));
-    else this.#passOn(entry, target);
+    return entry;
   }
 
   /** Returns whether the call is one of this lane. */
@@ -135,13 +163,14 @@ export class BuiltInLane implements Way {
     channel.send(toCommandRun({ id, target: rest, content: entry.call.content }, core), true);
   }
 
-  async #run(entry: UnderWay): Promise<Outcome> {
+  async #run(entry: UnderWay, child: ChildLink | undefined): Promise<Outcome> {
     const { core } = this.#port;
     const { name, input, origin } = entry.call.content;
     const run = this.#port.builtIn(name);
     if (run === undefined) return refused("UNKNOWN_COMMAND", `${core.path} has no operation ${name}: update it`);
     const context = {
       caller: origin === null ? core.path : origin.caller,
+      child,
       get signal() {
         return (entry.controller ??= new AbortController()).signal;
       },
@@ -149,6 +178,7 @@ export class BuiltInLane implements Way {
     try {
       return completed(encodePayload(await run(decodePayload(input, "input"), context), "result"));
     } catch (error) {
+      if (error instanceof Forbidden) return refused("FORBIDDEN", error.message);
       const told = toldBy(error, detailsMaxBytes(core.maxBodyBytes()), (why) => core.complain(name, why));
       return uncompleted("failed", "HANDLER_FAILED", textOf(error), told);
     }

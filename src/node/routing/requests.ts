@@ -28,13 +28,13 @@ import {
   VERSION_WITH_ORIGINS,
 } from "../../protocol/messages.js";
 import { isPath, pathBelow } from "../../protocol/path.js";
-import { VIEW } from "../../protocol/view.js";
 import { randomId } from "../../time/clock.js";
 import { reserveMs } from "../../time/reserve.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 import type { Executor } from "../handlers/executor.js";
 import { refusalBy } from "./authorization.js";
+import { onlyLooks } from "./built-in-lane.js";
 import type { Destination, Way } from "./way.js";
 
 export interface RequestsPort {
@@ -181,7 +181,7 @@ export class Requests implements Way {
       const why = `${core.path} cannot pass on a message of this size`;
       return sink.settle(refused("TOO_LARGE_FOR_HOP", why), requestId);
     }
-    const isLook = call.name === VIEW;
+    const isLook = onlyLooks(call.name);
     if (isLook) this.#looks++;
     const askers = new Set([link]);
     const relayed: CallSink = {

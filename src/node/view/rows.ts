@@ -1,6 +1,6 @@
 /** The rows of one view, and which of them its reader has not seen. */
 import { formatEpoch } from "../../../machines/epoch.js";
-import { REASON_DRAINING, REASON_LEAVING, STATES } from "../../protocol/messages.js";
+import { REASON_DRAINING, REASON_HELD, REASON_LEAVING, STATES } from "../../protocol/messages.js";
 import type { Profile, ViewEntry } from "../../protocol/view.js";
 import { reasonsOf } from "../heartbeat/reporter.js";
 import type { TreeChange, TreeRow } from "./tree-view.js";
@@ -15,6 +15,7 @@ export function toRow(path: string, entry: ViewEntry, { version, serves }: Profi
     link,
     reasons: reasonsOf(reasons),
     draining: (reasons & (REASON_DRAINING | REASON_LEAVING)) !== 0,
+    held: (reasons & REASON_HELD) !== 0,
     epoch: formatEpoch(epoch),
     restarts,
     running,

@@ -13,6 +13,8 @@ export interface TreeRow {
   readonly reasons: readonly DegradedReason[];
   /** It takes no new commands: it is stopping, or drains. */
   readonly draining: boolean;
+  /** An operator holds it: commands wait there. */
+  readonly held: boolean;
   /** Dotted; empty when it was granted none. */
   readonly epoch: string;
   /** Incarnations before this one that its present parent remembers. */

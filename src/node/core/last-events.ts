@@ -1,0 +1,67 @@
+/** The last lines of a node's log, kept for whoever looks at the node later. */
+import { sendableText } from "../../protocol/fields.js";
+import type { Logger, ResolvedNodeOptions } from "../options/options.js";
+
+/** One line of a node's log. */
+export interface LoggedEvent {
+  /** When it was logged last, milliseconds since 1970. */
+  readonly atMs: number;
+  readonly level: "info" | "warn" | "error";
+  /** Its name in the catalogue of log events: `state.changed`. */
+  readonly event: string;
+  readonly text: string;
+  /** How often it was logged in a row. */
+  readonly count: number;
+}
+
+export interface LastEventsPort {
+  readonly options: ResolvedNodeOptions;
+  /** Null during an uneventful start, of which ten thousand leaves keep nothing. */
+  lastEvents: readonly LoggedEvent[] | null;
+}
+
+export const NO_EVENTS: readonly LoggedEvent[] = [];
+
+const EVENTS_MAX = 50;
+
+interface Fields {
+  readonly event?: string;
+}
+
+/** Writes to the user's logger, if there is one, and keeps all but debug lines. */
+export class KeepingLogger implements Logger {
+  readonly #port: LastEventsPort;
+
+  constructor(port: LastEventsPort) {
+    this.#port = port;
+  }
+
+  debug(fields: Fields, text: string): void {
+    this.#port.options.logger?.debug(fields, text);
+  }
+
+  info(fields: Fields, text: string): void {
+    if (this.#port.lastEvents !== null) this.#keep("info", fields, text);
+    this.#port.options.logger?.info(fields, text);
+  }
+
+  warn(fields: Fields, text: string): void {
+    this.#keep("warn", fields, text);
+    this.#port.options.logger?.warn(fields, text);
+  }
+
+  error(fields: Fields, text: string): void {
+    this.#keep("error", fields, text);
+    this.#port.options.logger?.error(fields, text);
+  }
+
+  #keep(level: LoggedEvent["level"], { event = "" }: Fields, message: string): void {
+    const kept = this.#port.lastEvents ?? NO_EVENTS;
+    const text = sendableText(message);
+    const last = kept.at(-1);
+    const count = last?.event === event && last.text === text ? last.count + 1 : 1;
+    const events = count > 1 ? kept.slice(0, -1) : kept.slice(1 - EVENTS_MAX);
+    events.push({ atMs: Math.floor(this.#port.options.clock.wallNow()), level, event, text, count });
+    this.#port.lastEvents = events;
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * What a node remembers of the incidents in its subtree. It passes each one to its parent, so that the root knows them all, also
+ * those of supervisors that are gone.
+ *
+ * IN1. Each kind is bounded by itself: a storm of restarts pushes out no action of an operator.
+ * IN2. A child tells only of its own subtree, and of no time that has not come.
+ * IN3. A new session is told the latest ones again; what comes twice counts once.
+ */
+import { sendableText } from "../../protocol/fields.js";
+import { type Incident, type IncidentKind, toIncident } from "../../protocol/incident.js";
+import { VERSION_WITH_ORIGINS } from "../../protocol/messages.js";
+import { pathBelow } from "../../protocol/path.js";
+import { decodePayload, encodePayload } from "../../protocol/payload.js";
+import type { ChildLink } from "../children/child-link.js";
+import type { NodeCore } from "../core/core.js";
+import type { Uplink } from "../parent/uplink.js";
+import { fittingLast } from "./fitting.js";
+
+export interface IncidentsPort {
+  readonly core: NodeCore;
+  readonly uplink: Uplink | null;
+}
+
+const OF_A_KIND_MAX = 100;
+const RETOLD_MAX = 100;
+/** While the parent has so many messages to acknowledge, a further one waits for the next occasion. */
+const UNACKNOWLEDGED_MAX = 10_000;
+const NOBODY = { by: "", caller: "" };
+
+export class Incidents {
+  /** Links to children, and the core of a root, whose next readiness is a recovery. */
+  readonly troubled = new WeakSet<object>();
+  readonly #port: IncidentsPort;
+  /** Oldest first. */
+  readonly #byKind = new Map<IncidentKind, Incident[]>();
+  /** The same, in the order of their arrival, which decides within one millisecond. */
+  readonly #byId = new Map<string, Incident>();
+  readonly #untold = new Set<Incident>();
+  #count = 0;
+
+  constructor(port: IncidentsPort) {
+    this.#port = port;
+  }
+
+  /** Those at a path and below it, oldest first. */
+  list(top: string): readonly Incident[] {
+    const below = [...this.#byId.values()].filter(({ path }) => pathBelow(top, path) !== null);
+    return below.toSorted((one, other) => one.atMs - other.atMs);
+  }
+
+  /** This node has seen something. */
+  note(kind: IncidentKind, path: string, text: string, who = NOBODY): void {
+    const id = `${this.#port.core.boot}.${++this.#count}`;
+    this.#keep({ id, atMs: this.#nowMs, kind, path, text: sendableText(text), ...who });
+    this.tellSoon();
+  }
+
+  receive(link: ChildLink, data: Uint8Array): void {
+    const told = decoded(data);
+    if (told === null) return this.#port.core.drop(link.id, "garbled incidents");
+    for (const incident of told.map(toIncident)) {
+      if (incident === null || pathBelow(link.path, incident.path) === null) continue; // IN2
+      this.#keep({ ...incident, atMs: Math.min(incident.atMs, this.#nowMs) });
+    }
+    this.tellSoon();
+  }
+
+  sessionOpened(): void {
+    for (const incident of this.list(this.#port.core.path).slice(-RETOLD_MAX)) this.#untold.add(incident); // IN3
+    this.tellSoon();
+  }
+
+  /** All of one turn travel together. */
+  tellSoon(): void {
+    if (this.#untold.size > 0) this.#port.core.options.clock.defer(() => this.#tell());
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#port.core.options.clock.wallNow());
+  }
+
+  #keep(incident: Incident): void {
+    if (this.#byId.has(incident.id)) return;
+    const ofKind = this.#byKind.get(incident.kind) ?? [];
+    ofKind.splice(ofKind.findLastIndex(({ atMs }) => atMs <= incident.atMs) + 1, 0, incident);
+    this.#byKind.set(incident.kind, ofKind);
+    this.#byId.set(incident.id, incident);
+    if (this.#port.uplink !== null) this.#untold.add(incident);
+    if (ofKind.length > OF_A_KIND_MAX) this.#forget(ofKind.shift() as Incident); // IN1
+  }
+
+  #forget(incident: Incident): void {
+    this.#byId.delete(incident.id);
+    this.#untold.delete(incident);
+  }
+
+  /** Not during an outage: a node that leaves would wait for the acknowledgement. */
+  #tell(): void {
+    const { core, uplink } = this.#port;
+    const channel = uplink?.channel;
+    if (this.#untold.size === 0 || !channel || !core.options.transport.connected) return;
+    if (channel.version < VERSION_WITH_ORIGINS || channel.sentSeq - channel.acknowledgedSeq >= UNACKNOWLEDGED_MAX)
+      return;
+    const data = encodePayload(fittingLast([...this.#untold], core.maxBodyBytes()), "data");
+    this.#untold.clear();
+    channel.send({ kind: "status.incidents", seq: 0, data });
+  }
+}
+
+function decoded(data: Uint8Array): readonly unknown[] | null {
+  try {
+    const value = decodePayload(data, "data");
+    return Array.isArray(value) ? value : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,31 @@
+/** The parts of a node that operators read and act on. */
+import type { Children } from "../children/children.js";
+import type { Coordinator } from "../coordination/coordinator.js";
+import type { Phase } from "../core/core.js";
+import type { Executor } from "../handlers/executor.js";
+import type { Reporter } from "../heartbeat/reporter.js";
+import type { ChildOperations } from "../owned-children/child-operations.js";
+import type { Uplink } from "../parent/uplink.js";
+import type { BuiltInLane } from "../routing/built-in-lane.js";
+import type { Requests } from "../routing/requests.js";
+import type { Way } from "../routing/way.js";
+import type { WitnessPort } from "./witness.js";
+
+export interface OperatedNode extends WitnessPort {
+  readonly phase: Phase;
+  readonly isRunning: boolean;
+  readonly coordinator: Coordinator;
+  readonly children: Children;
+  readonly operations: ChildOperations;
+  readonly reporter: Reporter;
+  readonly uplink: Uplink | null;
+  readonly rest: { drain(): Promise<void> };
+  readonly work: {
+    readonly executor: Executor;
+    readonly requesting: Executor;
+    readonly requests: Requests;
+    needLane(): BuiltInLane;
+  };
+  /** Only the node of a pool has it. */
+  readonly pool?: Way;
+}

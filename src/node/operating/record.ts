@@ -1,0 +1,41 @@
+/** The record of who did what: a line in the node's log, and an incident. */
+import { InvalidOptionError } from "../../errors.js";
+import { flag, record } from "../../option-checks.js";
+import type { ActionRecord, NodeActionInput } from "./node-operations.js";
+import type { WitnessPort } from "./witness.js";
+
+const NAME_LENGTH_MAX = 200;
+const TEXT_LENGTH_MAX = 1_000;
+
+/** @throws InvalidOptionError */
+export function toActionInput(input: unknown): Required<NodeActionInput> {
+  const { by, reason = "" } = record("input", input as NodeActionInput);
+  return { by: bounded("by", by, 1, NAME_LENGTH_MAX), reason: bounded("reason", reason, 0, TEXT_LENGTH_MAX) };
+}
+
+/** @throws InvalidOptionError */
+export function toActionRecord(input: unknown): Required<ActionRecord> {
+  const { action, target, done, text } = record("input", input as ActionRecord);
+  return {
+    ...toActionInput(input),
+    action: bounded("action", action, 1, NAME_LENGTH_MAX),
+    target: bounded("target", target, 0, TEXT_LENGTH_MAX),
+    done: flag("done", done),
+    text: bounded("text", text, 0, TEXT_LENGTH_MAX),
+  };
+}
+
+export function recordAction(
+  node: WitnessPort,
+  { action, target, by, reason, done, text }: Required<ActionRecord>,
+  { path, caller }: { readonly path: string; readonly caller: string | null },
+): void {
+  const told = `${action} ${target}${reason && ` (${reason})`}${done ? "" : " was not done"}: ${text}`;
+  node.core.log.warn({ event: "operator.acted", path, action, target, by, caller, reason, done }, `${by}: ${told}`);
+  node.needIncidents().note("action", path, told, { by, caller: caller ?? "" });
+}
+
+function bounded(field: string, value: unknown, lengthMin: number, lengthMax: number): string {
+  if (typeof value === "string" && value.length >= lengthMin && value.length <= lengthMax) return value;
+  throw new InvalidOptionError(field, value, `a text of ${lengthMin} to ${lengthMax} characters`);
+}
