@@ -1,16 +1,14 @@
 /** Why something does not go on, for each kind of thing that can wait. */
 import type { BarrierDescription } from "../../machines/barriers/requests.js";
 import type { LockDescription } from "../../machines/locks/requests.js";
-import type { TreeRow } from "../node/view/tree-view.js";
-import { parentPath, pathBelow } from "../protocol/path.js";
 import { barriers } from "../services/barriers/barriers.js";
 import { elections } from "../services/elections/elections.js";
 import { locks } from "../services/locks/locks.js";
 import { heirsOf } from "./agreement.js";
+import { explainNode } from "./node-explanation.js";
 import { param } from "./params.js";
 import { reading, type Source } from "./source.js";
 import { describeTask } from "./tasks.js";
-import { stateOf } from "./words.js";
 import { describeGroup } from "./workstreams.js";
 
 export interface Explanation {
@@ -21,12 +19,7 @@ export interface Explanation {
 }
 
 const EXPLAIN = {
-  async node(source: Source, path: string): Promise<Explanation> {
-    const facts = await rowsAbout(source, path);
-    const told = facts.filter((row, at) => at === 0 || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED");
-    const lines = told.map((row) => [`${row.path} is ${stateOf(row)}`, ...troublesOf(row)].join("; "));
-    return { facts, lines: facts[0]?.path === path ? lines : [`${path} is not to be seen from the root`, ...lines] };
-  },
+  node: (source: Source, path: string): Promise<Explanation> => explainNode(source, path),
 
   async task(source: Source, id: string): Promise<Explanation> {
     const facts = await describeTask(source, id);
@@ -76,25 +69,6 @@ export const KINDS = Object.keys(EXPLAIN) as readonly Kind[];
 export const EXPLANATION_READINGS = {
   explain: reading({ kind: param.oneOf(KINDS), id: param.text }, (source, { kind, id }) => EXPLAIN[kind](source, id)),
 };
-
-/** The node as its parent sees it, and all below it; or else the nearest ancestor that can be seen. */
-async function rowsAbout({ endpoint, root, within }: Source, path: string): Promise<readonly TreeRow[]> {
-  const rows = await endpoint.tree(root, { ...within, timeoutMs: Math.ceil(within.timeoutMs / 2) });
-  const below = rows.filter((row) => pathBelow(path, row.path) !== null);
-  return below.length > 0
-    ? below
-    : rows.filter((row) => pathBelow(row.path, parentPath(path) ?? "") !== null).slice(-1);
-}
-
-function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeRow): readonly string[] {
-  return [
-    problem,
-    unseen,
-    queued > 0 ? `${queued} commands wait while ${running} handlers run` : "",
-    lagMs > 0 ? `its sign of life is ${lagMs} ms overdue` : "",
-    draining ? "it takes no new commands" : "",
-  ].filter(Boolean);
-}
 
 const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
 

@@ -1,6 +1,7 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
+import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
 import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
 import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
@@ -11,10 +12,12 @@ export const READINGS = {
   ...TASK_READINGS,
   ...GROUP_READINGS,
   ...RUN_READINGS,
+  ...NODE_READINGS,
   ...EXPLANATION_READINGS,
 };
 
 export const ACTIONS = {
+  ...NODE_ACTIONS,
   ...TASK_ACTIONS,
   ...GROUP_ACTIONS,
   ...RUN_ACTIONS,

@@ -19,6 +19,7 @@ import {
 } from "./model.js";
 import { checkParams } from "./params.js";
 import { disclose, type PayloadPolicy } from "./payloads.js";
+import { runRecorded } from "./record.js";
 import type { Action, Reading, Source } from "./source.js";
 
 export interface ObserverOptions {
@@ -77,7 +78,7 @@ export class Observer {
   ): Promise<Done<Name>> {
     const action = entryOf("action", ACTIONS, name) as Action;
     const params = checkParams(action.params, given);
-    const done = await this.#inTime(`${name}, which may still take effect,`, action.run(this.source, params, who));
+    const done = await this.#inTime(`${name}, which may still take effect,`, runRecorded(this.source, action, { name, params, who }));
     this.#acted += 1;
     this.source.memo.clear();
     return disclose(done, payloads) as Done<Name>;

@@ -30,6 +30,8 @@ export interface Effect {
 
 export interface Action<Of extends Params = Params, Done extends Effect = Effect> {
   readonly params: Of;
+  /** The node that answers records it; the root records all other actions. */
+  readonly isRecordedByNode?: boolean;
   /** An action that has no effect throws the reason. */
   run(source: Source, params: Checked<Of>, who: string): Promise<Done>;
 }

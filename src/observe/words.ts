@@ -1,12 +1,18 @@
 /** Words that the dashboard and the terminal share. It runs in browsers, too. */
+import type { NodeHold } from "../node/handlers/hold.js";
 import type { TreeRow } from "../node/view/tree-view.js";
 import type { Payload } from "./payloads.js";
 
-export function stateOf({ state, link, draining, reasons }: TreeRow): string {
+export function holdOf({ by, reason, atMs }: NodeHold): string {
+  return `by ${by}${reason && ` (${reason})`} since ${new Date(atMs).toISOString()}`;
+}
+
+export function stateOf({ state, link, draining, held, reasons }: TreeRow): string {
   const notes = [
     ...(link === "alive" || link === "opening" ? [] : [link]),
     ...reasons,
     ...(draining ? ["draining"] : []),
+    ...(held ? ["held"] : []),
   ];
   return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
 }

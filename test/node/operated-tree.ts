@@ -37,7 +37,7 @@ export async function operatedTree(changes: Changes = {}) {
   const web = world.client();
   const act = (action: NodeAction, path: string, from: Endpoint = web) =>
     world.settle(from.call(path, nodeOperations[action], { by: "ada", reason: "test" }, { timeoutMs: 100_000 }));
-  const detail = (path: string) => world.settle(web.call(path, nodeOperations.detail));
+  const detail = (path: string) => world.settle(web.call(path, nodeOperations.detail, undefined));
   const incidents = async (path = "shop") => {
     await world.run(10);
     return world.settle(web.call("shop", nodeOperations.incidents, { path }));

@@ -168,7 +168,7 @@ describe("restart", () => {
     await shop.until("SYNCHRONIZED");
     await shop.call("shop.a", nodeOperations.hold, { by: "ada" });
     expect(await shop.call("shop.a", nodeOperations.restart, { by: "ada" })).toMatchObject(DONE);
-    expect(await shop.call("shop.a", nodeOperations.detail)).toMatchObject({ hold: { by: "shop" } });
+    expect(await shop.call("shop.a", nodeOperations.detail, undefined)).toMatchObject({ hold: { by: "shop" } });
   });
 });
 
@@ -224,5 +224,5 @@ test("an action needs a name, and is recorded with it and with the true caller",
     { ...who, action: "hold", reason: "test", done: true },
     { ...who, action: "restart", done: false },
   ]);
-  expect(await incidents("shop.b")).toMatchObject([{ ...who, kind: "action" }, { text: saying("was not done") }]);
+  expect(await incidents("shop.b")).toMatchObject([{ ...who, kind: "action" }, { text: saying("did not succeed") }]);
 });

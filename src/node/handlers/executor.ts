@@ -28,7 +28,7 @@ import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "../../guarded-signal.js";
-import { Hold, isHoldable, type NodeHold } from "./hold.js";
+import { Hold, isLibraryCall, type NodeHold } from "./hold.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 
@@ -245,7 +245,7 @@ export class Executor implements AlarmPort {
     const nowMs = this.clock.now();
     const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
     const entry = new Entry(id, call, accepted, this.#core);
-    if (this.#hold !== null && isHoldable(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
+    if (this.#hold !== null && !isLibraryCall(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
     else this.#enqueue(entry, nowMs);
   }
@@ -306,7 +306,7 @@ export class Executor implements AlarmPort {
   beginHold(who: NodeHold): void {
     const hold = (this.#hold = new Hold<Entry>(who));
     for (const entry of this.#queue.values()) {
-      if (!isHoldable(entry.name)) continue;
+      if (isLibraryCall(entry.name)) continue;
       this.#queue.delete(entry.id);
       this.#setAside(hold, entry);
     }

@@ -10,9 +10,9 @@ export interface NodeHold {
   readonly atMs: number;
 }
 
-/** Locks, leases and the library's other calls go on. */
-export function isHoldable(name: string): boolean {
-  return !name.startsWith("ft-") && !name.startsWith("ft.");
+/** Locks, leases and the library's other calls are never held. */
+export function isLibraryCall(name: string): boolean {
+  return name.startsWith("ft-") || name.startsWith("ft.");
 }
 
 export class Hold<Call extends { readonly deadlineAtMs: number }> {

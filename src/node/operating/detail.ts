@@ -48,6 +48,7 @@ function conditionOf(node: OperatedNode): Omit<NodeDetail, Lists | "totals"> {
     draining: work.executor.isDraining,
     hold: work.executor.hold,
     concurrency: concurrency === Infinity ? null : concurrency,
+    pool: node.pool !== undefined,
     strategy: supervision.strategy,
     whyNot: whyNot(node),
   };

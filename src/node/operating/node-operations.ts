@@ -21,6 +21,8 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly hold: NodeHold | null;
   /** Handlers of commands that may run at one time; null for any number. */
   readonly concurrency: number | null;
+  /** It is the node of a pool: its children are the members. */
+  readonly pool: boolean;
   /** How it restarts the children that it starts. */
   readonly strategy: Strategy;
   /** At most 200, those that are not alive first. */

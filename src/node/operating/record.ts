@@ -5,7 +5,7 @@ import type { ActionRecord, NodeActionInput } from "./node-operations.js";
 import type { WitnessPort } from "./witness.js";
 
 const NAME_LENGTH_MAX = 200;
-const TEXT_LENGTH_MAX = 1_000;
+const TEXT_LENGTH_MAX = 1_024;
 
 /** @throws InvalidOptionError */
 export function toActionInput(input: unknown): Required<NodeActionInput> {
@@ -30,7 +30,7 @@ export function recordAction(
   { action, target, by, reason, done, text }: Required<ActionRecord>,
   { path, caller }: { readonly path: string; readonly caller: string | null },
 ): void {
-  const told = `${action} ${target}${reason && ` (${reason})`}${done ? "" : " was not done"}: ${text}`;
+  const told = `${action} ${target}${reason && ` (${reason})`}${done ? "" : " did not succeed"}: ${text}`;
   node.core.log.warn({ event: "operator.acted", path, action, target, by, caller, reason, done }, `${by}: ${told}`);
   node.needIncidents().note("action", path, told, { by, caller: caller ?? "" });
 }
