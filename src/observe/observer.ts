@@ -78,7 +78,10 @@ export class Observer {
   ): Promise<Done<Name>> {
     const action = entryOf("action", ACTIONS, name) as Action;
     const params = checkParams(action.params, given);
-    const done = await this.#inTime(`${name}, which may still take effect,`, runRecorded(this.source, action, { name, params, who }));
+    const done = await this.#inTime(
+      `${name}, which may still take effect,`,
+      runRecorded(this.source, action, { name, params, who }),
+    );
     this.#acted += 1;
     this.source.memo.clear();
     return disclose(done, payloads) as Done<Name>;

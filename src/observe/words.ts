@@ -7,7 +7,13 @@ export function holdOf({ by, reason, atMs }: NodeHold): string {
   return `by ${by}${reason && ` (${reason})`} since ${new Date(atMs).toISOString()}`;
 }
 
-export function stateOf({ state, link, draining, held, reasons }: TreeRow): string {
+export function stateOf({
+  state,
+  link,
+  draining,
+  held,
+  reasons,
+}: Pick<TreeRow, "state" | "link" | "draining" | "held" | "reasons">): string {
   const notes = [
     ...(link === "alive" || link === "opening" ? [] : [link]),
     ...reasons,

@@ -91,11 +91,19 @@ test("hold and explain", async () => {
   expect((await result).status).toBe("completed");
 });
 
+test("hold of a node", async () => {
+  expect(await json("hold node shop.a.x --reason audit")).toMatchObject({ kind: "node", held: true });
+  const echo = tree.node("shop").command("a.x", "echo", 1, { timeoutMs: PATIENCE_MS });
+  expect(await run("hold node shop.a.x --release")).toContain("1 had waited");
+  expect(await echo).toBe(1);
+});
+
 test.each([
   [list, "--depth x", "--depth must be a whole number"],
   [list, "a b", "Unexpected argument 'b'"],
   [call, "shop echo {", "INPUT must be JSON"],
   [explain, "thing a", "one of node, task"],
+  [hold, "node shop --step a", "--step is for runs"],
   [hold, "run", "ID is missing"],
 ])("bad arguments: %#", async (command, line, message) => {
   await expect(command(line.split(" "))).rejects.toThrow(message);

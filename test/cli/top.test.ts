@@ -1,6 +1,6 @@
 /** The model of `top`, on a tree with services in virtual time. */
 import { expect, test } from "vitest";
-import { waysOf } from "../../src/cli/terminal/pages.js";
+import { incidentsPage, nodeWays } from "../../src/cli/terminal/node-pages.js";
 import { Screen } from "../../src/cli/terminal/screen.js";
 import { servicePages } from "../../src/cli/terminal/service-pages.js";
 import { toJson } from "../../src/cli/terminal/text.js";
@@ -18,11 +18,19 @@ async function stage({ allowsActions = true, rows = 10 } = {}) {
   const within = { timeoutMs: 5_000, signal: new AbortController().signal };
   const visit = { client, path: "shop", who: "ada", within, observer: new Observer(client, within) };
   const view = await tree.world.settle(client.followTree("shop"));
-  const page = new TreePage(view, (path) => waysOf(visit, "node", path));
+  const page = new TreePage(view, (path) => nodeWays(visit, path));
   void (async () => {
     for await (const change of view) page.take(change);
   })();
-  const top = new Top({ pages: servicePages(visit), allowsActions, changed() {}, quit() {} }, page);
+  const top = new Top(
+    {
+      pages: { incidents: () => incidentsPage(visit), ...servicePages(visit) },
+      allowsActions,
+      changed() {},
+      quit() {},
+    },
+    page,
+  );
   const frame = () => top.frame({ columns: 200, rows });
   /** Keys with spaces between them; returns the screen. */
   const press = async (keys: string): Promise<string> => {
@@ -90,6 +98,20 @@ test("lists and explains what waits in each service", async () => {
   expect(await press("escape ctrl-d y")).toMatch(/tests +cancelled/);
 });
 
+test("shows a node in detail, acts on it, and lists that among the incidents", async () => {
+  const { world, shop, press } = await stage({ rows: 20 });
+  await world.settle(shop.startChild({ id: "c", start: ({ path }) => world.node({ path, commands: { forever } }) }));
+  expect(await press("return")).toMatch(/child +shop\.c +alive; running, permanent, start 1/);
+  expect(await press("escape G h y")).toMatch(/c +SYNCHRONIZED \(held\).*it starts no command/s);
+  void shop.tryCommand("c", "forever");
+  expect(await press("return")).toMatch(/held +by ada.*queued +forever +from shop.*serves +forever.*operator\.acted/s);
+  expect(await press("u y")).toMatch(/running +forever/);
+  expect(await press("c y")).toContain("cannot recover shop.c: it is SYNCHRONIZED");
+  expect(await press("ctrl-d y")).toContain("(draining)");
+  expect(await press("r y")).toContain("restart shop.c: under way");
+  expect(await press(": i return")).toMatch(/action +shop\.c +ada: restart.*ada: drain.*ada: hold/s);
+});
+
 test("explains a node by those below it, and one that cannot be seen by its ancestor", async () => {
   const { world, a, visit } = await stage();
   world.kill(a);
@@ -97,7 +119,11 @@ test("explains a node by those below it, and one that cannot be seen by its ance
   const lines = async (path: string) =>
     (await world.settle(visit.observer.read("explain", { kind: "node", id: path }))).lines;
   const dead = "shop.a is DISCONNECTED (dead); the child fell silent";
-  expect(await lines("shop")).toEqual(["shop is DEGRADED (children)", dead]);
+  expect(await lines("shop")).toEqual([
+    "shop is DEGRADED (children)",
+    dead,
+    expect.stringMatching(/Z shop\.a: lost: /),
+  ]);
   expect(await lines("shop.a.x")).toEqual(["shop.a.x is not to be seen from the root", dead]);
 });
 

@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from "vitest";
 import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
+import { Observer } from "../../src/observe/observer.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
@@ -70,6 +71,16 @@ describe.each(["previous", "protocol-1"])("beside %s.tgz", (name) => {
     calls.isOver = true;
     await Promise.all(load);
     expect(runs).toHaveLength(calls.made);
+  });
+
+  it("operators learn that an earlier node is to be updated, and incidents do it no harm", async () => {
+    const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });
+    const eu = await start(earlier, { path: "shop.eu" });
+    await start(present, { path: "shop.eu.a", commands: { one: () => 1 } });
+    expect((await observer.read("node", { path: "shop.eu" })).unseen).toContain("shop.eu runs an older release");
+    await expect(observer.act("node.hold", { path: "shop.eu" }, { who: "ada" })).rejects.toThrow("older release");
+    await eu.command("a", "ft.node.record", { action: "test", target: "", by: "ada", done: true, text: "" });
+    expect(await eu.command("a", "one")).toBe(1);
   });
 
   it("keys, requests and the shutdown pass an earlier node above a pool", async () => {

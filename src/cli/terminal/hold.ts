@@ -3,10 +3,10 @@ import { parseArguments, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = "usage: fractal-tree hold run ID [--step ID] [--reason TEXT] [--release] [--json]";
-const HELP = `Holds the run of a workflow: what has begun finishes, and nothing new begins until it is released.
+const USAGE = "usage: fractal-tree hold node|run ID [--step ID] [--reason TEXT] [--release] [--json]";
+const HELP = `Holds a node or the run of a workflow: what has begun finishes, and nothing new begins until it is released.
 
-  --step ID            only this step
+  --step ID            only this step of a run
   --reason TEXT        recorded with who held it
   --release            lets it go on`;
 const OPTIONS = {
@@ -21,10 +21,14 @@ export async function hold(args: readonly string[]): Promise<number> {
   if (flags.help === true) return printHelp(USAGE, HELP);
   const [kind = "", id] = words;
   const { step, reason, release = false } = flags;
-  if (kind !== "run") throw new UsageError(`the kind must be run, got '${kind}'`, USAGE);
+  if (kind !== "node" && kind !== "run") throw new UsageError(`the kind must be node or run, got '${kind}'`, USAGE);
   if (id === undefined) throw new UsageError("ID is missing", USAGE);
-  return visit({ flags, usage: USAGE }, async ({ observer, who }) => {
-    const { effect } = await observer.act(release ? "run.release" : "run.hold", { id, step, reason }, { who });
-    printLines([flags.json === true ? toJson({ kind, id, held: !release, by: who, step, reason }) : effect]);
+  if (kind === "node" && step !== undefined) throw new UsageError("--step is for runs", USAGE);
+  const verb = release ? "release" : "hold";
+  return visit({ flags, usage: USAGE, path: kind === "node" ? id : undefined }, async ({ observer, who }) => {
+    const { effect } = await (kind === "node"
+      ? observer.act(`node.${verb}`, { path: id, reason }, { who })
+      : observer.act(`run.${verb}`, { id, step, reason }, { who }));
+    printLines([flags.json === true ? toJson({ kind, id, held: !release, by: who, step, reason, effect }) : effect]);
   });
 }

@@ -7,7 +7,7 @@ export interface Action {
   /** As `Top.press` gets it. */
   readonly key: string;
   readonly name: string;
-  run(): Promise<unknown>;
+  run(): Promise<{ readonly effect: string }>;
 }
 
 export interface Item {

@@ -1,21 +1,20 @@
 /** `fractal-tree top` */
-import type { TreeView } from "../../index.js";
 import { formatTable } from "../format.js";
 import { parseArguments } from "../usage.js";
-import { linesOf, textPage, waysOf } from "./pages.js";
+import { incidentsPage, nodeWays } from "./node-pages.js";
 import { servicePages } from "./service-pages.js";
 import { Terminal } from "./terminal.js";
 import { KEYS, Top } from "./top.js";
 import { TreePage } from "./tree-page.js";
 import { printChanges } from "./tree.js";
-import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree top [PATH] [--allow-actions] [--json]";
 const HELP = `Shows a tree and its services live. Without a terminal, or with --json, it prints lines as watch --load does.
 
 ${formatTable(KEYS.map((cells) => ["", ...cells]))}
 
-  --allow-actions      keys may hold, retry and cancel, each after a question`;
+  --allow-actions      keys may hold, drain, restart, retry and cancel, each after a question`;
 const OPTIONS = { ...VISIT_OPTIONS, "allow-actions": { type: "boolean" } } as const;
 
 export async function top(args: readonly string[]): Promise<number> {
@@ -25,8 +24,8 @@ export async function top(args: readonly string[]): Promise<number> {
   return visit({ flags, usage: USAGE, path: words[0] }, async (here) => {
     const view = await here.client.followTree(here.path, here.within);
     if (json || !process.stdout.isTTY || !process.stdin.isTTY) return printChanges(view, { json, load: true });
-    const tree = treePage(here, view);
-    const pages = { tree: () => tree, ...servicePages(here) };
+    const tree = new TreePage(view, (path) => nodeWays(here, path));
+    const pages = { tree: () => tree, incidents: () => incidentsPage(here), ...servicePages(here) };
     const model: Top = new Top(
       { pages, allowsActions, changed: () => terminal.draw(), quit: () => view.close() },
       tree,
@@ -37,11 +36,4 @@ export async function top(args: readonly string[]): Promise<number> {
       terminal.draw();
     }
   });
-}
-
-function treePage(here: Visit, view: TreeView): TreePage {
-  return new TreePage(view, (path) => ({
-    explain: waysOf(here, "node", path).explain,
-    open: () => textPage(here, path, () => Promise.resolve(linesOf(view.rows.get(path)))),
-  }));
 }

@@ -167,8 +167,8 @@ export class Top {
     if (key !== "y") return;
     this.#tell(`${action.name}: under way`, "plain");
     try {
-      await action.run();
-      this.#tell(`${action.name}: done`, "plain");
+      const { effect } = await action.run();
+      this.#tell(`${action.name}: done. ${effect}`, "plain");
     } catch (error) {
       this.#tell(`${action.name}: ${textOf(error)}`, "bad");
     }

@@ -42,7 +42,7 @@ export class TreePage implements Page {
   }
 }
 
-function toneOf({ state, link, draining, unseen }: TreeRow): Tone {
+function toneOf({ state, link, draining, held, unseen }: TreeRow): Tone {
   if (state === "FAILED" || link === "dead") return "bad";
-  return state === "SYNCHRONIZED" && link === "alive" && !draining && unseen === "" ? "plain" : "warning";
+  return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "plain" : "warning";
 }

@@ -1,0 +1,114 @@
+/** The pages of `top` for one node and for the incidents, and the keys that act on nodes. */
+import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail } from "../../index.js";
+import { holdOf, stateOf } from "../../observe/words.js";
+import type { Item, Page } from "./page.js";
+import { type Items, linesOf, ReadPage, textPage, waysOf } from "./pages.js";
+import type { Tone } from "./screen.js";
+import type { Visit } from "./visit.js";
+
+const ACTION_KEYS = { h: "hold", u: "release", r: "restart", c: "recover", "ctrl-d": "drain" } as const;
+
+const TONES: Readonly<Record<IncidentKind | LoggedEvent["level"], Tone>> = {
+  restart: "warning",
+  failure: "bad",
+  loss: "bad",
+  fencing: "warning",
+  escalation: "bad",
+  recovery: "plain",
+  outage: "bad",
+  root: "plain",
+  action: "plain",
+  info: "plain",
+  warn: "warning",
+  error: "bad",
+};
+
+/** Where keys lead from a node, and what they do to it. */
+export function nodeWays(visit: Visit, path: string): Required<Pick<Item, "open" | "explain" | "actions">> {
+  const { observer, who } = visit;
+  return {
+    open: () => new ReadPage(visit, path, { head: ["PART", "NAME", "DETAIL"], read: () => nodeItems(visit, path) }),
+    explain: waysOf(visit, "node", path).explain,
+    actions: Object.entries(ACTION_KEYS).map(([key, name]) => ({
+      key,
+      name,
+      run: () => observer.act(`node.${name}`, { path }, { who }),
+    })),
+  };
+}
+
+/** Newest first. */
+export function incidentsPage(visit: Visit): Page {
+  const read = async (): Promise<Items> =>
+    (await visit.observer.read("incidents", { path: visit.path })).toReversed().map((incident) => ({
+      id: incident.id,
+      cells: [
+        timeOf(incident.atMs),
+        incident.kind,
+        incident.path,
+        `${incident.by && `${incident.by}: `}${incident.text}`,
+      ],
+      tone: TONES[incident.kind],
+      open: factsPage(visit, incident.kind, incident),
+      explain: waysOf(visit, "node", incident.path).explain,
+    }));
+  return new ReadPage(visit, "incidents", { head: ["TIME", "KIND", "NODE", "WHAT"], read });
+}
+
+async function nodeItems(visit: Visit, path: string): Promise<Items> {
+  const { detail, unseen } = await visit.observer.read("node", { path });
+  const own = { id: path, ...nodeWays(visit, path), open: factsPage(visit, "all", detail ?? unseen) };
+  if (detail === null) return [{ ...own, cells: ["node", path, unseen], tone: "bad" }];
+  const { children, calls, operations, events } = detail;
+  const rest: readonly Item[] = [
+    ...calls.map((call) => ({ cells: callCells(call) })),
+    ...operations.map((each) => ({ cells: ["serves", each.command, ""], open: factsPage(visit, each.command, each) })),
+    ...events.toReversed().map((event) => ({ cells: eventCells(event), tone: TONES[event.level] })),
+  ];
+  return [
+    { ...own, cells: ["node", path, conditionOf(detail)] },
+    ...factsOf(detail).map((cells) => ({ id: ` ${cells[0]}`, cells })),
+    ...children.map((child) => ({ id: child.path, cells: childCells(child), ...nodeWays(visit, child.path) })),
+    ...rest.map((item, at) => ({ ...item, id: ` ${at}` })),
+  ];
+}
+
+function conditionOf(detail: NodeDetail): string {
+  return `${stateOf({ ...detail, link: "alive", held: detail.hold !== null })} since ${timeOf(detail.enteredAtMs)}`;
+}
+
+function factsOf({ epoch, failure, hold, strategy, totals }: NodeDetail): readonly (readonly string[])[] {
+  const { running, queued, sent, unsent, children } = totals;
+  return [
+    ["epoch", "", epoch],
+    ["failure", "", failure ?? ""],
+    ["held", "", hold === null ? "" : holdOf(hold)],
+    ["calls", "", `${running} running, ${queued} queued, ${sent} sent, ${unsent} unsent`],
+    ["children", "", children === 0 ? "" : `${children}, ${strategy}`],
+  ].filter((cells) => cells[2] !== "");
+}
+
+function childCells({ path, link, critical, problem, supervision: owned }: ChildDetail): readonly string[] {
+  const how =
+    owned === null
+      ? "remote"
+      : `${owned.state}, ${owned.restart}, start ${owned.generation}, ${owned.restartsLeft} restarts left`;
+  return ["child", path, [problem || link, how, critical && "critical"].filter(Boolean).join("; ")];
+}
+
+function callCells({ state, name, peer, remainingMs }: CallUnderWay): readonly string[] {
+  const way = state === "running" || state === "queued" ? "from" : "for";
+  return [state, name, `${way} ${peer || "?"}, ${Math.ceil(remainingMs / 1_000)} s left`];
+}
+
+function eventCells({ atMs, event, text, count }: LoggedEvent): readonly string[] {
+  return ["event", event, `${timeOf(atMs)} ${text}${count > 1 ? ` (${count} times)` : ""}`];
+}
+
+function factsPage(visit: Visit, title: string, facts: unknown): () => Page {
+  return () => textPage(visit, title, () => Promise.resolve(linesOf(facts)));
+}
+
+function timeOf(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/\.\d+/, "");
+}
