@@ -8,6 +8,7 @@ import { type Bench, takeReadings } from "./bench.js";
 import { codec } from "./codec.js";
 import { commands } from "./commands.js";
 import { consensus } from "./consensus/consensus.js";
+import { dashboard } from "./dashboard/dashboard.js";
 import { deep } from "./deep.js";
 import { detection } from "./detection.js";
 import { type Environment, readEnvironment, toHeader } from "./environment.js";
@@ -33,6 +34,7 @@ const BENCHES: readonly Bench[] = [
   codec,
   commands,
   consensus,
+  dashboard,
   deep,
   detection,
   fanout,

@@ -2,7 +2,7 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Goal, Reading, Subject } from "../bench.js";
 import { forkProgram } from "../child-process.js";
-import type { ViewInput } from "./view-process.js";
+import type { ViewInput } from "../wide-tree.js";
 
 const IN_MEMORY = "10,101 nodes in memory";
 const OVER_NATS = "10,101 nodes over NATS";

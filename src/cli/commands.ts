@@ -11,6 +11,10 @@ export interface Command {
 type Commands = Readonly<Record<string, Command>>;
 
 const SEEING: Commands = {
+  dashboard: {
+    summary: "shows a tree and its services in a browser",
+    load: async () => (await import("./dashboard.js")).dashboardCommand,
+  },
   top: {
     summary: "shows a tree and its services live",
     load: async () => (await import("./terminal/top-command.js")).top,

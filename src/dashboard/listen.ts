@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
+import { InvalidOptionError } from "../errors.js";
 
 /** Where a server listens. */
 export interface ListenOptions {
@@ -22,6 +23,7 @@ export interface Listening extends AsyncDisposable {
 /** The URL has no trailing slash. */
 export async function listen(handler: RequestListener, options: ListenOptions = {}): Promise<Listening> {
   const { host = "127.0.0.1", port = 0 } = options;
+  if (!host) throw new InvalidOptionError("host", host, "an address, such as 127.0.0.1 or 0.0.0.0"); // Node would take all
   const server = createServer(handler).listen({ host, port });
   await once(server, "listening");
   const close = () => new Promise<void>((resolve) => server.close(() => resolve()).closeAllConnections());

@@ -2,11 +2,11 @@
 import { folderOf } from "../folder.js";
 import { interruptible } from "../interruption.js";
 import { parseOptions } from "../usage.js";
-import { play } from "./play.js";
+import { play, type PlayResult } from "./play.js";
 import { Progress } from "./progress.js";
 import { isOk, toJson, toText } from "./summary.js";
 
-const USAGE = "usage: fractal-tree demo [--dir <folder>] [--processes] [--json] [--help]";
+const USAGE = "usage: fractal-tree demo [--dir <folder>] [--processes] [--stay] [--json] [--help]";
 
 const HELP = `${USAGE}
 
@@ -18,6 +18,7 @@ Options
   --dir <folder>  the folder; default: node_modules in this folder, or else that of fractal-tree itself
   --processes     every node as an operating-system process over a real nats-server, which must be installed;
                   the killed node dies by SIGKILL. Default: one process, memory
+  --stay          keeps the tree and its dashboard, with actions allowed, until it is interrupted
   --json          prints the summary as one JSON line, and nothing else on stdout
   --help, -h      prints this
 
@@ -26,13 +27,14 @@ Exit codes: 0 the results are the same, 1 they differ or the demo failed, 2 bad 
 const OPTIONS = {
   dir: { type: "string" },
   processes: { type: "boolean", default: false },
+  stay: { type: "boolean", default: false },
   json: { type: "boolean", default: false },
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function demo(args: readonly string[]): Promise<number> {
-  const { dir, processes, json, help } = parseOptions(args, OPTIONS, USAGE);
+  const { dir, processes, stay, json, help } = parseOptions(args, OPTIONS, USAGE);
   if (help) {
     console.log(HELP);
     return 0;
@@ -41,8 +43,8 @@ export async function demo(args: readonly string[]): Promise<number> {
   const interruption = interruptible();
   const progress = new Progress(process.stderr);
   try {
-    const result = await play({ folder, processes, progress, signal: interruption.signal });
-    console.log(json ? toJson(result) : toText(result));
+    const onResult = (result: PlayResult): void => console.log(json ? toJson(result) : toText(result));
+    const result = await play({ folder, processes, stay, onResult, progress, signal: interruption.signal });
     return isOk(result) ? 0 : 1;
   } catch (error) {
     progress.clear();

@@ -1,8 +1,9 @@
 /** The demo from start to end: the tree digests a folder and loses a node on the way; then a plain digest checks it. */
-import { setMaxListeners } from "node:events";
+import { once, setMaxListeners } from "node:events";
+import { dashboard } from "../../dashboard.js";
 import { splitIntoBatches } from "./batches.js";
 import { type Comparison, compareDigests } from "./comparison.js";
-import { LEAF_IDS, MIDDLE_IDS } from "./demo-tree.js";
+import { type DemoTree, LEAF_IDS, MIDDLE_IDS } from "./demo-tree.js";
 import { changedSince, FileDigester, type FileDigests, type ListedFile, listFiles } from "./files.js";
 import { type Incident, identify, stageIncident } from "./incident.js";
 import { startMemoryTree } from "./memory-tree.js";
@@ -14,6 +15,9 @@ import { Work } from "./work.js";
 export interface PlayOptions {
   readonly folder: string;
   readonly processes: boolean;
+  /** The tree and its dashboard, which then allows actions, go on after the result until the signal aborts. */
+  readonly stay: boolean;
+  readonly onResult: (result: PlayResult) => void;
   readonly progress: Progress;
   /** Ends the demo early; everything that it started is ended too. */
   readonly signal: AbortSignal;
@@ -45,11 +49,33 @@ const START_LIMIT_MS = 120_000;
 const LEAVES = MIDDLE_IDS.flatMap((middle) => LEAF_IDS.map((leaf) => `${middle}.${leaf}`));
 
 export async function play(options: PlayOptions): Promise<PlayResult> {
-  const { folder, signal } = options;
+  const { folder, signal, progress, stay } = options;
   const timeline = new Timeline();
   const files = await listFiles(folder, signal);
   const startMs = timeline.elapsedMs();
-  const { work, incident, description, treeMs } = await playTree(options, files, timeline);
+  await using tree = await (options.processes ? startProcessTree(timeline) : startMemoryTree(timeline));
+  await using server = await dashboard(tree.root, { allowActions: stay, payloads: stay }).listen();
+  progress.say(`dashboard: ${server.url}${stay ? "" : " (ends with the demo; --stay keeps it)"}`);
+  const result = await playAndCompare(options, { tree, files, timeline, startMs });
+  options.onResult(result);
+  if (!stay || signal.aborted) return result;
+  progress.say(`\nThe tree stays until Ctrl-C: ${server.url}`);
+  await once(signal, "abort");
+  return result;
+}
+
+interface Stage {
+  readonly tree: DemoTree;
+  readonly files: readonly ListedFile[];
+  readonly timeline: Timeline;
+  /** When the tree was started, on the timeline. */
+  readonly startMs: number;
+}
+
+async function playAndCompare(options: PlayOptions, stage: Stage): Promise<PlayResult> {
+  const { folder } = options;
+  const { files, timeline, startMs } = stage;
+  const { work, incident, description, treeMs } = await playTree(options, stage);
   const plainStartMs = timeline.elapsedMs();
   const plain = await plainDigest(options, files.length);
   const totalMs = timeline.elapsedMs();
@@ -73,9 +99,8 @@ export async function play(options: PlayOptions): Promise<PlayResult> {
   };
 }
 
-async function playTree(options: PlayOptions, files: readonly ListedFile[], timeline: Timeline) {
+async function playTree(options: PlayOptions, { tree, files, timeline }: Stage) {
   const { folder, progress } = options;
-  await using tree = await (options.processes ? startProcessTree(timeline) : startMemoryTree(timeline));
   const failure = new AbortController();
   const signal = sharedSignal(options.signal, tree.broken, failure.signal);
   const { root, description } = tree;

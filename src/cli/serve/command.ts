@@ -16,14 +16,16 @@ import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, natsOptionsO
 import { interruptible } from "../interruption.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { readConfig, type ServeConfig, USAGE } from "./config.js";
-import { listen } from "./http.js";
+import { RootDashboard } from "./dashboard.js";
+import { openPort } from "./http.js";
 import { jsonLogger } from "./json-logger.js";
 import { checkRoot, Root } from "./root.js";
 
 const HELP = `${USAGE}
 
 Runs the root of a tree with locks, barriers, elections, the store, tasks, workstreams and workflows. Of several such
-processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and /metrics.
+processes one leads and the others stand by. Each logs JSON to stdout and answers /livez, /readyz and /metrics;
+the leader shows /dashboard.
 
   --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/operating.md. Variables override it
   --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name
@@ -41,6 +43,8 @@ processes one leads and the others stand by. Each logs JSON to stdout and answer
   FRACTAL_TREE_PUSH_TIMEOUT_MS   how long a pushed task waits for room at its worker. Default: 10000
   FRACTAL_TREE_HTTP_HOST         default: 127.0.0.1
   FRACTAL_TREE_HTTP_PORT         default: 9464; 0 for any free one
+  FRACTAL_TREE_DASHBOARD_TOKEN   default: a random one, in the link that is logged
+  FRACTAL_TREE_DASHBOARD_ORIGINS its addresses other than localhost and IP addresses, separated by commas
   FRACTAL_TREE_LOG_LEVEL         debug, info (default), warn or error
 
 ${CONNECTION_HELP}
@@ -74,11 +78,12 @@ function prepare(flags: ConnectionFlags & { readonly config?: string; readonly r
   const path = flags.root ?? config.root ?? nats.tree;
   checkRoot(config, path);
   const database = Object.keys(config.postgres).length === 0 ? null : postgresState(config.postgres);
-  return { config, nats, path, database, telemetry: prometheusMetrics(config.metrics) };
+  const dashboard = new RootDashboard(config.dashboard);
+  return { config, nats, path, database, dashboard, telemetry: prometheusMetrics(config.metrics) };
 }
 
 async function run(
-  { config, nats, path, database, telemetry }: ReturnType<typeof prepare>,
+  { config, nats, path, database, dashboard, telemetry }: ReturnType<typeof prepare>,
   signal: AbortSignal,
 ): Promise<void> {
   const logger = jsonLogger(config.logLevel);
@@ -88,9 +93,11 @@ async function run(
   await state?.initialize();
   await using transport = closing(await connectNats({ ...nats, onError }));
   await using log = closing(openLog(config.log, transport, onError));
-  const root = new Root(config, { path, transport, log, logger, telemetry });
-  await using http = await listen(config.http, { health: healthHandler(root), metrics: telemetry.handler });
+  const root = new Root(config, { path, transport, log, logger, telemetry }, (node) => void dashboard.show(node));
+  await using http = await openPort(config.http, { health: healthHandler(root), metrics: telemetry.handler, dashboard });
   logger.info({ event: "serve.listening", path, url: http.url }, `health and metrics are at ${http.url}`);
+  const url = dashboard.link(`${http.url}/dashboard`);
+  if (dashboard.isEnabled) logger.info({ event: "serve.dashboard", path, url }, `the dashboard is at ${url}`);
   await root.run(signal, { onError, ...(state !== null && { state }) });
 }
 

@@ -1,6 +1,7 @@
 /** The settings of `fractal-tree serve`: a file, overridden by environment variables. Its sections are the library's own options. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
+import type { DashboardOptions } from "../../dashboard.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { NodeOptions, PoolOptions } from "../../index.js";
 import { textOf } from "../../mishaps.js";
@@ -29,6 +30,7 @@ interface Sections {
   /** Empty to keep workflows in the tree's store. */
   readonly postgres: PostgresStateOptions;
   readonly metrics: MetricsOptions;
+  readonly dashboard: DashboardOptions & { readonly enabled: boolean };
   readonly http: { readonly host: string; readonly port: number };
 }
 
@@ -46,6 +48,7 @@ const DEFAULTS: Sections = {
   workflows: {},
   postgres: {},
   metrics: {},
+  dashboard: { enabled: true },
   http: { host: "127.0.0.1", port: 9464 },
 };
 
@@ -90,6 +93,7 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
     pools: Object.fromEntries(listVariable("FRACTAL_TREE_POOLS")?.map((id) => [id, pools?.[id] ?? {}]) ?? []),
     services: { tasks: { ...record("services.tasks", services?.tasks ?? {}), ...boardLimits(USAGE) } },
     postgres: { connectionString: environment("FRACTAL_TREE_POSTGRES_URL") },
+    dashboard: { token: environment("FRACTAL_TREE_DASHBOARD_TOKEN"), origins: listVariable("FRACTAL_TREE_DASHBOARD_ORIGINS") },
     http: { host: environment("FRACTAL_TREE_HTTP_HOST"), port: integerVariable("FRACTAL_TREE_HTTP_PORT", USAGE, 0) },
   };
 }

@@ -1,39 +1,29 @@
 /** The one HTTP port of `fractal-tree serve`. */
-import { once } from "node:events";
-import { createServer, type RequestListener } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { RequestListener } from "node:http";
+import { listen, type Listening } from "../../dashboard/listen.js";
 import type { HealthHandler } from "../../index.js";
 import { textOf } from "../../mishaps.js";
 import type { ServeConfig } from "./config.js";
+import type { RootDashboard } from "./dashboard.js";
 
 interface Handlers {
   readonly health: HealthHandler;
   readonly metrics: RequestListener;
+  readonly dashboard: RootDashboard;
 }
 
-export async function listen(
-  address: ServeConfig["http"],
-  handlers: Handlers,
-): Promise<AsyncDisposable & { readonly url: string }> {
-  const server = createServer(route(handlers)).listen(address);
-  await once(server, "listening").catch((cause: unknown) => {
+export function openPort(address: ServeConfig["http"], handlers: Handlers): Promise<Listening> {
+  return listen(route(handlers), address).catch((cause: unknown) => {
     throw new Error(`${textOf(cause)}; set FRACTAL_TREE_HTTP_PORT or FRACTAL_TREE_HTTP_HOST to another one`, { cause });
   });
-  return {
-    url: `http://${hostInUrl(address.host)}:${(server.address() as AddressInfo).port}`,
-    [Symbol.asyncDispose]: () => new Promise((resolve) => server.close(() => resolve()).closeAllConnections()),
-  };
 }
 
-function route({ health, metrics }: Handlers): RequestListener {
+function route({ health, metrics, dashboard }: Handlers): RequestListener {
   return (request, response) => {
     if (health(request, response)) return;
-    if (request.url?.split("?")[0] === "/metrics") metrics(request, response);
-    else response.writeHead(404).end("There are /livez, /readyz and /metrics.\n");
+    const [path = ""] = request.url?.split("?") ?? [];
+    if (path === "/metrics") metrics(request, response);
+    else if (dashboard.isEnabled && /^\/dashboard\/?$/.test(path)) dashboard.answer(request, response);
+    else response.writeHead(404).end("There are /livez, /readyz, /metrics and, if it is enabled, /dashboard.\n");
   };
-}
-
-function hostInUrl(host: string): string {
-  if (host === "0.0.0.0" || host === "::") return "127.0.0.1";
-  return host.includes(":") ? `[${host}]` : host;
 }

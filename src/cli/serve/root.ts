@@ -45,11 +45,13 @@ function rootNode({ node, pools, services }: ServeConfig, { log, ...parts }: Nod
 export class Root {
   readonly #config: ServeConfig;
   readonly #parts: Required<NodeParts>;
+  readonly #onLead: (node: Node) => void;
   #leading: Node | null = null;
 
-  constructor(config: ServeConfig, parts: Required<NodeParts>) {
+  constructor(config: ServeConfig, parts: Required<NodeParts>, onLead: (node: Node) => void) {
     this.#config = config;
     this.#parts = parts;
+    this.#onLead = onLead;
   }
 
   /** A standby is ready: a rolling deploy would otherwise wait for ever for its new process. */
@@ -76,6 +78,7 @@ export class Root {
     if (node.epoch === "") return;
     this.#leading = node;
     workflows(node, orchestration);
+    this.#onLead(node);
     logger.info({ event: "serve.leading", path, epoch: node.epoch }, `this process is the root ${path}`);
     const reason = await node.ended;
     this.#leading = null;

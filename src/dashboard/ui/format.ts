@@ -18,3 +18,8 @@ export function time(atMs: number): string {
   const day = at.toDateString();
   return `${day === new Date().toDateString() ? "" : day.slice(4, 11)}${at.toTimeString().slice(0, 8)}`;
 }
+
+/** Without the zeros that make epochs comparable as texts. */
+export function epoch(dotted: string): string {
+  return dotted.replaceAll(/\b0+(?=\d)/g, "");
+}

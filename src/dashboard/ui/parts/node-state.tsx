@@ -4,6 +4,8 @@ import type { TreeRow } from "../../../node/view/tree-view.js";
 import { href } from "../router.js";
 import { Badge } from "./layout.js";
 
+const REASONS = { children: "children are missing", uplink: "its parent is missing" };
+
 export function toneOf({ state, link, draining, unseen }: TreeRow): "good" | "warning" | "bad" {
   if (state === "FAILED" || link === "dead") return "bad";
   return state === "SYNCHRONIZED" && link === "alive" && !draining && unseen === "" ? "good" : "warning";
@@ -11,7 +13,7 @@ export function toneOf({ state, link, draining, unseen }: TreeRow): "good" | "wa
 
 /** What its state alone does not say. */
 export function troubleOf({ link, draining, reasons, problem, unseen }: TreeRow): string {
-  const words = reasons.map((reason) => reason.replaceAll(/[A-Z]/g, " $&").toLowerCase());
+  const words = reasons.map((reason) => REASONS[reason]);
   return [problem || (link !== "alive" && link), draining && "draining", ...words, unseen].filter(Boolean).join(" · ");
 }
 

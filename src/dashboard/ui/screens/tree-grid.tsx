@@ -1,6 +1,6 @@
 /** A list of any number of nodes. Only the rows in sight exist in the document. */
 import { useState } from "preact/hooks";
-import { count, duration } from "../format.js";
+import { count, duration, epoch } from "../format.js";
 import { Icon } from "../parts/layout.js";
 import { StateBadge, toneOf, troubleOf } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
@@ -184,8 +184,8 @@ function Row({
       <span role="gridcell">
         <StateBadge row={row} />
       </span>
-      <span role="gridcell" class="muted epoch" title={row.epoch}>
-        {row.epoch}
+      <span role="gridcell" class="muted" title={row.epoch}>
+        {epoch(row.epoch).replace(/^\d+(?=\d{3})/, "…")}
       </span>
       {Object.values(SORTS).map((field) => (
         <span key={field} role="gridcell" class={row[field] === 0 ? "number muted" : "number"}>

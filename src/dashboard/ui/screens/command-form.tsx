@@ -1,0 +1,100 @@
+/** Calls an operation of a node, with a form that is made of its input's JSON Schema. The node checks the input, as for any caller. */
+import { useState } from "preact/hooks";
+import type { ServedOperation } from "../../../node/options/contract.js";
+import { ActionButton, Field } from "../parts/action.js";
+import { PayloadView } from "../parts/reading.js";
+
+/** What the form understands. Anything else is entered as JSON. */
+interface Schema {
+  readonly type?: unknown;
+  readonly description?: string;
+  readonly default?: unknown;
+  readonly enum?: readonly unknown[];
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+}
+
+interface Input {
+  readonly name: string;
+  readonly schema: Schema;
+  readonly isRequired: boolean;
+}
+
+export function CommandButton({ path, operations }: { path: string; operations: readonly ServedOperation[] }) {
+  const params = (form: FormData) => {
+    const command = form.get("command") as string;
+    return { path, command, input: inputOf(schemaOf(operations, command), form) };
+  };
+  return (
+    <ActionButton name="node.call" label="Call" target={path} params={params} whyNot={operations.length === 0 ? "it serves no operation" : ""}
+      result={({ result }) => <PayloadView payload={result} />}>
+      <Fields operations={operations} />
+    </ActionButton>
+  );
+}
+
+function Fields({ operations }: { operations: readonly ServedOperation[] }) {
+  const [chosen, choose] = useState(operations[0]?.command ?? "");
+  return (
+    <>
+      <Field label="Operation">
+        <select name="command" onChange={({ currentTarget }) => choose(currentTarget.value)}>
+          {operations.map(({ command }) => <option key={command}>{command}</option>)}
+        </select>
+      </Field>
+      {inputsOf(schemaOf(operations, chosen)).map((input) => (
+        <Field key={`${chosen} ${input.name}`} label={<>{input.name} <span class="muted">{hintOf(input)}</span></>}>
+          <Control {...input} />
+        </Field>
+      ))}
+    </>
+  );
+}
+
+function Control({ name, schema, isRequired }: Input) {
+  const common = { name: `.${name}`, required: isRequired };
+  const choices = schema.type === "boolean" ? [true, false] : schema.enum;
+  if (choices !== undefined) {
+    const options = choices.map((choice, place) => <option key={place} value={JSON.stringify(choice)}>{String(choice)}</option>);
+    return <select {...common}><option value="" />{options}</select>;
+  }
+  if (schema.type === "string") return <input name={common.name} autocomplete="off" />;
+  if (isNumber(schema)) return <input {...common} type="number" step={schema.type === "integer" ? 1 : "any"} />;
+  const fields = Object.keys(schema.properties ?? {}).map((field) => `"${field}": …`);
+  return <textarea {...common} spellcheck={false} placeholder={fields.length > 0 ? `{ ${fields.join(", ")} }` : "JSON"} />;
+}
+
+function hintOf({ schema, isRequired }: Input): string {
+  const need = schema.default === undefined ? !isRequired && "optional" : `default: ${JSON.stringify(schema.default)}`;
+  return [schema.description, need].filter(Boolean).join(" · ");
+}
+
+function schemaOf(operations: readonly ServedOperation[], chosen: string): Schema {
+  return operations.find(({ command }) => command === chosen)?.input ?? {};
+}
+
+/** One for each property of an object; for anything else, one for the whole. */
+function inputsOf(whole: Schema): readonly Input[] {
+  const { properties, required = [] } = whole;
+  if (properties === undefined) return [{ name: "Input", schema: whole, isRequired: false }];
+  return Object.entries(properties).map(([name, schema]) => ({ name, schema, isRequired: required.includes(name) }));
+}
+
+function inputOf(schema: Schema, form: FormData): unknown {
+  const values = inputsOf(schema).map((input) => [input.name, valueOf(input, form.get(`.${input.name}`) as string)]);
+  return schema.properties === undefined ? values[0]?.[1] : Object.fromEntries(values);
+}
+
+function valueOf({ name, schema, isRequired }: Input, text: string): unknown {
+  if (text === "" && !isRequired) return undefined;
+  if (schema.type === "string" && schema.enum === undefined) return text;
+  try {
+    return isNumber(schema) ? Number(text) : JSON.parse(text);
+  } catch (cause) {
+    throw new Error(`${name} must be JSON, such as {"a": 1} or "text", got ${text}`, { cause });
+  }
+}
+
+function isNumber({ type }: Schema): boolean {
+  return type === "number" || type === "integer";
+}

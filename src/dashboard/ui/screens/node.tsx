@@ -1,0 +1,96 @@
+/** One node: what its parent knows of it, what it says itself, and what can be done to it. */
+import "./node.css";
+import type { NodeAction, NodeDetail } from "../../../node/operating/node-operations.js";
+import type { TreeRow } from "../../../node/view/tree-view.js";
+import type { Read } from "../../../observe/model.js";
+import { useReading } from "../api.js";
+import { duration, epoch } from "../format.js";
+import { ActionButton, Field } from "../parts/action.js";
+import { Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
+import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
+import { Loaded } from "../parts/reading.js";
+import { href, type Route } from "../router.js";
+import { CommandButton } from "./command-form.js";
+import { Calls, Children, Events } from "./node-lists.js";
+import { Statechart } from "./statechart.js";
+
+const MEANINGS: Readonly<Record<NodeAction, string>> = {
+  hold: "New commands wait until the node is released, or until their deadlines. What runs goes on.",
+  release: "The commands that wait begin.",
+  recover: "The node calls its missing children again.",
+  drain: "The node finishes what it has accepted, and refuses new calls until it is restarted.",
+  restart: "Its supervisor ends the node in order, with all that it has started, and starts it again.",
+};
+
+export function NodeScreen({ id: path }: Route) {
+  const live = useReading("node", { path });
+  const { row, detail = null } = live.value ?? {};
+  return (
+    <>
+      <Heading title={path || "Node"} note={<>{row && <StateBadge row={row} />}<Ancestors path={path} screen="node" /></>}>
+        {row && <Actions path={path} detail={detail} />}
+      </Heading>
+      <Loaded live={live}>{(node) => <Body {...node} />}</Loaded>
+    </>
+  );
+}
+
+function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) {
+  const actions: readonly NodeAction[] = detail ? [detail.hold ? "release" : "hold", "recover", "drain", "restart"] : ["restart"];
+  return (
+    <>
+      {detail && <CommandButton path={path} operations={detail.operations} />}
+      {actions.map((action) => (
+        <ActionButton key={action} name={`node.${action}`} label={titled(action)} target={path} whyNot={detail?.whyNot[action]}
+          params={(form) => ({ path, reason: form.get("reason") as string })}>
+          <p>{MEANINGS[action]}</p>
+          <Field label="Reason, for the record"><input name="reason" autocomplete="off" maxLength={200} /></Field>
+        </ActionButton>
+      ))}
+    </>
+  );
+}
+
+function Body({ row, detail, unseen, explanation }: Read<"node">) {
+  return (
+    <>
+      {unseen ? <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice> : null}
+      <Load row={row} />
+      <div class="columns">
+        <Statechart row={row} />
+        <Card title="Explanation" tools={<a href={href("incidents", "", { path: row.path })}>Its incidents</a>}>
+          <div class="explanation padded scrolls" tabIndex={0}>{explanation.map((line, place) => <p key={place}>{line}</p>)}</div>
+          <About row={row} detail={detail} />
+        </Card>
+      </div>
+      {detail && (
+        <div class="columns">
+          {detail.totals.children > 0 && <Children detail={detail} />}
+          <Calls detail={detail} />
+        </div>
+      )}
+      {detail && <Events detail={detail} />}
+    </>
+  );
+}
+
+function Load({ row }: { row: TreeRow }) {
+  return (
+    <Stats of={[["Nodes available", `${row.available} of ${row.nodes}`], ["Restarts", row.restarts], ["Running", row.running],
+      ["Queued", row.queued, "warning"], ["Handled", row.handled], ["Lag", row.lagMs && duration(row.lagMs), "warning"]]} />
+  );
+}
+
+function About({ row, detail }: Pick<Read<"node">, "row" | "detail">) {
+  return (
+    <Facts of={{
+      "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
+      Epoch: epoch(row.epoch),
+      Version: row.version,
+      Serves: row.serves.join(", "),
+      Concurrency: detail?.concurrency,
+      Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
+      "Last failure": detail?.failure,
+    }} />
+  );
+}
