@@ -12,7 +12,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { explainedAt, printedLink } from "../dashboard/link.js";
 import { type CliRun, processesOf, runCli, startCli } from "./run-cli.js";
 
 interface Summary {
@@ -118,6 +119,15 @@ describe("fractal-tree demo", () => {
     );
     expect(stdout).toMatch(/result +ok\n$/);
     expect(stderr).toMatch(/100 % tree: 304 of 304 files/);
+    expect(stderr).toMatch(/^dashboard: http:\/\/127\.0\.0\.1:\d+\/#\/\?token=/m);
+  });
+
+  it("stays with its dashboard until it is interrupted", async () => {
+    const { child, ended } = startCli(["demo", "--dir", folder, "--stay"]);
+    onTestFinished(() => void child.kill("SIGKILL"));
+    expect(await explainedAt(await printedLink(child.stderr, "Ctrl-C: "), "demo")).toContain("demo is ");
+    child.kill("SIGINT");
+    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/result +ok\n$/) });
   });
 
   it("is content with an empty folder", async () => {

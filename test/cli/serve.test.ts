@@ -11,6 +11,7 @@ import { readConfig } from "../../src/cli/serve/config.js";
 import { createClient, createNode } from "../../src/index.js";
 import { stores, tasks } from "../../src/services.js";
 import { serveSteps, workflows } from "../../src/workflows.js";
+import { explainedAt } from "../dashboard/link.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { startServe } from "./run-serve.js";
 
@@ -27,6 +28,7 @@ test("a standby takes over from a leader that stands still, which stands by agai
   await using server = await startNatsServer({ jetstream: true });
   const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
   const first = await startServe(env);
+  const { url = "" } = await first.logged("serve.dashboard");
   await first.logged("serve.leading");
   await using transport = await openTransport({ servers: server.url, tree: "shop" }, "");
   await using client = createClient({ root: "shop", name: "test", transport });
@@ -44,6 +46,8 @@ test("a standby takes over from a leader that stands still, which stands by agai
   await first.logged("serve.leading");
   expect((await stores(client).get("stock"))?.value).toBe(7);
   await expect.poll(() => first.get("/metrics")).toContain('fractal_tree_host_up{node="shop"} 1');
+  expect(await explainedAt(url, "shop")).toContain("shop is SYNCHRONIZED");
+  expect(await first.get("/dashboard?read=incidents")).toMatch(/^401 /);
   await client.stop();
   await server.kill();
   await expect.poll(() => first.get("/readyz")).toMatch(/^503 /);
@@ -67,6 +71,7 @@ test("from a file, on Raft: it drives workflows, and a variable overrides the bo
 });
 
 test.for([
+  ["dashboard: { token: short }", "token must be 16 or more"],
   ["servces: {}", "servces must be one of the options root,"],
   ["log: { engine: etcd }", "log.engine must be one of jetstream, raft, memory"],
   ["services: { tasks: { maxWorkers: 0 } }", "tasks.maxWorkers must be an integer >= 1, got 0"],

@@ -15,6 +15,7 @@ import { memoryLog } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
+import { explainedAt, printedLink } from "../dashboard/link.js";
 import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
 import { installed, onPath } from "../support/debian-package.js";
 import { eventually } from "../support/eventually.js";
@@ -65,6 +66,14 @@ test("call", async () => {
   expect(await json("call shop.a.x other", 1)).toMatchObject({
     error: { code: "UNKNOWN_COMMAND", status: "notStarted" },
   });
+});
+
+test("dashboard prints its link, and serves until it is interrupted", async () => {
+  const { child, ended } = startCli(["dashboard", ...PATIENT], { env });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  expect(await explainedAt(await printedLink(child.stdout, "is at "), "shop.a")).toContain("shop.a is SYNCHRONIZED");
+  child.kill("SIGINT");
+  expect((await ended).code).toBe(130);
 });
 
 test("watch prints changes until it is interrupted", async () => {

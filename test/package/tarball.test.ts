@@ -29,7 +29,18 @@ const imported = [connectNats, natsTransport, SimulatedClock].map((each) => type
 console.log(JSON.stringify({ doubled, imported, machine: coordinationMachine.id, version: manifest.version }));
 `;
 
+const DASHBOARD = `
+import { createNode, memoryTransport } from "fractal-tree";
+import { dashboard } from "fractal-tree/dashboard";
+
+const { url, close } = await dashboard(createNode({ path: "root", transport: memoryTransport() })).listen();
+const page = await (await fetch(url)).text();
+for (const file of page.match(/[?]file=[^"]+/g)) console.log((await fetch(new URL(file, url))).status);
+await close();
+`;
+
 const TYPED = `
+export { dashboard } from "fractal-tree/dashboard";
 import { type CommandOutcome, createNode, type HandlerContext, memoryTransport, type Node } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { type CoordinationState, coordinationMachine } from "fractal-tree/machines";
@@ -132,7 +143,7 @@ describe("the tarball", () => {
   it("holds what was built and what there is to read, no more", () => {
     const folders = /^(?:dist|src|machines|examples|test\/scenarios|benchmarks\/charts)\//;
     const texts =
-      /^(?:docs\/.*\.(?:md|svg|schema\.json)|benchmarks\/RESULTS\.md|(?:README|CHANGELOG|CONTRIBUTING)\.md|LICENSE|package\.json)$/;
+      /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|benchmarks\/RESULTS\.md|(?:README|CHANGELOG|CONTRIBUTING)\.md|LICENSE|package\.json)$/;
     const strangers = packed.filter((path) => !folders.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
     expect(packed).toEqual(expect.arrayContaining(["LICENSE", "README.md", "CHANGELOG.md", "dist/src/index.d.ts"]));
@@ -194,6 +205,12 @@ describe("the tarball", () => {
       machine: "coordination",
       version: expect.stringMatching(/^\d+\.\d+\.\d+/),
     });
+  });
+
+  it("brings the dashboard's page, and none of the tools that built it", async () => {
+    expect((await inProject(process.execPath, "--input-type=module", "-e", DASHBOARD)).stdout).toBe("200\n200\n200\n");
+    expect(["preact", "esbuild"].filter((name) => existsSync(join(project, "node_modules", name)))).toEqual([]);
+    expect(packed).toContain("dist/dashboard/LICENSES.txt");
   });
 
   it("has types that hold without skipLibCheck", async () => {

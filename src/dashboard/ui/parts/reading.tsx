@@ -5,6 +5,7 @@ import type { Payload } from "../../../observe/payloads.js";
 import { type Live, useReading } from "../api.js";
 import { count, time } from "../format.js";
 import { whyStale } from "../stream.js";
+import { tree } from "../tree.js";
 import { dialog, Dialog, DialogButtons } from "./controls.js";
 import { Json, Notice } from "./layout.js";
 
@@ -38,11 +39,13 @@ export function Loaded<Value>({
 }
 
 export function Explanation({ kind, id }: ReadingParams<"explain">) {
-  const live = useReading("explain", { kind, id }, 2_000);
+  // To explain a node takes a look at many others: a millisecond of pause for each keeps that near 1 % of a core.
+  const nodes = kind === "node" ? tree.peek().entries.size : 0;
+  const live = useReading("explain", { kind, id }, 1_000 * (1 + Math.floor(nodes / 1_000)));
   return (
     <Loaded live={live}>
       {({ lines }) => (
-        <div>
+        <div class="lines">
           {lines.map((line, place) => (
             <p key={place}>{line}</p>
           ))}

@@ -23,10 +23,10 @@ interface Input {
 export function CommandButton({ path, operations }: { path: string; operations: readonly ServedOperation[] }) {
   const params = (form: FormData) => {
     const command = form.get("command") as string;
-    return { path, command, input: inputOf(schemaOf(operations, command), form) };
+    return { path, name: command, input: inputOf(schemaOf(operations, command), form) };
   };
   return (
-    <ActionButton name="node.call" label="Call" target={path} params={params} whyNot={operations.length === 0 ? "it serves no operation" : ""}
+    <ActionButton name="node.command" label="Call" target={path} params={params} whyNot={operations.length === 0 ? "it serves no operation" : ""}
       result={({ result }) => <PayloadView payload={result} />}>
       <Fields operations={operations} />
     </ActionButton>

@@ -2,14 +2,14 @@
 import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../node/operating/node-operations.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
-import type { Read } from "../../../observe/model.js";
 import { useReading } from "../api.js";
 import { duration, epoch } from "../format.js";
 import { ActionButton, Field } from "../parts/action.js";
 import { Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
-import { Loaded } from "../parts/reading.js";
+import { Explanation, Loaded } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
+import { tree } from "../tree.js";
 import { CommandButton } from "./command-form.js";
 import { Calls, Children, Events } from "./node-lists.js";
 import { Statechart } from "./statechart.js";
@@ -24,13 +24,22 @@ const MEANINGS: Readonly<Record<NodeAction, string>> = {
 
 export function NodeScreen({ id: path }: Route) {
   const live = useReading("node", { path });
-  const { row, detail = null } = live.value ?? {};
+  const row = tree.value.entries.get(path)?.row;
+  const detail = live.value?.detail ?? null;
   return (
     <>
       <Heading title={path || "Node"} note={<>{row && <StateBadge row={row} />}<Ancestors path={path} screen="node" /></>}>
         {row && <Actions path={path} detail={detail} />}
       </Heading>
-      <Loaded live={live}>{(node) => <Body {...node} />}</Loaded>
+      {row && <Load row={row} />}
+      <div class="columns">
+        {row && <Statechart row={row} />}
+        <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
+          <div class="explanation padded scrolls" tabIndex={0}><Explanation kind="node" id={path} /></div>
+          {row && <About row={row} detail={detail} />}
+        </Card>
+      </div>
+      <Loaded live={live}>{({ unseen }) => detail ? <Inside detail={detail} /> : <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice>}</Loaded>
     </>
   );
 }
@@ -51,25 +60,15 @@ function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) 
   );
 }
 
-function Body({ row, detail, unseen, explanation }: Read<"node">) {
+/** What only the node itself can tell. */
+function Inside({ detail }: { detail: NodeDetail }) {
   return (
     <>
-      {unseen ? <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice> : null}
-      <Load row={row} />
       <div class="columns">
-        <Statechart row={row} />
-        <Card title="Explanation" tools={<a href={href("incidents", "", { path: row.path })}>Its incidents</a>}>
-          <div class="explanation padded scrolls" tabIndex={0}>{explanation.map((line, place) => <p key={place}>{line}</p>)}</div>
-          <About row={row} detail={detail} />
-        </Card>
+        {detail.totals.children > 0 && <Children detail={detail} />}
+        <Calls detail={detail} />
       </div>
-      {detail && (
-        <div class="columns">
-          {detail.totals.children > 0 && <Children detail={detail} />}
-          <Calls detail={detail} />
-        </div>
-      )}
-      {detail && <Events detail={detail} />}
+      <Events detail={detail} />
     </>
   );
 }
@@ -81,7 +80,7 @@ function Load({ row }: { row: TreeRow }) {
   );
 }
 
-function About({ row, detail }: Pick<Read<"node">, "row" | "detail">) {
+function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
   return (
     <Facts of={{
       "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
