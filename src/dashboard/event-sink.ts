@@ -2,9 +2,15 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { pipeline, type Writable } from "node:stream";
-import { constants, createGzip } from "node:zlib";
-import { choosesGzip } from "./http.js";
+import { constants, createBrotliCompress, createGzip } from "node:zlib";
+import { chooseEncoding } from "./http.js";
 import { PULSE_MS } from "./wire.js";
+
+/** Each event is flushed. Brotli makes rows a third as large as gzip does, but browsers take it only over TLS and from localhost. */
+const PACKERS = {
+  br: () => createBrotliCompress({ flush: constants.BROTLI_OPERATION_FLUSH, params: { [constants.BROTLI_PARAM_QUALITY]: 4 } }),
+  gzip: () => createGzip({ flush: constants.Z_SYNC_FLUSH, level: 1 }),
+};
 
 export class EventSink {
   /** Aborts when the browser has gone, or the response was ended. */
@@ -12,7 +18,7 @@ export class EventSink {
   readonly #out: Writable;
 
   constructor(response: ServerResponse) {
-    this.#out = choosesGzip(response) ? packedInto(response) : response;
+    this.#out = packedInto(response);
     this.closed = closeOf(response);
     // The last two keep compressing middleware and nginx from holding events back.
     response.writeHead(200, {
@@ -44,9 +50,11 @@ export class EventSink {
 }
 
 function packedInto(response: ServerResponse): Writable {
-  const gzip = createGzip({ flush: constants.Z_SYNC_FLUSH, level: 1 });
-  pipeline(gzip, response, () => {});
-  return gzip;
+  const encoding = chooseEncoding(response, ["br", "gzip"]);
+  if (encoding === undefined) return response;
+  const packer = PACKERS[encoding]();
+  pipeline(packer, response, () => {});
+  return packer;
 }
 
 function closeOf(response: ServerResponse): AbortSignal {

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { Refusal } from "./guard.js";
-import { choosesGzip } from "./http.js";
+import { chooseEncoding } from "./http.js";
 
 const TYPES = new Map([
   ["app.js", "text/javascript; charset=utf-8"],
@@ -30,7 +30,7 @@ export async function sendPage(response: ServerResponse): Promise<void> {
 
 export async function sendFile(name: string, response: ServerResponse): Promise<void> {
   const { type, plain, packed, href } = await fileOf(name);
-  const body = choosesGzip(response) ? packed : plain;
+  const body = chooseEncoding(response, ["gzip"]) ? packed : plain;
   // During a deploy the page may come from another version than its files.
   if (response.req.url?.endsWith(href)) response.setHeader("cache-control", "private, max-age=31536000, immutable");
   response.writeHead(200, { "content-type": type }).end(body);

@@ -31,12 +31,13 @@ export function queryOf({ url = "" }: IncomingMessage): Readonly<Record<string, 
   return Object.fromEntries(new URLSearchParams(/\?.*/.exec(url)?.[0]));
 }
 
-/** Whether the browser takes gzip; if it does, the response is marked as such. */
-export function choosesGzip(response: ServerResponse): boolean {
-  const takesGzip = /\bgzip\b/.test(String(response.req.headers["accept-encoding"]));
+/** The first of the offered encodings that the browser takes; the response is marked with it. */
+export function chooseEncoding<Name extends string>(response: ServerResponse, offered: readonly Name[]): Name | undefined {
+  const taken = String(response.req.headers["accept-encoding"]).split(/\s*,\s*/);
+  const chosen = offered.find((name) => taken.includes(name));
   response.setHeader("vary", "accept-encoding");
-  if (takesGzip) response.setHeader("content-encoding", "gzip");
-  return takesGzip;
+  if (chosen !== undefined) response.setHeader("content-encoding", chosen);
+  return chosen;
 }
 
 /** No form of another site can send this type. @throws Refusal */
