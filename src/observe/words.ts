@@ -28,6 +28,11 @@ export function signature(who: string, reason: string | undefined): string {
   return reason === undefined ? `by ${who}` : `${reason} (by ${who})`;
 }
 
+export function toneOfNode({ state, link, draining, held, unseen }: TreeRow): "good" | "warning" | "bad" {
+  if (state === "FAILED" || link === "dead") return "bad";
+  return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "good" : "warning";
+}
+
 const TONES = {
   active: ["running", "full"],
   good: ["completed", "complete", "converged", "arrived", "ready"],

@@ -1,7 +1,7 @@
 /** The first page of `top`: a followed subtree. */
 import type { TreeChange, TreeRow, TreeView } from "../../index.js";
+import { toneOfNode } from "../../observe/words.js";
 import type { Item, Page } from "./page.js";
-import type { Tone } from "./screen.js";
 import { indented, TREE_HEAD, treeCells } from "./text.js";
 
 /** Where keys lead from a node. */
@@ -34,15 +34,11 @@ export class TreePage implements Page {
   item(path: string, { isFiltered }: { readonly isFiltered: boolean }): Item {
     const row = this.#view.rows.get(path);
     if (row === undefined) return { cells: [path] };
+    const tone = toneOfNode(row);
     return {
       cells: treeCells(row, isFiltered ? path : indented(path, this.title)),
-      tone: toneOf(row),
+      tone: tone === "good" ? "plain" : tone,
       ...this.#ways(path),
     };
   }
-}
-
-function toneOf({ state, link, draining, held, unseen }: TreeRow): Tone {
-  if (state === "FAILED" || link === "dead") return "bad";
-  return state === "SYNCHRONIZED" && link === "alive" && !draining && !held && unseen === "" ? "plain" : "warning";
 }

@@ -1,20 +1,16 @@
 /** How a node is, in a colour and in words; and where it is. */
 import { Fragment } from "preact";
 import type { TreeRow } from "../../../node/view/tree-view.js";
+import { toneOfNode } from "../../../observe/words.js";
 import { href } from "../router.js";
 import { Badge } from "./layout.js";
 
 const REASONS = { children: "children are missing", uplink: "its parent is missing" };
 
-export function toneOf({ state, link, draining, unseen }: TreeRow): "good" | "warning" | "bad" {
-  if (state === "FAILED" || link === "dead") return "bad";
-  return state === "SYNCHRONIZED" && link === "alive" && !draining && unseen === "" ? "good" : "warning";
-}
-
 /** What its state alone does not say. */
-export function troubleOf({ link, draining, reasons, problem, unseen }: TreeRow): string {
+export function troubleOf({ link, draining, held, reasons, problem, unseen }: TreeRow): string {
   const words = reasons.map((reason) => REASONS[reason]);
-  return [problem || (link !== "alive" && link), draining && "draining", ...words, unseen].filter(Boolean).join(" · ");
+  return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen].filter(Boolean).join(" · ");
 }
 
 export function titled(word: string): string {
@@ -22,7 +18,7 @@ export function titled(word: string): string {
 }
 
 export function StateBadge({ row }: { row: TreeRow }) {
-  return <Badge tone={toneOf(row)}>{titled(row.state)}</Badge>;
+  return <Badge tone={toneOfNode(row)}>{titled(row.state)}</Badge>;
 }
 
 /** Links to a node's ancestors, on the given screen. */

@@ -1,8 +1,9 @@
 /** The machine that a node runs, its states on a ring. The active state is lit, and so are the ways out of it. */
 import { type Arrow, arrowsOf, type Statechart as Chart } from "../../../../machines/statechart.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
+import { toneOfNode } from "../../../observe/words.js";
 import { Card } from "../parts/layout.js";
-import { titled, toneOf } from "../parts/node-state.js";
+import { titled } from "../parts/node-state.js";
 import { session } from "../stream.js";
 
 /** Half the width and half the height of a state, and of the ring. */
@@ -16,7 +17,7 @@ export function Statechart({ row }: { row: TreeRow }) {
   const start = centreOf(chart, chart.initial);
   return (
     <Card title="Statechart">
-      <svg class={`statechart ${toneOf(row)}`} viewBox="-280 -124 560 228" role="img" aria-label={`The active state is ${row.state}`}>
+      <svg class={`statechart ${toneOfNode(row)}`} viewBox="-280 -124 560 228" role="img" aria-label={`The active state is ${row.state}`}>
         <path class="start" d={`M${start.x - BOX.x} ${start.y}h-16a3 3 0 1 0 0 .1`} />
         {arrows.map((arrow) => (
           <path key={arrow.from + arrow.to} class={arrow.from === row.state ? "lit" : ""} {...lineOf(chart, arrow)}>

@@ -1,8 +1,9 @@
 /** A list of any number of nodes. Only the rows in sight exist in the document. */
 import { useState } from "preact/hooks";
+import { toneOfNode } from "../../../observe/words.js";
 import { count, duration, epoch } from "../format.js";
 import { Icon } from "../parts/layout.js";
-import { StateBadge, toneOf, troubleOf } from "../parts/node-state.js";
+import { StateBadge, troubleOf } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
 import { href, route, setQuery } from "../router.js";
 import type { Entry } from "../tree.js";
@@ -192,7 +193,7 @@ function Row({
           {row[field] === 0 ? "–" : (field === "lagMs" ? duration : count)(row[field])}
         </span>
       ))}
-      <span role="gridcell" class={`note ${trouble ? toneOf(row) : "plain"}`} title={note}>
+      <span role="gridcell" class={`note ${trouble ? toneOfNode(row) : "plain"}`} title={note}>
         {note}
       </span>
     </div>

@@ -1,6 +1,6 @@
 /** The shape of a tree at a glance. Nodes for which there is no room share a square, which has the colour of the worst of them. */
+import { toneOfNode } from "../../../observe/words.js";
 import { count } from "../format.js";
-import { toneOf } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
 import { href } from "../router.js";
 import { type Entry, tree } from "../tree.js";
@@ -71,7 +71,7 @@ function Dot(mark: Mark) {
   const link = isMany ? href("tree", entries.length > 1 ? parentPath : row.path) : href("node", row.path);
   return (
     <g
-      class={isMany ? worstOf(entries) : toneOf(row)}
+      class={isMany ? worstOf(entries) : toneOfNode(row)}
       transform={`translate(${xOf(mark)} ${yOf(mark)})`}
       onClick={() => location.assign(link)}
     >
@@ -94,7 +94,7 @@ function Dot(mark: Mark) {
 function worstOf(entries: readonly Entry[]): string {
   let worst = "good";
   for (const { row, children } of entries) {
-    const [own, below] = [toneOf(row), worstOf(children)];
+    const [own, below] = [toneOfNode(row), worstOf(children)];
     if (own === "bad" || below === "bad") return "bad";
     if (own === "warning" || below === "warning") worst = "warning";
   }

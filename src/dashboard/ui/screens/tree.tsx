@@ -1,17 +1,18 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
 import type { TreeRow } from "../../../node/view/tree-view.js";
+import { toneOfNode } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
-import { Ancestors, toneOf, troubleOf } from "../parts/node-state.js";
+import { Ancestors, troubleOf } from "../parts/node-state.js";
 import type { Route } from "../router.js";
 import { type Entry, flatten, tree } from "../tree.js";
 import { SORTS, TreeGrid } from "./tree-grid.js";
 import { TreeMap } from "./tree-map.js";
 
 const SHOWN = new Map<string, (row: TreeRow) => boolean>([
-  ["troubled", (row) => toneOf(row) !== "good"],
+  ["troubled", (row) => toneOfNode(row) !== "good"],
   ["busy", (row) => row.running + row.queued > 0],
   ["restarted", (row) => row.restarts > 0],
 ]);
@@ -56,7 +57,7 @@ export function TreeScreen({ id, query }: Route) {
 function Sums({ entries }: { entries: readonly Entry[] }) {
   const sums = { good: 0, warning: 0, bad: 0, restarts: 0, running: 0, queued: 0 };
   for (const { row } of entries) {
-    sums[toneOf(row)] += 1;
+    sums[toneOfNode(row)] += 1;
     sums.restarts += row.restarts;
     sums.running += row.running;
     sums.queued += row.queued;
