@@ -24,7 +24,10 @@ export const dashboard: Bench = {
   baseline: null,
   goals: Object.fromEntries(
     VARIANTS.flatMap((variant) =>
-      Object.entries(LIMITS).map(([name, limit]): [string, Goal] => [`${variant}, ${name}`, { of: "value", is: "<=", limit }]),
+      Object.entries(LIMITS).map(([name, limit]): [string, Goal] => [
+        `${variant}, ${name}`,
+        { of: "value", is: "<=", limit },
+      ]),
     ),
   ),
   chart: [FIRST],
@@ -62,7 +65,11 @@ async function measureTree(browser: Browser, input: ViewInput): Promise<readonly
   await page.goto(url);
   await sleep(2 * WINDOW_MS);
   const cpu = { "CPU without a dashboard": idle, [LOOKING]: looking - idle, [LEFT]: left - idle };
-  return [...first, ...(await frames(page)), ...Object.entries(cpu).map(([name, value]) => ({ case: name, unit: "% of a core", value }))];
+  return [
+    ...first,
+    ...(await frames(page)),
+    ...Object.entries(cpu).map(([name, value]) => ({ case: name, unit: "% of a core", value })),
+  ];
 }
 
 async function cpuOf(tree: Program): Promise<number> {
@@ -105,10 +112,17 @@ async function frames(page: Page): Promise<readonly Reading[]> {
     while (seen.times.length <= 360) seen.times.push(await new Promise(requestAnimationFrame));
     return seen;
   })()`);
-  const gaps = times.slice(1).map((atMs, place) => atMs - (times[place] as number)).toSorted((left, right) => left - right);
+  const gaps = times
+    .slice(1)
+    .map((atMs, place) => atMs - (times[place] as number))
+    .toSorted((left, right) => left - right);
   return [
     { case: FRAME, unit: "ms", value: gaps[Math.floor(gaps.length * 0.95)] as number },
     { case: "frame, longest", unit: "ms", value: Math.max(...gaps) },
-    { case: "changes that reached the page", unit: "/s", value: (changes * 1_000) / gaps.reduce((sum, ms) => sum + ms) },
+    {
+      case: "changes that reached the page",
+      unit: "/s",
+      value: (changes * 1_000) / gaps.reduce((sum, ms) => sum + ms),
+    },
   ];
 }

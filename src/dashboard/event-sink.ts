@@ -8,7 +8,8 @@ import { PULSE_MS } from "./wire.js";
 
 /** Each event is flushed. Brotli makes rows a third as large as gzip does, but browsers take it only over TLS and from localhost. */
 const PACKERS = {
-  br: () => createBrotliCompress({ flush: constants.BROTLI_OPERATION_FLUSH, params: { [constants.BROTLI_PARAM_QUALITY]: 4 } }),
+  br: () =>
+    createBrotliCompress({ flush: constants.BROTLI_OPERATION_FLUSH, params: { [constants.BROTLI_PARAM_QUALITY]: 4 } }),
   gzip: () => createGzip({ flush: constants.Z_SYNC_FLUSH, level: 1 }),
 };
 

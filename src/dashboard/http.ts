@@ -32,7 +32,10 @@ export function queryOf({ url = "" }: IncomingMessage): Readonly<Record<string, 
 }
 
 /** The first of the offered encodings that the browser takes; the response is marked with it. */
-export function chooseEncoding<Name extends string>(response: ServerResponse, offered: readonly Name[]): Name | undefined {
+export function chooseEncoding<Name extends string>(
+  response: ServerResponse,
+  offered: readonly Name[],
+): Name | undefined {
   const taken = String(response.req.headers["accept-encoding"]).split(/\s*,\s*/);
   const chosen = offered.find((name) => taken.includes(name));
   response.setHeader("vary", "accept-encoding");

@@ -4,9 +4,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import type { Client } from "../node/client.js";
+import type { Node } from "../node/node.js";
 import type { TreeRow, TreeView } from "../node/view/tree-view.js";
 import type { Source } from "../observe/source.js";
-import type { RowPatch, RowsEvent } from "./wire.js";
+import type { RowPatch, StreamEvent } from "./wire.js";
 
 /** Between two events to one browser. */
 const PAUSE_MS = 250;
@@ -20,11 +22,13 @@ export class TreeFeed {
   }
 
   /** Ends by throwing: when the signal aborts, the tree cannot be read, or the endpoint has ended. */
-  async *events(signal: AbortSignal): AsyncGenerator<RowsEvent> {
+  async *events(signal: AbortSignal): AsyncGenerator<StreamEvent> {
     using shared = this.#join();
     const { rows } = await shared.view;
     const told = new Map<string, TreeRow>();
+    let why = "";
     for (let version = -1; !shared.closing.signal.aborted; await sleep(PAUSE_MS, null, { signal })) {
+      if (why !== outageOf(this.#source)) yield { kind: "outage", why: (why = outageOf(this.#source)) };
       if (version === shared.version) continue;
       const isFirst = version === -1;
       version = shared.version;
@@ -61,6 +65,13 @@ class SharedView implements Disposable {
   async #count(): Promise<void> {
     for await (const _ of await this.view) this.version += 1;
   }
+}
+
+/** A view notices an outage only when a question has timed out, and that of the root itself never. */
+function outageOf({ endpoint, root }: Source): string {
+  const { connected, status } = endpoint as Partial<Pick<Client, "connected"> & Pick<Node, "status">>;
+  if (status?.connected === false) return `${endpoint.path} has lost its connection to NATS`;
+  return connected === false ? `the root ${root} cannot be reached: it is down, or NATS is` : "";
 }
 
 function takeChanged(told: Map<string, TreeRow>, rows: TreeView["rows"]): readonly RowPatch[] {

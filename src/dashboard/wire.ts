@@ -32,4 +32,6 @@ export interface RowsEvent {
 export type StreamEvent =
   | { readonly kind: "session"; readonly session: Session }
   | RowsEvent
+  /** Why the endpoint hears nothing of the tree; empty when it does. */
+  | { readonly kind: "outage"; readonly why: string }
   | { readonly kind: "problem"; readonly message: string };

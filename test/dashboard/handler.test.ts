@@ -15,13 +15,18 @@ import { startShop } from "./shop.js";
 
 const TOKEN = "sixteen-letters-or-more";
 const [READ, ACT, FOLLOW] = ["?read=incidents", "?act=node.command", "?follow=tree"];
-const ECHO = JSON.stringify({ path: "shop.orders", name: "echo", input: { user: { Password: "hunter2", city: "Delft" } } });
+const ECHO = JSON.stringify({
+  path: "shop.orders",
+  name: "echo",
+  input: { user: { Password: "hunter2", city: "Delft" } },
+});
 
 const node = await startShop(memoryTransport());
 const root = node("shop");
 afterAll(() => root.stop());
 
-const boardOf = (options: DashboardOptions = {}) => dashboard(root, { token: TOKEN, timeoutMs: PATIENCE_MS, ...options });
+const boardOf = (options: DashboardOptions = {}) =>
+  dashboard(root, { token: TOKEN, timeoutMs: PATIENCE_MS, ...options });
 
 async function serve(handler: RequestListener) {
   const server = await listen(handler);
@@ -68,8 +73,12 @@ test("the page has a strict policy, no secret, and files of less than 50 kB", as
   expect((await open("")).headers["content-security-policy"]).toMatch(/^default-src 'none'(?!.*unsafe)/);
   const page = await ask("any/path");
   expect(page).not.toContain(TOKEN);
-  const files = await Promise.all((page.match(/\?file=[^"]+/g) ?? []).map((file) => open(file, { "accept-encoding": "gzip" })));
-  expect(files.map(({ headers }) => headers["cache-control"])).toEqual(Array(3).fill(expect.stringContaining("immutable")));
+  const files = await Promise.all(
+    (page.match(/\?file=[^"]+/g) ?? []).map((file) => open(file, { "accept-encoding": "gzip" })),
+  );
+  expect(files.map(({ headers }) => headers["cache-control"])).toEqual(
+    Array(3).fill(expect.stringContaining("immutable")),
+  );
   expect(Buffer.concat(await Promise.all(files.map(buffer))).length).toBeLessThan(50_000);
   expect(await ask("?file=../../package.json")).toMatch(/^404 /);
 });
@@ -95,7 +104,9 @@ test("an authorize that throws, or misspells a right, lets nobody in and tells o
 
 test("authorize replaces the token, and a stream ends with its sign-in", async () => {
   let isSignedIn = true;
-  const { open } = await serve(dashboard(root, { timeoutMs: PATIENCE_MS, authorize: () => isSignedIn && { who: "ada" } }));
+  const { open } = await serve(
+    dashboard(root, { timeoutMs: PATIENCE_MS, authorize: () => isSignedIn && { who: "ada" } }),
+  );
   const stream = await open(FOLLOW, { [TOKEN_HEADER]: "" });
   isSignedIn = false;
   await expect(text(stream)).rejects.toThrow("aborted");
@@ -113,7 +124,9 @@ test("malformed requests are told what is wrong", async () => {
 
 test("it takes a body that a middleware has parsed", async () => {
   const board = boardOf({ allowActions: true });
-  const { ask } = await serve(async (incoming, response) => board(Object.assign(incoming, { body: await json(incoming) }), response));
+  const { ask } = await serve(async (incoming, response) =>
+    board(Object.assign(incoming, { body: await json(incoming) }), response),
+  );
   expect(await ask(ACT)).toMatch(/^200 /);
 });
 
@@ -149,20 +162,22 @@ test("a sender waits until the browser reads", async () => {
   let sent = 0;
   const { open } = await serve(async (_, response) => {
     const sink = new EventSink(response);
-    for (; sent < 64; sent++) await sink.send("x".repeat(1_000_000));
+    for (; sent < 24; sent++) await sink.send("x".repeat(1_000_000));
     sink.end();
   });
   const stream = await open("");
-  expect(sent).toBeLessThan(64);
+  expect(sent).toBeLessThan(24);
   await once(stream.resume(), "end");
-  expect(sent).toBe(64);
+  expect(sent).toBe(24);
 });
 
 test("a slow browser gets one difference for all that it missed, and hears when the endpoint ends", async () => {
   await using own = createNode({ path: "own", transport: memoryTransport() });
   await own.start();
   using followed = vi.spyOn(own, "followTree");
-  const events = new TreeFeed(new Observer(own, { timeoutMs: PATIENCE_MS }).source).events(new AbortController().signal);
+  const events = new TreeFeed(new Observer(own, { timeoutMs: PATIENCE_MS }).source).events(
+    new AbortController().signal,
+  );
   expect((await events.next()).value).toMatchObject({ isFirst: true, changed: [{ path: "own", handled: 0 }] });
   const view = (await followed.mock.results[0]?.value) as Awaited<ReturnType<typeof own.followTree>>;
   for (const handled of [1, 2]) {

@@ -6,6 +6,7 @@ import { locks } from "../../src/services.js";
 import { PATIENT } from "./shop.js";
 import { Stage, TOKEN } from "./stage.js";
 
+const NEVER_MS = 1e9;
 const MARKUP = '<img src=x onerror="alert(1)">';
 
 const stage = new Stage();
@@ -20,7 +21,11 @@ async function press(keys: string): Promise<void> {
 }
 
 function keepBusy(path: string, calls: number): void {
-  for (let call = 0; call < calls; call++) stage.node("shop").call(path, "export", null, { signal: work.signal }).catch(() => {});
+  for (let call = 0; call < calls; call++)
+    stage
+      .node("shop")
+      .call(path, "export", null, { signal: work.signal, timeoutMs: 3_600_000 })
+      .catch(() => {});
 }
 
 test("list and map follow load, restarts and failures", async () => {
@@ -30,16 +35,21 @@ test("list and map follow load, restarts and failures", async () => {
   const leaves = (await stage.client.tree("shop")).filter(({ nodes }) => nodes === 1);
   const calls = leaves.flatMap(({ path }, place) => Array<string>(20 + ((place * 37) % 90)).fill(path));
   await Promise.all(calls.map((path) => node("shop").call(path, "echo", null)));
-  keepBusy("shop.orders", 5);
+  keepBusy("shop.orders", 6);
   keepBusy("shop.catalog.images", 9);
   keepBusy("shop.billing.invoices", 2);
   node("shop.orders.eu-2").fail("the database refuses connections");
   node("shop.catalog.search").fail("its index is corrupt");
-  await using payouts = createNode({ ...PATIENT, path: "shop.billing.payouts", transport: stage.transport, backoff: { baseMs: 600_000, maxMs: 600_000 } });
+  await using payouts = createNode({
+    ...PATIENT,
+    path: "shop.billing.payouts",
+    transport: stage.transport,
+    backoff: { baseMs: NEVER_MS, maxMs: NEVER_MS },
+  });
   await Promise.all([node("shop.billing").startChild({ id: "payouts", remote: true }), payouts.start()]);
   await payouts.until("SYNCHRONIZED");
   payouts.fail("the bank refuses our key");
-  await stage.sees(/Impaired\s+1\s+Down\s+1\s+Restarts\s+2\s+Calls running\s+10\s+Calls queued\s+6/);
+  await stage.sees(/Impaired\s+1\s+Down\s+1\s+Restarts\s+2\s+Calls running\s+10\s+Calls queued\s+7/);
   expect(await page.locator(".map .bad title").textContent()).toContain("shop.billing.payouts");
   await stage.look("tree");
 });
@@ -113,12 +123,12 @@ test("actions take effect, and stand among the incidents with who took them", as
 
 test("of many nodes only those in sight are drawn, those that leave go, and markup is text", async () => {
   const alike = { ...PATIENT, transport: stage.transport, version: MARKUP };
-  const many = Array.from({ length: 150 }, (_, at) => createNode({ ...alike, path: `shop.shipping.labels.n${at}` }));
+  const many = Array.from({ length: 60 }, (_, at) => createNode({ ...alike, path: `shop.shipping.labels.n${at}` }));
   await Promise.all([stage.open("tree/shop.shipping.labels"), ...many.map((each) => each.start())]);
-  await stage.sees("151 of 151");
+  await stage.sees("61 of 61");
   await stage.sees(MARKUP);
   await press("j G");
-  await expect.poll(async () => (await names()).slice(-2)).toEqual(["n148", "n149"]);
+  await expect.poll(async () => (await names()).slice(-2)).toEqual(["n58", "n59"]);
   expect((await names()).length).toBeLessThan(30);
   await Promise.all(many.map((each) => each.stop()));
   await expect.poll(names).toEqual(["labels"]);

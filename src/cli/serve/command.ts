@@ -94,7 +94,11 @@ async function run(
   await using transport = closing(await connectNats({ ...nats, onError }));
   await using log = closing(openLog(config.log, transport, onError));
   const root = new Root(config, { path, transport, log, logger, telemetry }, (node) => void dashboard.show(node));
-  await using http = await openPort(config.http, { health: healthHandler(root), metrics: telemetry.handler, dashboard });
+  await using http = await openPort(config.http, {
+    health: healthHandler(root),
+    metrics: telemetry.handler,
+    dashboard,
+  });
   logger.info({ event: "serve.listening", path, url: http.url }, `health and metrics are at ${http.url}`);
   const url = dashboard.link(`${http.url}/dashboard`);
   if (dashboard.isEnabled) logger.info({ event: "serve.dashboard", path, url }, `the dashboard is at ${url}`);

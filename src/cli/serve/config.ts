@@ -93,7 +93,10 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
     pools: Object.fromEntries(listVariable("FRACTAL_TREE_POOLS")?.map((id) => [id, pools?.[id] ?? {}]) ?? []),
     services: { tasks: { ...record("services.tasks", services?.tasks ?? {}), ...boardLimits(USAGE) } },
     postgres: { connectionString: environment("FRACTAL_TREE_POSTGRES_URL") },
-    dashboard: { token: environment("FRACTAL_TREE_DASHBOARD_TOKEN"), origins: listVariable("FRACTAL_TREE_DASHBOARD_ORIGINS") },
+    dashboard: {
+      token: environment("FRACTAL_TREE_DASHBOARD_TOKEN"),
+      origins: listVariable("FRACTAL_TREE_DASHBOARD_ORIGINS"),
+    },
     http: { host: environment("FRACTAL_TREE_HTTP_HOST"), port: integerVariable("FRACTAL_TREE_HTTP_PORT", USAGE, 0) },
   };
 }

@@ -1,5 +1,5 @@
 /** The first page of `top`: a followed subtree. */
-import type { TreeChange, TreeRow, TreeView } from "../../index.js";
+import type { TreeChange, TreeView } from "../../index.js";
 import { toneOfNode } from "../../observe/words.js";
 import type { Item, Page } from "./page.js";
 import { indented, TREE_HEAD, treeCells } from "./text.js";

@@ -9,9 +9,10 @@ const SILENCE_MS = 3 * PULSE_MS;
 
 export const session = signal<Session | null>(null);
 export const failure = signal<Failure | null>(null);
+const outage = signal("");
 
 /** Why the tree on the screen may be out of date; empty while it is live. */
-export const whyStale = computed(() => failure.value?.message ?? tree.value.top?.row.unseen ?? "");
+export const whyStale = computed(() => failure.value?.message || outage.value || tree.value.top?.row.unseen || "");
 
 /** When the tree was last known to be live. */
 export const liveAtMs = signal(0);
@@ -54,8 +55,11 @@ async function* eventsOf({ body }: Response): AsyncGenerator<readonly StreamEven
 
 function take(event: StreamEvent): void {
   if (event.kind === "problem") throw new Error(event.message);
-  if (event.kind === "session") session.value = event.session;
-  else {
+  if (event.kind === "outage") outage.value = event.why;
+  else if (event.kind === "session") {
+    session.value = event.session;
+    outage.value = "";
+  } else {
     takeRows(event);
     failure.value = null;
   }

@@ -47,7 +47,7 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
   };
   return (
     <Dialog title={`${label} ${target}`}>
-      <form class="stack" onSubmit={(event) => void submit(event)}>
+      <form class="stack" onInput={() => done && setState({})} onSubmit={(event) => void submit(event)}>
         {children}
         <p class="muted">Recorded as done by {session.value?.who}.</p>
         {failure && <Notice tone="bad">{failure.message}</Notice>}

@@ -10,7 +10,9 @@ const REASONS = { children: "children are missing", uplink: "its parent is missi
 /** What its state alone does not say. */
 export function troubleOf({ link, draining, held, reasons, problem, unseen }: TreeRow): string {
   const words = reasons.map((reason) => REASONS[reason]);
-  return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen].filter(Boolean).join(" · ");
+  return [problem || (link !== "alive" && link), draining && "draining", held && "held", ...words, unseen]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 export function titled(word: string): string {

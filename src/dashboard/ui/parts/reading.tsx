@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import type { ReadingParams } from "../../../observe/model.js";
 import type { Payload } from "../../../observe/payloads.js";
 import { type Live, useReading } from "../api.js";
-import { count, time } from "../format.js";
+import { count, time, withLocalTimes } from "../format.js";
 import { whyStale } from "../stream.js";
 import { tree } from "../tree.js";
 import { dialog, Dialog, DialogButtons } from "./controls.js";
@@ -47,7 +47,7 @@ export function Explanation({ kind, id }: ReadingParams<"explain">) {
       {({ lines }) => (
         <div class="lines">
           {lines.map((line, place) => (
-            <p key={place}>{line}</p>
+            <p key={place}>{withLocalTimes(line)}</p>
           ))}
         </div>
       )}

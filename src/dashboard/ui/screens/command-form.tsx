@@ -26,8 +26,14 @@ export function CommandButton({ path, operations }: { path: string; operations: 
     return { path, name: command, input: inputOf(schemaOf(operations, command), form) };
   };
   return (
-    <ActionButton name="node.command" label="Call" target={path} params={params} whyNot={operations.length === 0 ? "it serves no operation" : ""}
-      result={({ result }) => <PayloadView payload={result} />}>
+    <ActionButton
+      name="node.command"
+      label="Call"
+      target={path}
+      params={params}
+      whyNot={operations.length === 0 ? "it serves no operation" : ""}
+      result={({ result }) => <PayloadView payload={result} />}
+    >
       <Fields operations={operations} />
     </ActionButton>
   );
@@ -39,11 +45,20 @@ function Fields({ operations }: { operations: readonly ServedOperation[] }) {
     <>
       <Field label="Operation">
         <select name="command" onChange={({ currentTarget }) => choose(currentTarget.value)}>
-          {operations.map(({ command }) => <option key={command}>{command}</option>)}
+          {operations.map(({ command }) => (
+            <option key={command}>{command}</option>
+          ))}
         </select>
       </Field>
       {inputsOf(schemaOf(operations, chosen)).map((input) => (
-        <Field key={`${chosen} ${input.name}`} label={<>{input.name} <span class="muted">{hintOf(input)}</span></>}>
+        <Field
+          key={`${chosen} ${input.name}`}
+          label={
+            <>
+              {input.name} <span class="muted">{hintOf(input)}</span>
+            </>
+          }
+        >
           <Control {...input} />
         </Field>
       ))}
@@ -55,13 +70,24 @@ function Control({ name, schema, isRequired }: Input) {
   const common = { name: `.${name}`, required: isRequired };
   const choices = schema.type === "boolean" ? [true, false] : schema.enum;
   if (choices !== undefined) {
-    const options = choices.map((choice, place) => <option key={place} value={JSON.stringify(choice)}>{String(choice)}</option>);
-    return <select {...common}><option value="" />{options}</select>;
+    const options = choices.map((choice, place) => (
+      <option key={place} value={JSON.stringify(choice)}>
+        {String(choice)}
+      </option>
+    ));
+    return (
+      <select {...common}>
+        <option value="" />
+        {options}
+      </select>
+    );
   }
   if (schema.type === "string") return <input name={common.name} autocomplete="off" />;
   if (isNumber(schema)) return <input {...common} type="number" step={schema.type === "integer" ? 1 : "any"} />;
   const fields = Object.keys(schema.properties ?? {}).map((field) => `"${field}": …`);
-  return <textarea {...common} spellcheck={false} placeholder={fields.length > 0 ? `{ ${fields.join(", ")} }` : "JSON"} />;
+  return (
+    <textarea {...common} spellcheck={false} placeholder={fields.length > 0 ? `{ ${fields.join(", ")} }` : "JSON"} />
+  );
 }
 
 function hintOf({ schema, isRequired }: Input): string {

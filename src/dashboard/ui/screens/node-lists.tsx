@@ -10,14 +10,24 @@ const CALL_TONES = { running: "active", sent: "plain", queued: "warning", unsent
 const LEVEL_TONES = { info: "plain", warn: "warning", error: "bad" } as const;
 
 export function Children({ detail: { path, children, totals } }: { detail: NodeDetail }) {
-  const tools = <><Part listed={children.length} total={totals.children} /><a href={href("tree", path)}>Its subtree</a></>;
+  const tools = (
+    <>
+      <Part listed={children.length} total={totals.children} />
+      <a href={href("tree", path)}>Its subtree</a>
+    </>
+  );
   return (
     <Card title="Children" tools={tools}>
-      <Table rows={children} keyOf={(child) => child.path} empty="None is listed." columns={{
-        Node: (child) => <NodeLink path={child.path} />,
-        State: (child) => <ChildState {...child} />,
-        Supervision: (child) => <span class="muted">{supervisionOf(child)}</span>,
-      }} />
+      <Table
+        rows={children}
+        keyOf={(child) => child.path}
+        empty="None is listed."
+        columns={{
+          Node: (child) => <NodeLink path={child.path} />,
+          State: (child) => <ChildState {...child} />,
+          Supervision: (child) => <span class="muted">{supervisionOf(child)}</span>,
+        }}
+      />
     </Card>
   );
 }
@@ -29,7 +39,11 @@ function ChildState({ path, link, problem }: ChildDetail) {
 
 function supervisionOf({ supervision, critical }: ChildDetail): string {
   const left = supervision?.restartsLeft;
-  const words = [supervision?.restart ?? "started elsewhere", typeof left === "number" && `restarts left: ${left}`, critical && "critical"];
+  const words = [
+    supervision?.restart ?? "started elsewhere",
+    typeof left === "number" && `restarts left: ${left}`,
+    critical && "critical",
+  ];
   return words.filter(Boolean).join(" · ");
 }
 
@@ -37,12 +51,16 @@ export function Calls({ detail: { calls, totals } }: { detail: NodeDetail }) {
   const total = totals.running + totals.queued + totals.sent + totals.unsent;
   return (
     <Card title="Calls under way" tools={<Part listed={calls.length} total={total} />}>
-      <Table rows={calls} empty="No call is under way." columns={{
-        Call: ({ name, id }) => <code title={id}>{name}</code>,
-        State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
-        Peer: ({ state, peer }) => peer && `${state.endsWith("sent") ? "to" : "from"} ${peer}`,
-        "Time left": ({ remainingMs }) => duration(remainingMs),
-      }} />
+      <Table
+        rows={calls}
+        empty="No call is under way."
+        columns={{
+          Call: ({ name, id }) => <code title={id}>{name}</code>,
+          State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
+          Peer: ({ state, peer }) => peer && `${state.endsWith("sent") ? "to" : "from"} ${peer}`,
+          "Time left": ({ remainingMs }) => duration(remainingMs),
+        }}
+      />
     </Card>
   );
 }
@@ -50,16 +68,24 @@ export function Calls({ detail: { calls, totals } }: { detail: NodeDetail }) {
 export function Events({ detail: { events } }: { detail: NodeDetail }) {
   return (
     <Card title="Last events">
-      <Table rows={events.toReversed()} empty="Nothing has happened since its start." columns={{
-        Time: ({ atMs }) => <Time atMs={atMs} />,
-        Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,
-        "What happened": (event) => (event.count > 1 ? `${event.text} (${count(event.count)} times)` : event.text),
-      }} />
+      <Table
+        rows={events.toReversed()}
+        empty="Nothing has happened since its start."
+        columns={{
+          Time: ({ atMs }) => <Time atMs={atMs} />,
+          Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,
+          "What happened": (event) => (event.count > 1 ? `${event.text} (${count(event.count)} times)` : event.text),
+        }}
+      />
     </Card>
   );
 }
 
 /** Says so when a list is not whole. */
 function Part({ listed, total }: { listed: number; total: number }) {
-  return listed < total ? <span class="muted">{listed} of {count(total)}</span> : null;
+  return listed < total ? (
+    <span class="muted">
+      {listed} of {count(total)}
+    </span>
+  ) : null;
 }

@@ -28,32 +28,60 @@ export function NodeScreen({ id: path }: Route) {
   const detail = live.value?.detail ?? null;
   return (
     <>
-      <Heading title={path || "Node"} note={<>{row && <StateBadge row={row} />}<Ancestors path={path} screen="node" /></>}>
+      <Heading
+        title={path || "Node"}
+        note={
+          <>
+            {row && <StateBadge row={row} />}
+            <Ancestors path={path} screen="node" />
+          </>
+        }
+      >
         {row && <Actions path={path} detail={detail} />}
       </Heading>
       {row && <Load row={row} />}
       <div class="columns">
         {row && <Statechart row={row} />}
         <Card title="Explanation" tools={<a href={href("incidents", "", { path })}>Its incidents</a>}>
-          <div class="explanation padded scrolls" tabIndex={0}><Explanation kind="node" id={path} /></div>
+          <div class="explanation padded scrolls" tabIndex={0}>
+            <Explanation kind="node" id={path} />
+          </div>
           {row && <About row={row} detail={detail} />}
         </Card>
       </div>
-      <Loaded live={live}>{({ unseen }) => detail ? <Inside detail={detail} /> : <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice>}</Loaded>
+      <Loaded live={live}>
+        {({ unseen }) =>
+          detail ? (
+            <Inside detail={detail} />
+          ) : (
+            <Notice tone="warning">The node itself cannot be asked: {unseen}</Notice>
+          )
+        }
+      </Loaded>
     </>
   );
 }
 
 function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) {
-  const actions: readonly NodeAction[] = detail ? [detail.hold ? "release" : "hold", "recover", "drain", "restart"] : ["restart"];
+  const actions: readonly NodeAction[] = detail
+    ? [detail.hold ? "release" : "hold", "recover", "drain", "restart"]
+    : ["restart"];
   return (
     <>
       {detail && <CommandButton path={path} operations={detail.operations} />}
       {actions.map((action) => (
-        <ActionButton key={action} name={`node.${action}`} label={titled(action)} target={path} whyNot={detail?.whyNot[action]}
-          params={(form) => ({ path, reason: form.get("reason") as string })}>
+        <ActionButton
+          key={action}
+          name={`node.${action}`}
+          label={titled(action)}
+          target={path}
+          whyNot={detail?.whyNot[action]}
+          params={(form) => ({ path, reason: form.get("reason") as string })}
+        >
           <p>{MEANINGS[action]}</p>
-          <Field label="Reason, for the record"><input name="reason" autocomplete="off" maxLength={200} /></Field>
+          <Field label="Reason, for the record">
+            <input name="reason" autocomplete="off" maxLength={200} />
+          </Field>
         </ActionButton>
       ))}
     </>
@@ -75,21 +103,31 @@ function Inside({ detail }: { detail: NodeDetail }) {
 
 function Load({ row }: { row: TreeRow }) {
   return (
-    <Stats of={[["Nodes available", `${row.available} of ${row.nodes}`], ["Restarts", row.restarts], ["Running", row.running],
-      ["Queued", row.queued, "warning"], ["Handled", row.handled], ["Lag", row.lagMs && duration(row.lagMs), "warning"]]} />
+    <Stats
+      of={[
+        ["Nodes available", `${row.available} of ${row.nodes}`],
+        ["Restarts", row.restarts],
+        ["Running", row.running],
+        ["Queued", row.queued, "warning"],
+        ["Handled", row.handled],
+        ["Lag", row.lagMs && duration(row.lagMs), "warning"],
+      ]}
+    />
   );
 }
 
 function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
   return (
-    <Facts of={{
-      "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
-      Epoch: epoch(row.epoch),
-      Version: row.version,
-      Serves: row.serves.join(", "),
-      Concurrency: detail?.concurrency,
-      Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
-      "Last failure": detail?.failure,
-    }} />
+    <Facts
+      of={{
+        "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
+        Epoch: epoch(row.epoch),
+        Version: row.version,
+        Serves: row.serves.join(", "),
+        Concurrency: detail?.concurrency,
+        Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
+        "Last failure": detail?.failure,
+      }}
+    />
   );
 }

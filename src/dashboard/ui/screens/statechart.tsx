@@ -2,7 +2,7 @@
 import { type Arrow, arrowsOf, type Statechart as Chart } from "../../../../machines/statechart.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
 import { toneOfNode } from "../../../observe/words.js";
-import { Card } from "../parts/layout.js";
+import { Card, Facts } from "../parts/layout.js";
 import { titled } from "../parts/node-state.js";
 import { session } from "../stream.js";
 
@@ -17,7 +17,12 @@ export function Statechart({ row }: { row: TreeRow }) {
   const start = centreOf(chart, chart.initial);
   return (
     <Card title="Statechart">
-      <svg class={`statechart ${toneOfNode(row)}`} viewBox="-280 -124 560 228" role="img" aria-label={`The active state is ${row.state}`}>
+      <svg
+        class={`statechart ${toneOfNode(row)}`}
+        viewBox="-280 -124 560 228"
+        role="img"
+        aria-label={`The active state is ${row.state}`}
+      >
         <path class="start" d={`M${start.x - BOX.x} ${start.y}h-16a3 3 0 1 0 0 .1`} />
         {arrows.map((arrow) => (
           <path key={arrow.from + arrow.to} class={arrow.from === row.state ? "lit" : ""} {...lineOf(chart, arrow)}>
@@ -25,16 +30,26 @@ export function Statechart({ row }: { row: TreeRow }) {
           </path>
         ))}
         {chart.states.map(({ name, description }) => (
-          <g key={name} class={name === row.state ? "lit" : ""} transform={`translate(${Object.values(centreOf(chart, name)).join()})`}>
+          <g
+            key={name}
+            class={name === row.state ? "lit" : ""}
+            transform={`translate(${Object.values(centreOf(chart, name)).join()})`}
+          >
             <title>{description}</title>
             <rect x={-BOX.x} y={-BOX.y} width={2 * BOX.x} height={2 * BOX.y} rx={9} />
             <text y={4}>{titled(name)}</text>
           </g>
         ))}
       </svg>
-      <p class="caption muted">{chart.states.find(({ name }) => name === row.state)?.description}</p>
+      <Facts of={Object.fromEntries(arrows.filter(({ from }) => from === row.state).map(wayOut))} />
     </Card>
   );
+}
+
+/** Events and guards, without the actions. */
+function wayOut({ to, labels }: Arrow) {
+  const causes = labels.map((label) => label.replaceAll(/^always | \/.*/g, ""));
+  return [`to ${titled(to)}`, <code>{causes.join(", ")}</code>] as const;
 }
 
 /** Clockwise, with the second state at the top. */
