@@ -8,6 +8,7 @@
  */
 import { estimateBytes, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import type { Message } from "../../protocol/messages.js";
+import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject } from "../../protocol/subjects.js";
 import { Acknowledger, type AcknowledgerPort } from "../../session/acknowledger.js";
 import type { Channel } from "../../session/channel.js";
@@ -119,6 +120,7 @@ export class Broadcaster implements AcknowledgerPort, AlarmPort {
   #write(message: Message, ttlMs: number): void {
     this.lastSentMs = this.#core.now();
     const messages = this.#acknowledger === null ? [message] : this.#withAcks(message, this.#acknowledger);
+    this.#core.tap?.carried(this.#core.path, allBelow(this.#port.path), messages);
     this.#core.publish(this.#outlet, broadcastFrame(messages, this.session, this.#core.options.clock), ttlMs);
   }
 

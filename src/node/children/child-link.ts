@@ -342,6 +342,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
   }
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
+    this.#port.core.tap?.carried(this.#port.core.path, this.path, frame.messages);
     return this.#port.core.publish(this.#outlet, frame, ttlMs);
   }
 

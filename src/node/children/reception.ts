@@ -12,6 +12,8 @@ import type { Strangers } from "./strangers.js";
 
 export interface ReceptionHost {
   readonly core: NodeCore;
+  /** Below which the children stand. */
+  readonly path: string;
   readonly admission: Admission;
   readonly strangers: Strangers;
   /** Null while no path was taken over. */
@@ -49,6 +51,7 @@ export class Reception {
   #receive(decoded: Decoded, id: string, link: ChildLink | undefined): void {
     if (decoded.kind === "malformed") return this.#host.core.drop(id, decoded.reason);
     const { frame } = decoded;
+    this.#host.core.tap?.carried(`${this.#host.path}.${id}`, this.#host.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(id, frame);
     const speaker = link === undefined ? null : this.#speakerIn(link, frame.session);
     if (speaker === null) return this.#receiveStale(id, link, frame);

@@ -6,6 +6,7 @@ import {
   PROTOCOL_VERSION_MIN,
 } from "../../protocol/messages.js";
 import { parentPath } from "../../protocol/path.js";
+import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject, downSubject, rootSubject } from "../../protocol/subjects.js";
 import { frameApart } from "../../session/frame-letter.js";
 import type { NodeCore } from "../core/core.js";
@@ -24,6 +25,7 @@ export class Voice {
   /** Asks whoever is there to announce itself, and other roots of our path to give way. */
   probe(): void {
     if (this.#core.isClient) return;
+    this.#core.tap?.carried(this.#core.path, allBelow(this.#core.path), [this.#probeMessage()]);
     this.#probeOn(broadcastSubject(this.#core.options.transport, this.#core.path));
     if (parentPath(this.#core.path) === null) this.claimRoot();
   }
@@ -47,6 +49,7 @@ export class Voice {
   tell(id: string, message: DownMessage, { session = "", ack = 0 } = {}): void {
     const { transport } = this.#core.options;
     const outlet = this.#core.outlet(downSubject(transport, `${this.#path}.${id}`));
+    this.#core.tap?.carried(this.#core.path, `${this.#path}.${id}`, [message]);
     this.#core.publish(outlet, frameApart([message], session, ack));
   }
 

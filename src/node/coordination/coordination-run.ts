@@ -21,6 +21,8 @@ import { type Action, Beginning, type BeginningOptions, type Snapshot } from "./
 /** Carries out what the machine emits. */
 export interface EffectPort {
   emitted(effect: CoordinationEffect): void;
+  /** An event was handled, with all its effects. */
+  stepped?(event: CoordinationEvent): void;
 }
 
 export interface CoordinationRun {
@@ -92,6 +94,7 @@ class PureRun implements CoordinationRun {
     const { snapshot, actions } = this.#beginning.step(this.#snapshot, event);
     this.#snapshot = snapshot;
     for (const action of actions) this.#carryOut(action);
+    this.#port.stepped?.(event);
   }
 
   #carryOut({ type, params }: Action): void {
@@ -137,6 +140,9 @@ class InspectedRun implements CoordinationRun {
   constructor(id: string, clock: Clock, inspect: Inspect, input: CoordinationInput, port: EffectPort) {
     this.#actor = createActor(coordinationMachine, { id, input, clock: xstateClock(clock), inspect });
     this.#actor.on("*", (effect) => port.emitted(effect));
+    this.#actor.system.inspect((told) => {
+      if (told.type === "@xstate.snapshot") port.stepped?.(told.event as CoordinationEvent);
+    });
   }
 
   get state(): CoordinationState {

@@ -128,6 +128,10 @@ export class Coordinator {
     }
   }
 
+  stepped(event: CoordinationEvent): void {
+    this.#core.tap?.stepped(event);
+  }
+
   #entered({ state, reasons, failure }: StateEntered): void {
     const from = this.state;
     const atMs = this.#core.now();

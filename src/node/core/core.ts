@@ -1,4 +1,5 @@
 /** What all parts of one node share. */
+import type { CoordinationEvent } from "../../../machines/coordination.js";
 import type { Epoch } from "../../../machines/epoch.js";
 import { createDetector, type Detector } from "../../../machines/failure-detector.js";
 import { improve, worsen } from "../../../machines/local-health.js";
@@ -6,6 +7,7 @@ import { codeOf, surface, textOf, toError } from "../../mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import { isAmongClients } from "../../protocol/client-path.js";
+import type { Frame } from "../../protocol/messages.js";
 import { parentPath, rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
@@ -43,6 +45,12 @@ export interface CoreOwner {
   transportClosed(error: Error): void;
 }
 
+/** Hears what a node sends, receives and decides. */
+export interface Tap {
+  carried(from: string, to: string, messages: Frame["messages"]): void;
+  stepped(event: CoordinationEvent): void;
+}
+
 /** The detector of all links within a thread, by which nobody is judged. */
 export const UNJUDGED: Detector = createDetector(0, 0);
 
@@ -54,6 +62,8 @@ export class NodeCore {
   /** Steps of work that were done: calls that ended, and what the user reported. */
   progress = 0;
   readonly path: string;
+  /** Null while nobody looks. */
+  tap: Tap | null = null;
   /** The parent in our thread hears of us rarely, as long as there is nothing to tell. */
   isCalm = false;
   /** Who gives the commands that name no caller: the parent; null while it is none, or one that passes on calls without saying so. */

@@ -154,6 +154,11 @@ export interface NodeOptions {
   readonly logger?: Logger;
   /** Passed to XState: `inspect` of @statelyai/inspect shows the node in Stately's inspector. */
   readonly inspect?: Inspect;
+  /**
+   * Whoever may look at this node, by the dashboard or the inspector, may also read the small inputs and results that pass it,
+   * those of other nodes' calls included. @default false
+   */
+  readonly revealPayloads?: boolean;
   /** @default the process's clock */
   readonly clock?: Clock;
   /** @default Math.random */
@@ -197,6 +202,7 @@ export interface ResolvedNodeOptions {
   readonly epochStore: EpochStore | null;
   readonly logger: Logger | null;
   readonly telemetry: Instruments | null;
+  readonly revealPayloads: boolean;
   readonly inspect: Inspect | null;
   readonly clock: Clock;
   readonly random: Random;

@@ -30,6 +30,7 @@ import {
   type UpMessage,
 } from "../../protocol/messages.js";
 import { clientsPath } from "../../protocol/client-path.js";
+import { allBelow } from "../../protocol/sequence.js";
 import { broadcastSubject, downSubject, rootSubject, upSubject } from "../../protocol/subjects.js";
 import { ackIn } from "../../session/acknowledger.js";
 import { Channel, type ChannelPort, silenceOf } from "../../session/channel.js";
@@ -186,6 +187,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   }
 
   publish(frame: FrameLetter, ttlMs: number): boolean {
+    this.core.tap?.carried(this.core.path, this.#parentPath, frame.messages);
     return this.core.publish(this.#outlet, frame, ttlMs);
   }
 
@@ -329,6 +331,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     const decoded = decodeCarried(carried, "down");
     if (decoded.kind === "malformed") return this.core.drop(this.#parentPath, decoded.reason);
     const { frame } = decoded;
+    this.core.tap?.carried(this.#parentPath, this.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(frame, true);
     if (this.channel === null || frame.session !== this.channel.session) return this.#receiveStale(frame.session);
     this.#noteHeard();
@@ -340,6 +343,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     const decoded = decodeBroadcast(carried);
     if (decoded.kind === "malformed") return this.core.drop(this.#parentPath, decoded.reason);
     const { frame } = decoded;
+    this.core.tap?.carried(this.#parentPath, allBelow(this.#parentPath), frame.messages);
     if (frame.session === "") return this.#receiveSessionless(frame, false);
     if (this.channel === null || frame.session !== this.#broadcastSession) return this.#receiveStale(frame.session);
     this.#noteHeard();
@@ -485,6 +489,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
 
   /** Tells the parent something outside any session. */
   tell(message: UpMessage): void {
+    this.core.tap?.carried(this.core.path, this.#parentPath, [message]);
     this.core.publish(this.#outlet, frameApart([message]));
   }
 }

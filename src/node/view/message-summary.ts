@@ -1,0 +1,36 @@
+/** What a recording keeps of a message. */
+import { type Message, STATES } from "../../protocol/messages.js";
+import { type Payload, payloadBytes } from "../../protocol/payload.js";
+
+const PAYLOAD_MAX_BYTES = 2_048;
+
+export function isHeartbeat(kind: string): boolean {
+  return kind === "status.report" || kind === "ack.frame" || kind.startsWith("heartbeat.");
+}
+
+export function callIdOf(message: Message): string | undefined {
+  if ("commandId" in message) return message.commandId;
+  return "requestId" in message ? message.requestId : undefined;
+}
+
+/** Never the text of a handler's error, which may quote its input. */
+export function detailOf(message: Message): string {
+  if ("code" in message) return message.handlerCode || message.code;
+  if ("reason" in message) return message.reason;
+  if ("state" in message) return STATES[message.state] ?? "";
+  if ("target" in message) return message.target === "" ? "" : `for ${message.target}`;
+  if ("path" in message) return `for ${message.path}`;
+  return message.kind === "sync.full" ? `version ${message.version}` : "";
+}
+
+/** A copy; undefined if the message has none, or a large one. */
+export function smallPayloadOf(message: Message): Uint8Array | undefined {
+  const payload = payloadOf(message);
+  if (payload === undefined || payload.length === 0 || payload.length > PAYLOAD_MAX_BYTES) return undefined;
+  return new Uint8Array(payloadBytes(payload));
+}
+
+function payloadOf(message: Message): Payload | undefined {
+  if ("input" in message) return message.input;
+  return "output" in message ? message.output : undefined;
+}
