@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DockerfileParser } from "dockerfile-ast";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { parse } from "yaml";
 import { openTransport } from "../../src/cli/connection.js";
 import { serve } from "../../src/cli/serve/command.js";
 import { readConfig } from "../../src/cli/serve/config.js";
@@ -13,6 +12,7 @@ import { stores, tasks } from "../../src/services.js";
 import { serveSteps, workflows } from "../../src/workflows.js";
 import { explainedAt } from "../dashboard/link.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { compose, docker } from "./compose.js";
 import { startServe } from "./run-serve.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-serve-"));
@@ -86,20 +86,7 @@ test.for([
   await expect(serve(["--tree", "t", "--config", configFile(text)])).rejects.toMatchObject(refusal);
 });
 
-const docker = (name: string): string => join(import.meta.dirname, "../../examples/docker", name);
-
-interface Service {
-  readonly environment: Readonly<Record<string, string>>;
-  readonly volumes: readonly string[];
-  readonly ports: readonly string[];
-  readonly depends_on?: object;
-}
-
 test("the Compose file and the Dockerfile fit each other, and serve takes their settings", async () => {
-  const compose = parse(readFileSync(docker("compose.yaml"), "utf8"), { merge: true }) as {
-    readonly services: { readonly "root-1": Service } & Record<string, Service>;
-    readonly volumes: object;
-  };
   const image = DockerfileParser.parse(readFileSync(docker("Dockerfile"), "utf8"));
   const { environment, ports, depends_on: needed = {} } = compose.services["root-1"];
   const mounted = Object.values(compose.services).flatMap(({ volumes }) =>

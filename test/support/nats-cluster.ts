@@ -107,7 +107,7 @@ async function countRoutes({ monitoringUrl }: NatsServer): Promise<number> {
   }
 }
 
-async function freePorts(count: number): Promise<readonly number[]> {
+export async function freePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
     const port = candidatePort();

@@ -14,6 +14,8 @@ export interface NatsServerOptions {
   readonly port?: number;
   /** Text of the server's configuration file. */
   readonly config?: string;
+  /** Variables that the configuration refers to. */
+  readonly env?: NodeJS.ProcessEnv;
   /** @default false */
   readonly jetstream?: boolean;
   /** `max_payload`. @default the server's own, 1 MiB */
@@ -112,7 +114,7 @@ async function start(program: string, folder: string, ports: Ports, options: Nat
     `--port=${ports.port}`,
     `--http_port=${ports.monitoringPort}`,
     ...(options.jetstream === true ? ["--jetstream", `--store_dir=${join(folder, "jetstream")}`] : []),
-  ]);
+  ], options.env);
   await untilLogged(child, "Server is ready").catch(async (error: unknown) => {
     await signalChild(child, "SIGKILL", true);
     throw error;
@@ -156,13 +158,14 @@ function configText({ config = "", maxPayloadBytes }: NatsServerOptions): string
   return maxPayloadBytes === undefined ? config : `${config}\nmax_payload: ${maxPayloadBytes}\n`;
 }
 
-export function spawnServer(program: string, args: readonly string[]): ChildProcess {
+export function spawnServer(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): ChildProcess {
+  const env = { ...process.env, ...variables };
   // With setpriv (Linux) the kernel ends the server even if this process is killed.
   const setpriv = onPath("setpriv");
   const child =
     setpriv === undefined
-      ? spawn(program, args, { stdio: ["ignore", "ignore", "pipe"] })
-      : spawn(setpriv, ["--pdeathsig", "KILL", program, ...args], { stdio: ["ignore", "ignore", "pipe"] });
+      ? spawn(program, args, { env, stdio: ["ignore", "ignore", "pipe"] })
+      : spawn(setpriv, ["--pdeathsig", "KILL", program, ...args], { env, stdio: ["ignore", "ignore", "pipe"] });
   running.add(child);
   child.on("exit", () => running.delete(child));
   // The test run must be able to end although a server runs.

@@ -12,7 +12,16 @@ interface StreamInfo {
   readonly ts?: string;
   readonly config: Readonly<Record<"num_replicas" | "max_msgs" | "max_bytes" | "max_age", number>>;
   readonly state: { readonly bytes: number; readonly last_seq: number; readonly last_ts: string };
-  readonly cluster?: { readonly replicas?: readonly { readonly name: string; readonly offline?: boolean }[] };
+  readonly cluster?: { readonly leader?: string; readonly replicas?: readonly Replica[] };
+}
+
+/** One besides the leader. */
+interface Replica {
+  readonly name: string;
+  readonly current: boolean;
+  readonly offline?: boolean;
+  /** Since it was last heard, nanoseconds; 0 for never. */
+  readonly active: number;
 }
 
 interface AccountInfo {
@@ -21,6 +30,9 @@ interface AccountInfo {
 }
 
 const POLL_MS = 100;
+/** Replicas answer their leader each second. */
+const SILENT_NS = 3e9;
+const NO_MAJORITY = "start the servers that are down: JetStream needs a majority, and some seconds to elect a leader";
 
 export class StreamChecks {
   readonly #connection: NatsConnection;
@@ -44,8 +56,7 @@ export class StreamChecks {
     try {
       return this.#judge(await this.#info());
     } catch (error) {
-      const cure = "if the root keeps its log on JetStream: start it, and run this with its credentials";
-      return { check: "log", status: "skip", found: `${this.#stream}: ${textOf(error)}`, cure };
+      return this.#unread(textOf(error));
     }
   }
 
@@ -84,14 +95,24 @@ export class StreamChecks {
     return null;
   }
 
+  #unread(why: string): Finding {
+    const found = `${this.#stream}: ${why}`;
+    if (this.#connection.info?.cluster !== undefined && /timeout|unavailable|offline/.test(why))
+      return { check: "log", status: "warn", found, cure: NO_MAJORITY };
+    const cure = "if the root keeps its log on JetStream: start it, and run this with its credentials";
+    return { check: "log", status: "skip", found, cure };
+  }
+
   #judge({ config, state, cluster }: StreamInfo): Finding {
-    const offline = (cluster?.replicas ?? []).filter((replica) => replica.offline === true).map(({ name }) => name);
+    const offline = (cluster?.replicas ?? []).filter(isAway).map(({ name }) => name);
+    const isStuck = config.num_replicas > 1 && (!cluster?.leader || offline.length >= config.num_replicas / 2);
     const isLimited = Math.max(config.max_msgs, config.max_bytes, config.max_age) > 0;
     const isExposed = this.#connection.info?.cluster !== undefined && config.num_replicas < 3;
     return judged(
       "log",
       `${this.#stream}: ${formatBytes(state.bytes)}, replicas: ${config.num_replicas}`,
       [isLimited, "fail", "remove the stream's limits of age, bytes and messages: the log shortens itself"],
+      [isStuck, "fail", NO_MAJORITY],
       [offline.length > 0, "warn", `bring ${offline.join(" and ")} back: the log needs a majority of its replicas`],
       [isExposed, "warn", `it does not survive the loss of a server: nats stream edit ${this.#stream} --replicas 3`],
     );
@@ -107,4 +128,9 @@ export class StreamChecks {
     if (answer.error !== undefined) throw new Error(answer.error.description);
     return answer;
   }
+}
+
+/** A server that was killed is not called offline for minutes. */
+function isAway({ offline = false, current, active }: Replica): boolean {
+  return offline || active > SILENT_NS || (active === 0 && !current);
 }

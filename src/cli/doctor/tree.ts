@@ -18,7 +18,8 @@ export async function checkTree(options: ClientOptions, timeoutMs: number): Prom
   return [judged("tree", found, [unwell.length > 0, "warn", cure]), await checkBoard(client, timeoutMs)];
 }
 
-function troubleOf({ path, state, problem }: TreeRow): string {
+function troubleOf({ path, state, problem, reasons }: TreeRow): string {
+  if (problem === "" && reasons.includes("children")) return `${path} (${state}: it lacks children or members)`;
   return `${path} (${problem === "" ? state : problem})`;
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../../index.js";
 import { list } from "../../option-checks.js";
 import { assertToken } from "../../protocol/path.js";
-import { hosting } from "../../services.js";
+import { hosting, type HostingOptions } from "../../services.js";
 import { onAbort } from "../../shared-listeners.js";
 import { workflows, type WorkflowsOptions } from "../../workflows.js";
 import { resolveOptions } from "../../workflows/orchestration/options.js";
@@ -30,16 +30,18 @@ interface NodeParts {
 /** Between two candidacies, so that a rival which no log has elected is not fought at full speed, milliseconds. */
 const PAUSE_MS = 1_000;
 
+const UNSURE = "the log confirms nothing, so the services wait: see that a majority of its servers or members runs";
+
 /** Finds what is wrong with the settings now, and not when a standby takes over. @throws InvalidOptionError, InvalidPathError */
 export function checkRoot(config: ServeConfig, path: string): void {
   assertToken("root", path);
   resolveOptions(rootNode(config, { path, transport: memoryTransport(), log: memoryLog() }), config.workflows);
 }
 
-function rootNode({ node, pools, services }: ServeConfig, { log, ...parts }: NodeParts): Node {
+function rootNode({ node, pools, services }: ServeConfig, { log, ...parts }: NodeParts, more: HostingOptions = {}): Node {
   const declared = Object.entries(pools).map(([id, options]) => pool(id, options ?? {}));
   const children = [...list("node.children", node.children ?? []), ...declared];
-  return createNode({ ...node, children, ...parts, ...hosting(log, services) });
+  return createNode({ ...node, children, ...parts, ...hosting(log, { ...services, ...more }) });
 }
 
 export class Root {
@@ -47,6 +49,7 @@ export class Root {
   readonly #parts: Required<NodeParts>;
   readonly #onLead: (node: Node) => void;
   #leading: Node | null = null;
+  #isSure = true;
 
   constructor(config: ServeConfig, parts: Required<NodeParts>, onLead: (node: Node) => void) {
     this.#config = config;
@@ -56,6 +59,7 @@ export class Root {
 
   /** A standby is ready: a rolling deploy would otherwise wait for ever for its new process. */
   get health(): Node["health"] & { readonly role: "leader" | "standby" } {
+    if (this.#leading !== null && !this.#isSure) return { live: true, ready: false, why: UNSURE, role: "leader" };
     if (this.#leading !== null) return { ...this.#leading.health, live: true, role: "leader" };
     const ready = this.#parts.transport.connected;
     return { live: true, ready, why: ready ? "" : "NATS cannot be reached", role: "standby" };
@@ -71,7 +75,8 @@ export class Root {
 
   async #stand(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
     const { logger, path } = this.#parts;
-    await using node = rootNode(this.#config, this.#parts);
+    this.#isSure = true;
+    await using node = rootNode(this.#config, this.#parts, { onSurety: (isSure) => this.#noteSurety(isSure) });
     using _ = { [Symbol.dispose]: onAbort(signal, () => void node.stop({ reason: "signal" })) };
     logger.info({ event: "serve.standing", path }, `standing by until this process holds the log of ${path}`);
     await node.start();
@@ -83,5 +88,12 @@ export class Root {
     const reason = await node.ended;
     this.#leading = null;
     if (reason === "transportClosed") throw new Error("the connection to NATS is closed for good");
+  }
+
+  #noteSurety(isSure: boolean): void {
+    const { logger, path } = this.#parts;
+    this.#isSure = isSure;
+    if (isSure) logger.info({ event: "serve.sure", path }, "the log confirms again, and the services go on");
+    else logger.warn({ event: "serve.unsure", path }, UNSURE);
   }
 }

@@ -30,6 +30,8 @@ export interface HostingOptions {
   readonly workstreams?: WorkstreamsOptions;
   /** Machines of your own, for `useMachine`. A machine that is taken out keeps its state in the log. @default [] */
   readonly machines?: readonly LogMachine<never, unknown, unknown>[];
+  /** Called with false when the log stops confirming this host, which then decides nothing, and with true when it goes on. @default nothing */
+  readonly onSurety?: (isSure: boolean) => void;
 }
 
 type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams";

@@ -10,7 +10,7 @@ import { elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
 import type { Term } from "../../log/term.js";
 import { codeOf } from "../../mishaps.js";
-import { delay, known, list, record, withMethods } from "../../option-checks.js";
+import { callable, delay, known, list, record, withMethods } from "../../option-checks.js";
 import { exits } from "../../node/caller/exits.js";
 import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
@@ -38,18 +38,21 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
  * ```
  */
 export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
-  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "workstreams", "machines"]);
+  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "workstreams", "machines", "onSurety"]);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
   const machines = machinesOf(options);
+  const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const election = "open" in on ? elect(node.path, { log: on, clock: node.clock }) : null;
     term = election === null ? (on as Term) : await firstTerm(election, signal);
     const host = new Host({ node, term, machines, leaseMs, store: options.store ?? {} });
     setOwnHost(node, host.handlers);
+    const surety = term.onSurety(onSurety);
     node.onStop("host", async () => {
+      surety.unsubscribe();
       setOwnHost(node, null);
       host.close();
       await election?.close();

@@ -1,0 +1,41 @@
+/** `serve` and `doctor` in the setup of the Compose file: three NATS servers, PostgreSQL and two roots. */
+import { expect, test } from "vitest";
+import { natsOptionsOf } from "../../src/cli/connection.js";
+import { openLine } from "../../src/cli/doctor/line.js";
+import { StreamChecks } from "../../src/cli/doctor/stream.js";
+import { createNode } from "../../src/index.js";
+import { stores } from "../../src/services.js";
+import { postgresState, serveSteps, workflows } from "../../src/workflows.js";
+import { eventually } from "../support/eventually.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { startDependencies } from "./compose.js";
+import { runCli } from "./run-cli.js";
+import { startServe } from "./run-serve.js";
+
+test("work outlives a server and a root; doctor called a log without majority ok, and its root was silent and ready", async () => {
+  const { servers, env } = await startDependencies();
+  const first = await startServe(env);
+  await first.logged("serve.leading");
+  await using line = await openLine(natsOptionsOf({}, ""));
+  await using state = postgresState({ connectionString: env.FRACTAL_TREE_POSTGRES_URL });
+  await using node = createNode({ path: "shop.orders.a", transport: line.transport, shutdownTimeoutMs: 100 });
+  serveSteps(node, { count: async () => (await stores(node).get("stock"))?.value });
+  await node.start();
+  await stores(node).put("stock", 7);
+  const doctor = () => runCli(["doctor", "--timeout-ms", String(PATIENCE_MS)]);
+  const [second, { stdout }] = await Promise.all([startServe(env), eventually(doctor)]);
+  expect(stdout).toMatch(/ok +cluster +3 addresses.*replicas: 3.*ok +services.*ok +postgres/s);
+
+  first.child.kill("SIGKILL");
+  await servers[0]?.kill();
+  await second.logged("serve.leading");
+  const run = await workflows(node, { runsMax: 0, state }).run([{ id: "count", node: node.path }]);
+  expect(run.output).toEqual({ count: 7 });
+  const checks = new StreamChecks(line.connection, "ft-shop-log-shop", 1_000);
+  await expect.poll(async () => (await checks.log()).cure).toContain("bring nats-1 back");
+
+  await servers[1]?.kill();
+  await second.logged("serve.unsure");
+  await expect.poll(() => second.get("/readyz")).toMatch(/^503 .*majority/);
+  await expect.poll(async () => (await checks.log()).cure).toContain("JetStream needs a majority");
+});
