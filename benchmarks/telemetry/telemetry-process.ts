@@ -4,7 +4,8 @@ import { connectNats } from "fractal-tree/nats";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { drive, type Load } from "../commands-load.js";
 import { PAYLOAD } from "../payload.js";
-import { VARIANTS } from "./variants.js";
+import { callByHand, echoByHand } from "./floor.js";
+import { BY_HAND, VARIANTS } from "./variants.js";
 
 const { servers, tree, variant, path } = programInput() as Record<"servers" | "tree" | "variant" | "path", string>;
 
@@ -13,12 +14,13 @@ const node = createNode({
   transport: await connectNats({ servers, tree }),
   telemetry: (await VARIANTS[variant]?.()) ?? [],
   children: path === "bench" ? [{ id: "worker" }] : [],
-  commands: { echo: (input) => input },
+  commands: { echo: (input) => input, echoByHand },
 });
 await node.start();
 await node.until("SYNCHRONIZED");
+const call = variant === BY_HAND ? () => callByHand(node) : () => node.command("worker", "echo", PAYLOAD);
 answerParent((question) => {
   const { load, operations } = question as { readonly load: Load; readonly operations: number | null };
-  return drive(() => node.command("worker", "echo", PAYLOAD), load, operations);
+  return drive(call, load, operations);
 });
 reportToParent({ ready: true });

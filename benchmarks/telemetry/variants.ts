@@ -4,12 +4,14 @@ import { prometheusMetrics } from "fractal-tree/prometheus";
 
 export const NONE = "no telemetry";
 export const SAMPLED = "traces, sampleRatio 0.01";
+export const BY_HAND = "floor: the same spans by hand";
 export const CONTEXT = "no telemetry, context manager";
 export const SAMPLED_IN_CONTEXT = `${SAMPLED}, context manager`;
 
 export const VARIANTS: Readonly<Record<string, () => Promise<Telemetry | readonly []>>> = {
   [NONE]: async () => [],
   [SAMPLED]: () => traces({ sampleRatio: 0.01 }),
+  [BY_HAND]: () => traces({}).then(() => []),
   [CONTEXT]: () => traces({ hasContext: true }).then(() => []),
   [SAMPLED_IN_CONTEXT]: () => traces({ sampleRatio: 0.01, hasContext: true }),
   "traces, the SDK's sampler at 0.01": () => traces({ sdkRatio: 0.01 }),

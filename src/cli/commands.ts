@@ -27,6 +27,10 @@ const SEEING: Commands = {
     summary: "prints the changes of a subtree",
     load: async () => (await import("./terminal/tree.js")).watch,
   },
+  inspect: {
+    summary: "shows a tree in Stately's inspector",
+    load: async () => (await import("./inspect.js")).inspect,
+  },
   explain: {
     summary: "says why something does not go on",
     load: async () => (await import("./terminal/explain.js")).explain,

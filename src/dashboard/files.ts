@@ -11,13 +11,15 @@ import { chooseEncoding } from "./http.js";
 const TYPES = new Map([
   ["app.js", "text/javascript; charset=utf-8"],
   ["app.css", "text/css; charset=utf-8"],
+  ["inspector.js", "text/javascript; charset=utf-8"],
+  ["inspector.css", "text/css; charset=utf-8"],
   ["icon.svg", "image/svg+xml"],
 ]);
 
 const loaded = new Map<string, Awaited<ReturnType<typeof load>>>();
 
-export async function sendPage(response: ServerResponse): Promise<void> {
-  const [script, style, icon] = await Promise.all([fileOf("app.js"), fileOf("app.css"), fileOf("icon.svg")]);
+export async function sendPage(response: ServerResponse, page: "app" | "inspector" = "app"): Promise<void> {
+  const [script, style, icon] = await Promise.all([fileOf(`${page}.js`), fileOf(`${page}.css`), fileOf("icon.svg")]);
   response.writeHead(200, { "content-type": "text/html; charset=utf-8" }).end(`<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">

@@ -7,7 +7,7 @@ import { Refusal } from "./guard.js";
 const BODY_MAX_BYTES = 1_048_576;
 
 /** Trusted types make the browser refuse any text as markup, should a screen ever try. */
-const POLICY = [
+export const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",

@@ -3,6 +3,7 @@ import { AGREEMENT_READINGS } from "./agreement.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
+import { SEQUENCE_READINGS } from "./sequence.js";
 import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
 import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
 import { GROUP_ACTIONS, GROUP_READINGS } from "./workstreams.js";
@@ -14,6 +15,7 @@ export const READINGS = {
   ...RUN_READINGS,
   ...NODE_READINGS,
   ...EXPLANATION_READINGS,
+  ...SEQUENCE_READINGS,
 };
 
 export const ACTIONS = {

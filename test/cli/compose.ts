@@ -20,7 +20,9 @@ interface Service {
 /** It begins with a digit, which nats-server takes for a number unless it is quoted. */
 const PASSWORD = "1k5e";
 
-export const compose = parse(readFileSync(docker("compose.yaml"), "utf8").replaceAll(/\$\{\w+:\?.*?\}/g, PASSWORD), { merge: true }) as {
+export const compose = parse(readFileSync(docker("compose.yaml"), "utf8").replaceAll(/\$\{\w+:\?.*?\}/g, PASSWORD), {
+  merge: true,
+}) as {
   readonly services: { readonly "root-1": Service } & Record<string, Service>;
   readonly volumes: object;
 };
@@ -31,11 +33,15 @@ export async function startDependencies() {
   const servers = await Promise.all(routePorts.map((_, place) => startServer(place, routePorts)));
   const postgres = await startPostgres(await findPostgres());
   onTestFinished(async () => postgres[Symbol.asyncDispose]());
-  for (const { monitoringUrl } of servers) await expect.poll(async () => (await fetch(`${monitoringUrl}/healthz`)).status).toBe(200);
+  for (const { monitoringUrl } of servers)
+    await expect.poll(async () => (await fetch(`${monitoringUrl}/healthz`)).status).toBe(200);
   const { environment } = compose.services["root-1"];
   const env = {
     ...environment,
-    NATS_URL: onLoopback(environment["NATS_URL"] ?? "", servers.map(({ port }) => port)),
+    NATS_URL: onLoopback(
+      environment["NATS_URL"] ?? "",
+      servers.map(({ port }) => port),
+    ),
     FRACTAL_TREE_CONFIG: docker("fractal-tree.yaml"),
     FRACTAL_TREE_POSTGRES_URL: postgres.connectionString,
   };

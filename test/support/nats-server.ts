@@ -108,13 +108,17 @@ async function startSomewhere(program: string, folder: string, options: NatsServ
 async function start(program: string, folder: string, ports: Ports, options: NatsServerOptions): Promise<ChildProcess> {
   const configFile = configFileIn(folder);
   await writeFile(configFile, configText(options));
-  const child = spawnServer(program, [
-    `--config=${configFile}`,
-    "--addr=127.0.0.1",
-    `--port=${ports.port}`,
-    `--http_port=${ports.monitoringPort}`,
-    ...(options.jetstream === true ? ["--jetstream", `--store_dir=${join(folder, "jetstream")}`] : []),
-  ], options.env);
+  const child = spawnServer(
+    program,
+    [
+      `--config=${configFile}`,
+      "--addr=127.0.0.1",
+      `--port=${ports.port}`,
+      `--http_port=${ports.monitoringPort}`,
+      ...(options.jetstream === true ? ["--jetstream", `--store_dir=${join(folder, "jetstream")}`] : []),
+    ],
+    options.env,
+  );
   await untilLogged(child, "Server is ready").catch(async (error: unknown) => {
     await signalChild(child, "SIGKILL", true);
     throw error;

@@ -38,7 +38,11 @@ export function checkRoot(config: ServeConfig, path: string): void {
   resolveOptions(rootNode(config, { path, transport: memoryTransport(), log: memoryLog() }), config.workflows);
 }
 
-function rootNode({ node, pools, services }: ServeConfig, { log, ...parts }: NodeParts, more: HostingOptions = {}): Node {
+function rootNode(
+  { node, pools, services }: ServeConfig,
+  { log, ...parts }: NodeParts,
+  more: HostingOptions = {},
+): Node {
   const declared = Object.entries(pools).map(([id, options]) => pool(id, options ?? {}));
   const children = [...list("node.children", node.children ?? []), ...declared];
   return createNode({ ...node, children, ...parts, ...hosting(log, { ...services, ...more }) });

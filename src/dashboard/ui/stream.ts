@@ -2,6 +2,7 @@
 import { batch, computed, effect, signal } from "@preact/signals";
 import { PULSE_MS, type Session, type StreamEvent } from "../wire.js";
 import { type Failure, isVisible, repeat, request, token } from "./api.js";
+import { eventsOf } from "./events.js";
 import { takeRows, tree } from "./tree.js";
 
 const RETRY_MS = 1_000;
@@ -29,7 +30,7 @@ async function follow(left: AbortSignal): Promise<void> {
   let timer = setTimeout(() => over.abort(), SILENCE_MS);
   try {
     const response = await request({ follow: "tree" }, { signal: AbortSignal.any([left, over.signal]) });
-    for await (const events of eventsOf(response)) {
+    for await (const events of eventsOf<StreamEvent>(response)) {
       clearTimeout(timer);
       timer = setTimeout(() => over.abort(), SILENCE_MS);
       batch(() => events.forEach(take));
@@ -39,18 +40,6 @@ async function follow(left: AbortSignal): Promise<void> {
     if (!left.aborted) failure.value = error as Failure;
   }
   over.abort();
-}
-
-/** For each piece that arrives, the events that it completes. */
-async function* eventsOf({ body }: Response): AsyncGenerator<readonly StreamEvent[]> {
-  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ;) {
-    const piece = await reader?.read().catch(() => null);
-    if (piece?.value === undefined) throw new Error("the connection to the dashboard's server is lost");
-    const lines = (rest + piece.value).split("\n");
-    rest = lines.pop() ?? "";
-    yield lines.filter((line) => line.startsWith("data:")).map((line) => JSON.parse(line.slice(5)) as StreamEvent);
-  }
 }
 
 function take(event: StreamEvent): void {

@@ -12,7 +12,12 @@ import { InvalidOptionError } from "../../errors.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Message, UnknownMessage } from "../../protocol/messages.js";
 import { encodePayload } from "../../protocol/payload.js";
-import { isSequenceQuestion, type MachineSnapshot, type RecordedEvent, type SequencePage } from "../../protocol/sequence.js";
+import {
+  isSequenceQuestion,
+  type MachineSnapshot,
+  type RecordedEvent,
+  type SequencePage,
+} from "../../protocol/sequence.js";
 import { Alarm } from "../../time/alarm.js";
 import { type Clock, randomId } from "../../time/clock.js";
 import type { Coordinator } from "../coordination/coordinator.js";
@@ -68,7 +73,8 @@ class Recording implements Tap {
   answer(question: unknown): SequencePage {
     const nowMs = this.clock.now();
     this.#alarm.coverUntil(nowMs + 1_000);
-    if (!isSequenceQuestion(question)) throw new InvalidOptionError("input", question, "{ recording, after, heartbeats }");
+    if (!isSequenceQuestion(question))
+      throw new InvalidOptionError("input", question, "{ recording, after, heartbeats }");
     this.#wantedUntilMs = nowMs + KEPT_MS;
     if (question.heartbeats) this.#heartbeatsUntilMs = this.#wantedUntilMs;
     const events = this.#latest(question.recording === this.#id ? question.after : 0, question.heartbeats);
@@ -94,7 +100,13 @@ class Recording implements Tap {
     if (!isChange && !this.#allows("others")) return;
     const detail = isChange ? `${this.#state} → ${coordinator.state}` : "";
     this.#state = coordinator.state;
-    this.#note({ from: core.path, to: core.path, kind: event.type, ...(isChange && { detail }), snapshot: this.#snapshot() });
+    this.#note({
+      from: core.path,
+      to: core.path,
+      kind: event.type,
+      ...(isChange && { detail }),
+      snapshot: this.#snapshot(),
+    });
   }
 
   #takes(message: Message): boolean {
@@ -116,7 +128,15 @@ class Recording implements Tap {
     const { kind, seq } = message;
     const detail = sendableText(detailOf(message));
     const payload = this.#node.core.options.revealPayloads ? smallPayloadOf(message) : undefined; // RC4
-    this.#note({ from, to, kind, seq, ...this.#callOf(message), ...(detail !== "" && { detail }), ...(payload && { payload }) });
+    this.#note({
+      from,
+      to,
+      kind,
+      seq,
+      ...this.#callOf(message),
+      ...(detail !== "" && { detail }),
+      ...(payload && { payload }),
+    });
   }
 
   #callOf(message: Message): Pick<RecordedEvent, "callId" | "name"> {

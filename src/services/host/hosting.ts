@@ -38,7 +38,17 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
  * ```
  */
 export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
-  known("options", options, ["leaseMs", "locks", "barriers", "elections", "store", "tasks", "workstreams", "machines", "onSurety"]);
+  known("options", options, [
+    "leaseMs",
+    "locks",
+    "barriers",
+    "elections",
+    "store",
+    "tasks",
+    "workstreams",
+    "machines",
+    "onSurety",
+  ]);
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);

@@ -1,0 +1,36 @@
+/** `fractal-tree inspect` */
+import { serveInspector } from "../dashboard.js";
+import { present } from "./environment.js";
+import { printHelp, visit, wholeNumber } from "./terminal/visit.js";
+import { parseArguments } from "./usage.js";
+import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";
+
+const USAGE = "usage: fractal-tree inspect [PATH] [--actors-max N] [--heartbeats] [--port N] [--json]";
+const HELP = `Shows a tree, or the subtree at PATH, in Stately's inspector, whose scripts can read all that is shown.
+Payloads come only from nodes with the option revealPayloads.
+${PAGE_HELP}
+  --actors-max N       nodes that are shown, those nearest to the top first. Default: 200
+  --heartbeats         shows beats, reports and acknowledgements, too
+  --inspector-url URL  default: https://stately.ai/inspect`;
+
+const OPTIONS = {
+  ...PAGE_OPTIONS,
+  "actors-max": { type: "string", default: "200" },
+  heartbeats: { type: "boolean" },
+  "inspector-url": { type: "string" },
+} as const;
+
+export async function inspect(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 1 });
+  if (flags.help === true) return printHelp(USAGE, HELP);
+  const page = pageOf(flags, USAGE);
+  const options = {
+    ...page.address,
+    ...page.access,
+    ...present({ heartbeats: flags.heartbeats, inspectorUrl: flags["inspector-url"] }),
+    actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE),
+  };
+  return visit({ flags, usage: USAGE, path: words[0] }, (here) =>
+    page.keepOpen("inspector", serveInspector(here.client, { ...options, path: here.path }), here),
+  );
+}

@@ -1,0 +1,54 @@
+/** What the commands share that serve a page to browsers. */
+import type { Listening } from "../dashboard.js";
+import { InvalidOptionError } from "../errors.js";
+import { textOf } from "../mishaps.js";
+import { onAbort } from "../shared-listeners.js";
+import { environment, present } from "./environment.js";
+import { type Visit, VISIT_OPTIONS, wholeNumber } from "./terminal/visit.js";
+import { type parseOptions, UsageError } from "./usage.js";
+
+export const PAGE_HELP = `It runs until it is interrupted, and prints the link, which holds a random token.
+A token of your own goes in FRACTAL_TREE_DASHBOARD_TOKEN, and is not printed.
+
+  --port N             default: any free one
+  --host ADDRESS       default: 127.0.0.1
+  --origin URL         an address by which browsers reach it, other than localhost or an IP address; repeatable
+  --payloads           shows inputs and results
+  --hide FIELD         but not the values of this field; repeatable`;
+
+export const PAGE_OPTIONS = {
+  ...VISIT_OPTIONS,
+  port: { type: "string", default: "0" },
+  host: { type: "string", default: "127.0.0.1" },
+  origin: { type: "string", multiple: true },
+  payloads: { type: "boolean", default: false },
+  hide: { type: "string", multiple: true },
+} as const;
+
+/** @throws UsageError */
+export function pageOf(flags: ReturnType<typeof parseOptions<typeof PAGE_OPTIONS>>, usage: string) {
+  const token = environment("FRACTAL_TREE_DASHBOARD_TOKEN");
+  return {
+    address: { host: flags.host, port: wholeNumber("port", flags.port, usage) },
+    access: { ...present({ token, origins: flags.origin }), payloads: flags.payloads && { hide: flags.hide ?? [] } },
+    /** Prints the link, and closes the server at the end of the visit. */
+    async keepOpen(name: string, opening: Promise<Listening>, here: Visit): Promise<void> {
+      await using server = await opening.catch((error: unknown) => {
+        throw error instanceof InvalidOptionError
+          ? error
+          : new UsageError(`${textOf(error)}; give another --port or --host`, usage);
+      });
+      const url = token === undefined ? server.url : new URL("/", server.url).href;
+      console.log(flags.json === true ? JSON.stringify({ url }) : `The ${name} of ${here.path} is at ${url}`);
+      await untilOver(here);
+    },
+  };
+}
+
+function untilOver({ client, within: { signal } }: Visit): Promise<unknown> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve(null);
+    onAbort(signal, () => resolve(null));
+    client.on("node.ended", resolve);
+  });
+}
