@@ -9,7 +9,8 @@ const GROUPS: Readonly<Record<string, string>> = {
   "The tree": "supervision pools clients failure-detection testing best-practices",
   Agreement: "log locks barriers elections store raft guarantees",
   Work: "tasks workstreams workflows handoff",
-  Operating: "operating deploying dashboard terminal telemetry log-events credentials security troubleshooting",
+  Operating:
+    "operating deploying dashboard inspector terminal telemetry log-events credentials security troubleshooting",
   Inside: "architecture machines protocol otp",
 };
 

@@ -115,7 +115,7 @@ test("a node's screen draws its messages without internet", async () => {
     /command\.run echo for eu-1.*error\.node the database is gone.*DEGRADED → SYNCHRONIZED/s,
     "Messages",
   );
-  const arrow = stage.page.getByLabel("complete.command echo, from shop.orders.eu-1 to shop.orders");
+  const arrow = stage.page.getByLabel("complete.command echo, from shop.orders.eu-1 to shop.orders").first();
   expect(await arrow.getAttribute("class")).toContain("up");
   await stage.page.locator(".sequence").scrollIntoViewIfNeeded();
   await stage.look("messages");

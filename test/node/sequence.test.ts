@@ -99,6 +99,14 @@ describe("a recording", () => {
     },
   );
 
+  test("marks what the session repeats", async () => {
+    const { world, shop, b, read } = await stage();
+    await read("shop");
+    world.kill(b);
+    await world.failure(shop.command("b", "echo", 1, { timeoutMs: 2_000 }));
+    expect((await read("shop")).events.slice(0, 2).map(({ detail }) => detail)).toEqual([undefined, "(again)"]);
+  });
+
   test("leaves no timer behind its node", async () => {
     const { world, shop, a, x, b, web, read } = await stage();
     await read("shop.b");

@@ -1,11 +1,11 @@
 /**
  * The latest messages of a node and the steps of its machine, for sequence diagrams.
  *
- * RC1. It exists only while somebody asks for it.
- * RC2. It takes a bounded number of events each second, and keeps a bounded number. Calls, heartbeats and the rest each have
+ * TP1. It exists only while somebody asks for it.
+ * TP2. It takes a bounded number of events each second, and keeps a bounded number. Calls, heartbeats and the rest each have
  *      their own allowance, so that load hides no session; a change of state is always taken.
- * RC3. An answer is taken if its call was. Built-in operations, by which people look, never are.
- * RC4. Payloads leave the node only if its own options say so.
+ * TP3. An answer is taken if its call was. Built-in operations, by which people look, never are.
+ * TP4. Payloads leave the node only if its own options say so.
  */
 import type { CoordinationEvent } from "../../../machines/coordination.js";
 import { InvalidOptionError } from "../../errors.js";
@@ -84,7 +84,7 @@ class Recording implements Tap {
   wake(nowMs: number): number {
     this.#left = { ...EACH_SECOND };
     if (nowMs < this.#wantedUntilMs) return nowMs + 1_000;
-    this.#close(); // RC1
+    this.#close(); // TP1
     return Infinity;
   }
 
@@ -97,7 +97,8 @@ class Recording implements Tap {
   stepped(event: CoordinationEvent): void {
     const { core, coordinator } = this.#node;
     const isChange = coordinator.state !== this.#state;
-    if (!isChange && !this.#allows("others")) return;
+    // The timer of a recovery without a limit rings at once, to no effect.
+    if (!isChange && (event.type.startsWith("xstate.") || !this.#allows("others"))) return;
     const detail = isChange ? `${this.#state} → ${coordinator.state}` : "";
     this.#state = coordinator.state;
     this.#note({
@@ -113,21 +114,21 @@ class Recording implements Tap {
     if ("name" in message) return !isBuiltIn(message.name) && this.#allows("calls");
     const callId = callIdOf(message);
     const isProgress = message.kind === "status.progress";
-    if (callId !== undefined) return this.#calls.has(callId) && this.#allows(isProgress ? "calls" : "answers"); // RC3
+    if (callId !== undefined) return this.#calls.has(callId) && this.#allows(isProgress ? "calls" : "answers"); // TP3
     if (!isHeartbeat(message.kind)) return this.#allows("others");
     return this.clock.now() < this.#heartbeatsUntilMs && this.#left.heartbeats-- > 0;
   }
 
   #allows(allowance: Allowance): boolean {
-    if (this.#left[allowance]-- > 0) return true; // RC2
+    if (this.#left[allowance]-- > 0) return true; // TP2
     this.#skipped++;
     return false;
   }
 
   #noteMessage(from: string, to: string, message: Message): void {
     const { kind, seq } = message;
-    const detail = sendableText(detailOf(message));
-    const payload = this.#node.core.options.revealPayloads ? smallPayloadOf(message) : undefined; // RC4
+    const detail = this.#isRepeated(from, to, message) ? "(again)" : sendableText(detailOf(message));
+    const payload = this.#node.core.options.revealPayloads ? smallPayloadOf(message) : undefined; // TP4
     this.#note({
       from,
       to,
@@ -137,6 +138,15 @@ class Recording implements Tap {
       ...(detail !== "" && { detail }),
       ...(payload && { payload }),
     });
+  }
+
+  /** A session repeats what is not acknowledged in time, which must not look like a second call. */
+  #isRepeated(from: string, to: string, message: Message): boolean {
+    const callId = callIdOf(message);
+    if (callId === undefined || message.seq === 0) return false;
+    return this.#events.some(
+      ({ event }) => event.callId === callId && event.seq === message.seq && event.from === from && event.to === to,
+    );
   }
 
   #callOf(message: Message): Pick<RecordedEvent, "callId" | "name"> {

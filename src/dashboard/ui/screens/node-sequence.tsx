@@ -101,6 +101,7 @@ function Arrow({ event, lifelines }: { event: SequenceEvent; lifelines: readonly
 }
 
 function toneOf({ kind, callId, detail }: SequenceEvent): string {
+  if (detail === "(again)") return "plain";
   if (kind.startsWith("error.") || (kind === "command.reply" && detail !== undefined)) return "bad";
   return callId === undefined ? "plain" : "active";
 }

@@ -12,6 +12,7 @@ import { href, type Route } from "../router.js";
 import { tree } from "../tree.js";
 import { CommandButton } from "./command-form.js";
 import { Calls, Children, Events } from "./node-lists.js";
+import { NodeSequence } from "./node-sequence.js";
 import { Statechart } from "./statechart.js";
 
 const MEANINGS: Readonly<Record<NodeAction, string>> = {
@@ -58,6 +59,7 @@ export function NodeScreen({ id: path }: Route) {
           )
         }
       </Loaded>
+      {row && <NodeSequence key={path} path={path} />}
     </>
   );
 }
