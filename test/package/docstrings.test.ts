@@ -13,7 +13,7 @@ const EXAMPLE = /^ *\* ```ts\n([\s\S]*?)^ *\* ```$/gm;
 const PREAMBLE = `import { type ChildFailure, type Commands, contract, clientName, createClient, createNode, elect, failureOf, HandlerError, hostMachine, type LogMachine, memoryLog, memoryTransport, type Node, operation, type Term, watchLeader } from "fractal-tree";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { barriers, elections, guardRequests, guardTransaction, hosting, locks, readGuarded, replicas, singleton, type SqlClient, stores, tasks, useMachine, writeGuarded } from "fractal-tree/services";
-import { dashboard } from "fractal-tree/dashboard";
+import { dashboard, serveInspector } from "fractal-tree/dashboard";
 import { raftLog, raftOperator } from "fractal-tree/raft";
 import { prometheusMetrics } from "fractal-tree/prometheus";
 import { openTelemetryMetrics, openTelemetryTraces } from "fractal-tree/opentelemetry";
