@@ -50,7 +50,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   log: ["transport"],
   "node/clients": ["node/heartbeat"],
   "node/view": ["node/heartbeat", "node/caller"],
-  "node/operating": ["node/heartbeat", "node/caller"],
+  "node/operating": ["node/view"],
   node: [
     "node/operating",
     "node/clients",

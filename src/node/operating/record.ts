@@ -4,13 +4,13 @@ import { flag, record } from "../../option-checks.js";
 import type { ActionRecord, NodeActionInput } from "./node-operations.js";
 import type { WitnessPort } from "./witness.js";
 
-const NAME_LENGTH_MAX = 200;
-const TEXT_LENGTH_MAX = 1_024;
+const LABEL_LENGTH_MAX = 200;
+const NOTE_LENGTH_MAX = 1_024;
 
 /** @throws InvalidOptionError */
 export function toActionInput(input: unknown): Required<NodeActionInput> {
   const { by, reason = "" } = record("input", input as NodeActionInput);
-  return { by: bounded("by", by, 1, NAME_LENGTH_MAX), reason: bounded("reason", reason, 0, TEXT_LENGTH_MAX) };
+  return { by: bounded("by", by, 1, LABEL_LENGTH_MAX), reason: bounded("reason", reason, 0, NOTE_LENGTH_MAX) };
 }
 
 /** @throws InvalidOptionError */
@@ -18,10 +18,10 @@ export function toActionRecord(input: unknown): Required<ActionRecord> {
   const { action, target, done, text } = record("input", input as ActionRecord);
   return {
     ...toActionInput(input),
-    action: bounded("action", action, 1, NAME_LENGTH_MAX),
-    target: bounded("target", target, 0, TEXT_LENGTH_MAX),
+    action: bounded("action", action, 1, LABEL_LENGTH_MAX),
+    target: bounded("target", target, 0, NOTE_LENGTH_MAX),
     done: flag("done", done),
-    text: bounded("text", text, 0, TEXT_LENGTH_MAX),
+    text: bounded("text", text, 0, NOTE_LENGTH_MAX),
   };
 }
 
