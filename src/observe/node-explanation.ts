@@ -9,9 +9,10 @@ import { holdOf, stateOf } from "./words.js";
 
 /** Incidents that are told, and calls of each state. */
 const TOLD_MAX = 3;
+const BELOW_MAX = 20;
 
 export async function explainNode(source: Source, path: string) {
-  const hurried = { ...source, within: { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 2) } };
+  const hurried = { ...source, within: { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) } };
   const [rows, { detail, unseen }, all] = await Promise.all([
     rowsAbout(hurried, path),
     readNode(source, path),
@@ -26,10 +27,11 @@ export async function explainNode(source: Source, path: string) {
     own === undefined ? "" : lineOfRow(own),
     isSeen && own.link === "alive" ? unseen : "",
     ...(detail === null ? [] : linesOfDetail(detail)),
-    ...below.filter((row) => row.held || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED").map(lineOfRow),
+    ...below.slice(0, BELOW_MAX).map(lineOfRow),
+    below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are not well` : "",
     ...incidents.map(lineOfIncident),
   ];
-  return { lines: lines.filter(Boolean), facts: { rows, detail, incidents } };
+  return { lines: lines.filter(Boolean), facts: { rows: rows.slice(0, 1 + BELOW_MAX), detail, incidents } };
 }
 
 function lineOfRow(row: TreeRow): string {
@@ -57,13 +59,26 @@ function named(calls: readonly CallUnderWay[], wanted: CallUnderWay["state"]): s
   return kinds.slice(0, TOLD_MAX).join(", ") + (kinds.length > TOLD_MAX ? " and more" : "");
 }
 
-/** The node as its parent sees it, and all below it; or else the nearest ancestor that can be seen. */
-async function rowsAbout({ endpoint, root, within }: Source, path: string): Promise<readonly TreeRow[]> {
-  const rows = await endpoint.tree(root, within);
-  const below = rows.filter((row) => pathBelow(path, row.path) !== null);
-  return below.length > 0
-    ? below
-    : rows.filter((row) => pathBelow(row.path, parentPath(path) ?? "") !== null).slice(-1);
+/** The node as its parent sees it, or else the nearest ancestor that can be seen; then those below it that are not well. */
+async function rowsAbout(source: Source, path: string): Promise<readonly TreeRow[]> {
+  const { endpoint, root, within } = source;
+  const subtree = endpoint.tree(path, within);
+  const [own, rows] = await Promise.all([rowOf(source, path), path === root ? subtree : subtree.catch(() => [])]);
+  const top = own ?? rows[0] ?? (await nearestAncestor(source, path));
+  const unwell = rows.slice(1).filter((row) => row.held || troublesOf(row).length > 0 || row.state !== "SYNCHRONIZED");
+  return top === undefined ? [] : [top, ...unwell];
+}
+
+/** Undefined when no parent tells of it. */
+async function rowOf({ endpoint, within }: Source, path: string): Promise<TreeRow | undefined> {
+  const parent = parentPath(path);
+  const rows = parent === null ? [] : await endpoint.tree(parent, { ...within, depth: 1 }).catch(() => []);
+  return rows.find((row) => row.path === path);
+}
+
+async function nearestAncestor({ endpoint, root, within }: Source, path: string): Promise<TreeRow | undefined> {
+  const rows = await endpoint.tree(root, { ...within, depth: Math.max(0, path.split(".").length - 2) });
+  return rows.findLast((row) => pathBelow(row.path, path) !== null);
 }
 
 function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeRow): readonly string[] {

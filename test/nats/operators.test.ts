@@ -8,7 +8,6 @@ import { PATIENCE_MS } from "../support/patience.js";
 const UNHURRIED = {
   failureDetector: { pauseMs: PATIENCE_MS, deadMs: 2 * PATIENCE_MS },
   commandTimeoutMs: PATIENCE_MS,
-  initTimeoutMs: PATIENCE_MS,
 };
 const ADA = { by: "ada" };
 
@@ -22,11 +21,18 @@ test("a hold outlasts a restart and an outage, and the root learns what happened
   let runs = 0;
   const start = (): Node =>
     createNode({ ...UNHURRIED, path: "shop.a.x", transport: below, commands: { count: () => ++runs } });
-  await using shop = createNode({ ...UNHURRIED, path: "shop", transport: above, children: [{ id: "a" }] });
+  await using shop = createNode({
+    ...UNHURRIED,
+    path: "shop",
+    transport: above,
+    initTimeoutMs: PATIENCE_MS,
+    children: [{ id: "a" }],
+  });
   await using a = createNode({
     ...UNHURRIED,
     path: "shop.a",
     transport: below,
+    initTimeoutMs: PATIENCE_MS,
     children: [{ id: "x", start, startTimeoutMs: PATIENCE_MS }],
   });
   await Promise.all([shop.start(), a.start()]);

@@ -23,6 +23,13 @@ test("explains a node by what fills it, what it waits for and who holds it", asy
   expect(await explain()).toContain("it is held by ada (test)");
 });
 
+test("an explanation counts what it does not list", async () => {
+  const { world, b, observer } = await stage({ b: { thresholds: { failed: { count: 100 } } } });
+  for (let n = 0; n < 25; n++) await b.startChild({ id: `c${n}`, remote: true });
+  const { lines } = await world.settle(observer.read("explain", { kind: "node", id: "shop.b" }));
+  expect(lines).toContain("5 more nodes below it are not well");
+});
+
 test("says why a node cannot be read, and offers for a pool what its members serve", async () => {
   const { world, b, commands, observer } = await stage({ shop: { children: [pool("p")] } });
   await world.up(world.node({ path: "shop.p.m", commands }));

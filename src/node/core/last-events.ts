@@ -31,28 +31,30 @@ interface Fields {
 /** Writes to the user's logger, if there is one, and keeps all but debug lines. */
 export class KeepingLogger implements Logger {
   readonly #port: LastEventsPort;
+  readonly #next: Logger | null;
 
   constructor(port: LastEventsPort) {
     this.#port = port;
+    this.#next = port.options.logger;
   }
 
   debug(fields: Fields, text: string): void {
-    this.#port.options.logger?.debug(fields, text);
+    this.#next?.debug(fields, text);
   }
 
   info(fields: Fields, text: string): void {
     if (this.#port.lastEvents !== null) this.#keep("info", fields, text);
-    this.#port.options.logger?.info(fields, text);
+    this.#next?.info(fields, text);
   }
 
   warn(fields: Fields, text: string): void {
     this.#keep("warn", fields, text);
-    this.#port.options.logger?.warn(fields, text);
+    this.#next?.warn(fields, text);
   }
 
   error(fields: Fields, text: string): void {
     this.#keep("error", fields, text);
-    this.#port.options.logger?.error(fields, text);
+    this.#next?.error(fields, text);
   }
 
   #keep(level: LoggedEvent["level"], { event = "" }: Fields, message: string): void {
