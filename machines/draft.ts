@@ -1,16 +1,11 @@
 /** What a log machine is about to decide: it reads its own writes, and nothing is changed until the log has them. */
+import { DraftTable, type Writes } from "./draft-table.js";
 import type { AlarmChange, Change, Effects, Notice, Tables } from "./log-machine.js";
 
-interface Overlay {
-  /** Undefined for a key that goes. */
-  readonly values: Map<string, unknown>;
-  /** How many keys the table gains. */
-  growth: number;
-}
-
 export class Draft<Told> implements Tables {
+  protected readonly writes: Writes = { count: 0, characters: 0 };
   readonly #tables: Tables;
-  readonly #overlays = new Map<string, Overlay>();
+  readonly #drafts = new Map<string, DraftTable>();
   readonly #notices: Notice<Told>[] = [];
   readonly #alarms = new Map<string, AlarmChange>();
 
@@ -18,33 +13,27 @@ export class Draft<Told> implements Tables {
     this.#tables = tables;
   }
 
+  table(name: string): DraftTable {
+    let table = this.#drafts.get(name);
+    if (table === undefined) this.#drafts.set(name, (table = new DraftTable(this.#tables, name, this.writes)));
+    return table;
+  }
+
   get(table: string, key: string): unknown {
-    const overlay = this.#overlays.get(table);
-    return overlay?.values.has(key) === true ? overlay.values.get(key) : this.#tables.get(table, key);
+    return this.table(table).get(key);
   }
 
   size(table: string): number {
-    return this.#tables.size(table) + (this.#overlays.get(table)?.growth ?? 0);
+    return this.table(table).size;
   }
 
   /** What is set or deleted meanwhile is seen, too. */
-  *entries(table: string): Iterable<readonly [key: string, value: unknown]> {
-    for (const entry of this.#tables.entries(table)) {
-      const overlay = this.#overlays.get(table)?.values;
-      if (overlay?.has(entry[0]) !== true) yield entry;
-      else if (overlay.get(entry[0]) !== undefined) yield [entry[0], overlay.get(entry[0])];
-    }
-    for (const entry of this.#overlays.get(table)?.values ?? []) {
-      if (entry[1] !== undefined && this.#tables.get(table, entry[0]) === undefined) yield entry;
-    }
+  entries(table: string): Iterable<readonly [key: string, value: unknown]> {
+    return this.table(table).entries();
   }
 
   set(table: string, key: string, value: unknown): void {
-    const before = this.get(table, key);
-    let overlay = this.#overlays.get(table);
-    if (overlay === undefined) this.#overlays.set(table, (overlay = { values: new Map(), growth: 0 }));
-    overlay.growth += Number(value !== undefined) - Number(before !== undefined);
-    overlay.values.set(key, value);
+    this.table(table).set(key, value);
   }
 
   delete(table: string, key: string): void {
@@ -71,15 +60,9 @@ export class Draft<Told> implements Tables {
     return { changes, notices, alarms, answer };
   }
 
-  /** A key that came and went within the decision is no change. */
   #changes(): readonly Change[] {
     const changes: Change[] = [];
-    for (const [table, { values }] of this.#overlays) {
-      for (const [key, value] of values) {
-        if (value !== undefined) changes.push({ table, key, value });
-        else if (this.#tables.get(table, key) !== undefined) changes.push({ table, key });
-      }
-    }
+    for (const table of this.#drafts.values()) table.addChangesTo(changes);
     return changes;
   }
 }

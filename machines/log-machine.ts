@@ -16,6 +16,17 @@ export interface Tables {
   get(table: string, key: string): unknown;
   size(table: string): number;
   entries(table: string): Iterable<readonly [key: string, value: unknown]>;
+  /** One table, until the next change: for a decision that reads it many times, and would look up its name each time. */
+  table?(name: string): TableView;
+}
+
+export interface TableView {
+  readonly size: number;
+  get(key: string): unknown;
+}
+
+export function viewOf(tables: Tables, name: string): TableView {
+  return tables.table?.(name) ?? { size: tables.size(name), get: (key) => tables.get(name, key) };
 }
 
 /** Sets a value, or deletes the key if there is none. */

@@ -10,6 +10,7 @@ interface Slot<Value> {
   readonly key: string;
   /** Undefined once it has ended. */
   value: Value | undefined;
+  readonly since: number;
   next: Slot<Value> | null;
   previous: Slot<Value> | null;
 }
@@ -32,9 +33,10 @@ export class SteadyMap<Value extends {} | null> {
     return this.#slots.get(key)?.value;
   }
 
-  set(key: string, value: Value): void {
+  /** `since` stays with a key that is new, until it is deleted. */
+  set(key: string, value: Value, since = 0): void {
     const present = this.#slots.get(key);
-    if (present?.value === undefined) this.#append(key, value);
+    if (present?.value === undefined) this.#append(key, value, since);
     else present.value = value;
   }
 
@@ -57,8 +59,13 @@ export class SteadyMap<Value extends {} | null> {
     }
   }
 
-  #append(key: string, value: Value): void {
-    const slot: Slot<Value> = { key, value, next: null, previous: this.#last };
+  /** As the iterator, with `since`. */
+  *dated(): Iterable<{ readonly key: string; readonly value: unknown; readonly since: number }> {
+    for (let slot = this.#first; slot !== null; slot = slot.next) if (slot.value !== undefined) yield slot;
+  }
+
+  #append(key: string, value: Value, since: number): void {
+    const slot: Slot<Value> = { key, value, since, next: null, previous: this.#last };
     if (this.#last === null) this.#first = slot;
     else this.#last.next = slot;
     this.#last = slot;

@@ -29,8 +29,10 @@ export async function host(setting: Setting): Promise<Run> {
 
 export async function backlog(setting: Setting): Promise<Run> {
   const turns = monitorEventLoopDelay({ resolution: 1 });
+  const otherTurns = monitorEventLoopDelay({ resolution: 1 });
   const snapshot = { isWritten: false };
   const watch = (step: string): void => {
+    if (step === "first") otherTurns.disable();
     if (step === "first") turns.enable();
     else if (step === "last") snapshot.isWritten = turns.disable();
   };
@@ -41,8 +43,14 @@ export async function backlog(setting: Setting): Promise<Run> {
   return async () => {
     turns.disable();
     turns.reset();
+    otherTurns.reset();
+    otherTurns.enable();
     for (snapshot.isWritten = false; !snapshot.isWritten;) await stores(node).put("filler", new Uint8Array(32_768));
-    return [memory, { case: "100,000 waiting, longest turn of a snapshot", unit: "ms", value: turns.max / 1e6 }];
+    return [
+      memory,
+      { case: "100,000 waiting, longest turn of a snapshot", unit: "ms", value: turns.max / 1e6 },
+      { case: "100,000 waiting, longest turn before it", unit: "ms", value: otherTurns.max / 1e6 },
+    ];
   };
 }
 

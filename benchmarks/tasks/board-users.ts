@@ -1,8 +1,7 @@
 /** Creators and workers, in another process than the board. */
 import { type ClaimedTask, type RunningTask, type Tasks, tasks, type TaskWorker } from "fractal-tree/services";
-import { setTimeout as sleep } from "node:timers/promises";
 import { child, connected, repeated, type Run, type Setting, several } from "../agreement/setting.js";
-import { contend, CONTENDERS, Flow, FLOWING, INPUT, latencies, WORKERS } from "./loads.js";
+import { contend, CONTENDERS, Flow, FLOWING, INPUT, latencies, nap, overhead, timed, WORKERS } from "./loads.js";
 
 /** Of a node with a connection of its own. */
 async function boardOf(id: string, setting: Setting): Promise<Tasks> {
@@ -93,20 +92,10 @@ export async function working(setting: Setting): Promise<Run> {
   await several(16, () => crew.work({ prefetched: nap }, { prefetch: 2 }));
   return async () => {
     const plainMs = await timed(() => several(16, () => repeated(rounds, nap)));
-    const overhead = async (type: string, label: string) => {
+    const measure = async (type: string, label: string) => {
       const boardMs = await timed(() => several(16 * rounds, async () => (await boss.create({ type })).result));
-      return { case: `10 ms tasks on 16 workers, ${label}`, unit: "%", value: 100 * (boardMs / plainMs - 1) };
+      return overhead(label, boardMs / plainMs);
     };
-    return [await overhead("nap", "overhead"), await overhead("prefetched", "prefetch 2, overhead")];
+    return [await measure("nap", "overhead"), await measure("prefetched", "prefetch 2, overhead")];
   };
-}
-
-function nap(): Promise<number> {
-  return sleep(10, 1);
-}
-
-async function timed(act: () => Promise<unknown>): Promise<number> {
-  const sinceMs = performance.now();
-  await act();
-  return performance.now() - sinceMs;
 }

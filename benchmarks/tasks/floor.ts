@@ -1,8 +1,9 @@
 /** The least that a durable answer takes: a plain `request()` whose responder first has a record come back from JetStream. */
 import { connect, type Msg } from "@nats-io/transport-node";
 import { jetStreamLog } from "fractal-tree/nats";
-import { connected, loaded, type Run, type Setting } from "../agreement/setting.js";
-import { CONTENDERS, WORKERS } from "./loads.js";
+import { connected, loaded, repeated, type Run, type Setting, several } from "../agreement/setting.js";
+import type { Reading } from "../bench.js";
+import { contend, CONTENDERS, nap, overhead, timed, WORKERS } from "./loads.js";
 
 const BYTES = new Uint8Array(200);
 const ignore = (): void => {};
@@ -26,6 +27,24 @@ export async function recording(setting: Setting): Promise<Run> {
 }
 
 export async function recorded(setting: Setting): Promise<Run> {
-  const connection = await connect({ servers: setting.servers, noAsyncTraces: true });
-  return loaded(() => connection.request("record", BYTES, { timeout: 60_000 }), [1, CONTENDERS, WORKERS], setting);
+  const request = await requester(setting);
+  const load = loaded(request, [1, WORKERS], setting);
+  const contenders = await several(CONTENDERS, () => requester(setting));
+  return async () => [
+    ...(await load()),
+    ...(await contend(setting.operations ?? 2_400, contenders)).filter(({ unit }) => unit === "1/s"),
+    await napping(request, Math.ceil((setting.operations ?? 800) / 16)),
+  ];
+}
+
+/** With a connection of its own. */
+async function requester({ servers }: Setting): Promise<() => Promise<string>> {
+  const connection = await connect({ servers, noAsyncTraces: true });
+  return async () => (await connection.request("record", BYTES, { timeout: 60_000 })).subject;
+}
+
+/** The best case: all workers end at the same moment, and one request brings their next tasks. */
+async function napping(request: () => Promise<string>, rounds: number): Promise<Reading> {
+  const plainMs = await timed(() => repeated(rounds, nap));
+  return overhead("overhead", (await timed(() => repeated(rounds, () => request().then(nap)))) / plainMs);
 }

@@ -1,4 +1,5 @@
 /** The same work for all who are compared. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading } from "../bench.js";
 import { quantile } from "../rows.js";
 
@@ -66,4 +67,19 @@ export async function contend(total: number, clients: readonly (() => Promise<st
     { case: "8 contend, top client", unit: "shares", value: (most * clients.length) / total },
     { case: "8 contend, doubled", unit: "tasks", value: total - ids.size },
   ];
+}
+
+export function nap(): Promise<number> {
+  return sleep(10, 1);
+}
+
+export function overhead(label: string, ratio: number): Reading {
+  return { case: `10 ms tasks on 16 workers, ${label}`, unit: "%", value: 100 * (ratio - 1) };
+}
+
+/** Milliseconds. */
+export async function timed(act: () => Promise<unknown>): Promise<number> {
+  const sinceMs = performance.now();
+  await act();
+  return performance.now() - sinceMs;
 }

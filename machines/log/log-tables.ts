@@ -4,26 +4,22 @@
  * Each value knows by which record its key was set first: a snapshot that is taken while the state changes leaves out
  * what came after it began.
  */
-import type { Change, Tables } from "../log-machine.js";
+import type { Change, Tables, TableView } from "../log-machine.js";
 import { SteadyMap } from "../steady-map.js";
 
-interface Entry {
-  value: unknown;
-  /** The `index` of the record that set the key, after which it was never deleted. */
-  readonly since: number;
-}
-
-type Table = SteadyMap<Entry>;
+type Table = SteadyMap<{} | null>;
 
 /** So many empty tables stay: that of a busy lock is filled again at once, that of an ended lease never. */
 const EMPTIED_MAX = 1_024;
+
+const EMPTY: TableView = new SteadyMap();
 
 export class LogTables implements Tables {
   readonly #tables = new Map<string, Table>();
   readonly #emptied = new Set<string>();
 
   get(table: string, key: string): unknown {
-    return this.#tables.get(table)?.get(key)?.value;
+    return this.#tables.get(table)?.get(key);
   }
 
   size(table: string): number {
@@ -32,7 +28,11 @@ export class LogTables implements Tables {
 
   entries(table: string): Iterable<readonly [key: string, value: unknown]> {
     const entries = this.#tables.get(table);
-    return entries === undefined || entries.size === 0 ? [] : valuesOf(entries);
+    return entries === undefined || entries.size === 0 ? [] : entries;
+  }
+
+  table(name: string): TableView {
+    return this.#tables.get(name) ?? EMPTY;
   }
 
   /** Carries out what the record of this index says. */
@@ -40,13 +40,13 @@ export class LogTables implements Tables {
     let table = this.#tables.get(name);
     if (table === undefined) this.#tables.set(name, (table = new SteadyMap()));
     if (value === undefined) this.#delete(name, table, key);
-    else set(table, key, value, index);
+    else table.set(key, value, index);
   }
 
   /** All that was there before the record of this index, as it is when it is looked at. Changes meanwhile do no harm. */
   *before(index: number): Iterable<Change> {
     for (const [table, entries] of this.#tables) {
-      for (const [key, { value, since }] of entries) if (since < index) yield { table, key, value };
+      for (const { key, value, since } of entries.dated()) if (since < index) yield { table, key, value };
     }
   }
 
@@ -60,14 +60,4 @@ export class LogTables implements Tables {
   clear(): void {
     this.#tables.clear();
   }
-}
-
-function* valuesOf(table: Table): Iterable<readonly [key: string, value: unknown]> {
-  for (const entry of table) yield [entry[0], entry[1].value];
-}
-
-function set(table: Table, key: string, value: unknown, index: number): void {
-  const entry = table.get(key);
-  if (entry === undefined) table.set(key, { value, since: index });
-  else entry.value = value;
 }

@@ -5,8 +5,8 @@ import { endTask, failAttempt, releaseClaim } from "./ends.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
 import type { Claim } from "./rows.js";
+import { NOTED } from "./short-forms.js";
 
-const NOTED: TaskAnswer = { type: "claim.noted" };
 const VOID: TaskAnswer = { type: "claim.void" };
 
 export function ownWorker(board: Board, id: string): Worker | null {

@@ -1,29 +1,34 @@
 /**
  * Tasks and workers, in tables of which each change is small:
  *
- * `tasks` has what each task is, `stands` how it stands, `ends` how it ended, `failures` what went wrong, `progress` what its worker said;
+ * `tasks` has what each task is, `stands` how it stands (see `stand`), `ends` how it ended, `failures` what went wrong, `progress` what its worker said;
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts` and `trail.ts`.
  */
+import type { DraftTable } from "../draft-table.js";
 import { Draft } from "../draft.js";
 import type { Facts, Proposal, Tables } from "../log-machine.js";
 import { bytesOfData } from "../plain-data.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
+import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";
 import type { TaskEnd, TaskNotice, TasksOptions, WorkerWish } from "./requests.js";
 import {
   type Claim,
   type ClaimRow,
   type EndRow,
-  type NoteDetails,
-  type NoteRow,
+  firstStand,
+  type Load,
+  type LoadRow,
+  moved,
   type Stand,
   type StandRow,
   type Task,
   type TaskRow,
   toClaim,
   toClaimRow,
+  toLoad,
   toStand,
   toStandRow,
   toTask,
@@ -44,19 +49,6 @@ export interface Worker extends WorkerWish {
   readonly kind: string;
 }
 
-export interface Load {
-  /** Slots in use. */
-  readonly used: number;
-  /** Tasks that a pulling worker asks for. */
-  readonly asked: number;
-  /** Its place among the idle of its kind; null if it has no room. */
-  readonly place: string | null;
-  readonly completed: number;
-  readonly failed: number;
-  /** Since it completed something. */
-  readonly failedInRow: number;
-}
-
 export type TasksLimits = Required<TasksOptions>;
 
 export interface BoardContext {
@@ -66,13 +58,7 @@ export interface BoardContext {
   readonly asker: Pick<Proposal<unknown>, "lease" | "caller">;
 }
 
-type TableSort = "claims" | "queue" | "idle";
-
-/** Where `first` has got to in a table. */
-interface Cursor {
-  readonly entries: Iterator<readonly [string, unknown], unknown>;
-  key: string | undefined;
-}
+type TableSort = "claims" | "queue" | "idle" | "able";
 
 /** About what one decision may write before it leaves the rest to the next: a record holds several times as much. */
 const DECISION_BYTES = 196_608;
@@ -94,18 +80,25 @@ export class Board extends Draft<TaskNotice> {
   /** Above all that were given out before. */
   readonly token: () => number;
   /** What this decision did. */
-  readonly notes: NoteRow[] = [];
+  readonly notes = new Notes();
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
-  readonly #cursors = new Map<string, Cursor>();
+  /** Fast because: to look up tables by their names was a fifth of a decision. */
+  readonly tasks = this.table("tasks");
+  readonly ends = this.table("ends");
+  readonly workers = this.table("workers");
+  readonly loads = this.table("loads");
+  readonly queues = this.table("queues");
+  readonly #stands = this.table("stands");
   #bytes = 0;
   /** Fast because: one request reads the same stand many times, and a name that was just put together must be hashed anew. */
   #standId = "";
   #stand: Stand | null = null;
-  readonly #names: Readonly<Record<TableSort, Map<string, string>>> = {
-    claims: new Map(),
-    queue: new Map(),
-    idle: new Map(),
+  readonly #latest: Record<TableSort, { readonly id: string; readonly table: DraftTable } | null> = {
+    claims: null,
+    queue: null,
+    idle: null,
+    able: null,
   };
 
   constructor(tables: Tables, { facts, limits, asker }: BoardContext) {
@@ -118,23 +111,17 @@ export class Board extends Draft<TaskNotice> {
 
   /** Whatever can wait for another decision is to (TK7). */
   get isFull(): boolean {
-    return this.#bytes > DECISION_BYTES;
+    return this.#bytes + ROW_BYTES * this.writes.count + this.writes.characters > DECISION_BYTES;
   }
 
   count(bytes: number): void {
     this.#bytes += bytes;
   }
 
-  override set(table: string, key: string, value: unknown): void {
-    this.#bytes += ROW_BYTES + table.length + key.length;
-    super.set(table, key, value);
-  }
-
-  /** The name of one of the tables that are used all the time. */
-  tableOf(sort: TableSort, id: string): string {
-    let name = this.#names[sort].get(id);
-    if (name === undefined) this.#names[sort].set(id, (name = `${sort} ${id}`));
-    return name;
+  /** The table `<sort> <id>`: mostly the same as last time. */
+  tableOf(sort: TableSort, id: string): DraftTable {
+    const latest = this.#latest[sort];
+    return latest?.id === id ? latest.table : (this.#latest[sort] = { id, table: this.table(`${sort} ${id}`) }).table;
   }
 
   /** Deletes what may not be there. */
@@ -143,58 +130,73 @@ export class Board extends Draft<TaskNotice> {
   }
 
   has(id: string): boolean {
-    return this.get("tasks", id) !== undefined;
+    return this.tasks.get(id) !== undefined;
   }
 
   /** Of a task that the board has, as `stand`. */
   task(id: string): Task {
-    return toTask(this.get("tasks", id) as TaskRow);
+    return toTask(id, this.tasks.get(id) as TaskRow);
   }
 
+  /** Only tasks that are under way have a row of their own for it: that table stays small. */
   stand(id: string): Stand {
     if (id === this.#standId && this.#stand !== null) return this.#stand;
     this.#standId = id;
-    return (this.#stand = toStand(this.get("stands", id) as StandRow));
+    const row = (this.#stands.get(id) as StandRow | undefined) ?? (this.ends.get(id) as EndRow | undefined)?.[0];
+    return (this.#stand = row === undefined ? firstStand(this.tasks.get(id) as TaskRow) : toStand(row));
+  }
+
+  add(id: string, row: TaskRow): void {
+    // A task of this id may have been forgotten in this decision.
+    this.#stand = null;
+    this.tasks.set(id, row);
   }
 
   setStand(id: string, stand: Stand): void {
     this.#standId = id;
     this.#stand = stand;
-    this.set("stands", id, toStandRow(stand));
+    this.#stands.set(id, toStandRow(stand));
   }
 
   worker(id: string): Worker | undefined {
-    return this.get("workers", id) as Worker | undefined;
+    return this.workers.get(id) as Worker | undefined;
   }
 
   /** Of a worker that is registered. */
   load(id: string): Load {
-    return this.get("loads", id) as Load;
+    return toLoad(this.loads.get(id) as LoadRow);
   }
 
   claim(lease: string, token: number): Claim | undefined {
-    const row = this.get(this.tableOf("claims", lease), String(token)) as ClaimRow | undefined;
+    const row = this.tableOf("claims", lease).get(String(token)) as ClaimRow | undefined;
     return row === undefined ? undefined : toClaim(lease, token, row);
   }
 
   *claims(lease: string): Iterable<Claim> {
-    for (const [token, row] of this.entries(this.tableOf("claims", lease)))
+    for (const [token, row] of this.tableOf("claims", lease).entries())
       yield toClaim(lease, Number(token), row as ClaimRow);
   }
 
   setClaim(claim: Claim): void {
-    this.set(this.tableOf("claims", claim.lease), String(claim.token), toClaimRow(claim));
+    this.tableOf("claims", claim.lease).set(String(claim.token), toClaimRow(claim));
   }
 
   deleteClaim({ lease, token }: Claim): void {
-    this.delete(this.tableOf("claims", lease), String(token));
+    this.tableOf("claims", lease).delete(String(token));
   }
 
   end(id: string): TaskEnd | undefined {
-    const row = this.get("ends", id) as EndRow | undefined;
+    const row = this.ends.get(id) as EndRow | undefined;
     if (row === undefined) return undefined;
-    const [{ state, round }, [message, by, result]] = [this.stand(id), row];
+    const [stand, message, by, result] = row;
+    const { state, round } = toStand(stand);
     return { type: "task.ended", id, state: state as TaskEnd["state"], round, message, by, result };
+  }
+
+  setEnd({ id, message, by, result }: TaskEnd): void {
+    const stand = toStandRow(this.stand(id));
+    this.#stands.delete(id);
+    this.ends.set(id, (result === undefined ? [stand, message, by] : [stand, message, by, result]) satisfies EndRow);
   }
 
   failures(id: string): readonly TaskFailure[] {
@@ -219,7 +221,7 @@ export class Board extends Draft<TaskNotice> {
     const stand = this.stand(id);
     const state = taskTable[stand.state][event];
     if (state === undefined) throw new TypeError(`${event} in ${stand.state} of task ${id}`);
-    this.setStand(id, { ...stand, state, sinceMs: this.nowMs, queue: null, lease: null, ...change });
+    this.setStand(id, Object.assign(moved(stand, state, this.nowMs), change));
   }
 
   /** It names the attempt: the host's timer for an earlier one runs until the decision that ends it has come back from the log. */
@@ -241,28 +243,9 @@ export class Board extends Draft<TaskNotice> {
   }
 
   /** Remembers an operation. */
-  note(what: string, task: string | null, worker: string | null, more?: NoteDetails): void {
+  note(what: NotedOperation, task: string | null, worker: string | null, more?: NoteDetails): void {
     // Both names are in rows and notices, too.
     this.#bytes += 3 * ((task?.length ?? 0) + (worker?.length ?? 0));
-    if (this.limits.trailMax > 0)
-      this.notes.push(more === undefined ? [what, task, worker] : [what, task, worker, more]);
-  }
-
-  /** The key that was set first. It goes on where it was: a batch takes hundreds from the front of one table. */
-  first(table: string): string | undefined {
-    let cursor = this.#cursors.get(table);
-    while (cursor?.key === undefined || this.get(table, cursor.key) === undefined) {
-      if (this.size(table) === 0) return undefined;
-      if (cursor?.key === undefined) cursor = this.#openCursor(table);
-      const next = cursor.entries.next();
-      cursor.key = next.done === true ? undefined : next.value[0];
-    }
-    return cursor.key;
-  }
-
-  #openCursor(table: string): Cursor {
-    const cursor = { entries: this.entries(table)[Symbol.iterator](), key: undefined };
-    this.#cursors.set(table, cursor);
-    return cursor;
+    if (this.limits.trailMax > 0) this.notes.add(what, task, worker, more);
   }
 }

@@ -1,5 +1,5 @@
 /** Who gets which task: claims, from the moment a task is due until its handler has ended. */
-import { type Board, type Load, weigh, type Worker } from "./board.js";
+import { type Board, weigh, type Worker } from "./board.js";
 import { findIdle, roomOf, setLoad } from "./crew.js";
 import {
   dequeue,
@@ -13,7 +13,7 @@ import {
   takePermit,
 } from "./queues.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
-import type { Claim, Stand, Task } from "./rows.js";
+import { type Claim, type Load, type Stand, type Task, toLoadRow } from "./rows.js";
 
 /** It is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
@@ -85,8 +85,8 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     cost: cost === 1 ? undefined : cost,
     isLarge: isLarge || undefined,
     isOffer: isOffer || undefined,
-    ...(meta !== null && { meta }),
-    ...(owner.isMeasured === true && { queuedMs: queuedMs(stand, board.nowMs) }),
+    meta: meta ?? undefined,
+    queuedMs: owner.isMeasured === true ? queuedMs(stand, board.nowMs) : undefined,
   };
 }
 
@@ -105,18 +105,22 @@ export function closeClaim(board: Board, claim: Claim, how: "completed" | "faile
   if (worker?.lease !== claim.lease) return;
   const { used, asked, place: before, completed, failed, failedInRow } = board.load(claim.worker);
   const failure = Number(how === "failed");
-  board.set("loads", claim.worker, {
+  refill(board, worker, {
     used: used - claim.cost,
     asked,
     place: before,
     completed: completed + Number(how === "completed"),
     failed: failed + failure,
     failedInRow: how === "completed" ? 0 : failedInRow + failure,
-  } satisfies Load);
-  fill(board, claim.worker);
-  // Only now: mostly it has its next task, and was never idle.
-  const load = board.load(claim.worker);
-  if (load.place === null && roomOf(worker, load) > 0) setLoad(board, worker, load);
+  });
+}
+
+/** A worker has more room than before. It joins the idle only if there is nothing for it: mostly it has its next task at once. */
+export function refill(board: Board, worker: Worker, load: Load): void {
+  board.loads.set(worker.worker, toLoadRow(load, load.place));
+  fill(board, worker.worker);
+  const filled = board.load(worker.worker);
+  if (filled.place === null && roomOf(worker, filled) > 0) setLoad(board, worker, filled);
 }
 
 /** A task with this key has ended, or waits no more: the next ones may run. */

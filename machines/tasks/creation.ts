@@ -1,46 +1,53 @@
 /** Whoever needs something done: creates a task, needs it no more, or has it tried anew. */
 import type { Board } from "./board.js";
-import { admit } from "./claims.js";
+import { admit, limitWait } from "./claims.js";
 import { endEarly, shortEnd } from "./ends.js";
 import { findObstacle } from "./obstacles.js";
+import { findQueue, queueFor } from "./queues.js";
 import { notEnded, refuseMore, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
-import type { RequestOf, TaskAnswer, TaskOutcome, TaskWish } from "./requests.js";
-import { type TaskRow, toTask } from "./rows.js";
-
-const CREATED: TaskAnswer = { type: "task.created" };
+import type { RequestOf, TaskOutcome, TaskWish } from "./requests.js";
+import { type Task, termsOf, toTask, toTaskRow } from "./rows.js";
+import { CREATED } from "./short-forms.js";
 
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null): TaskOutcome {
-  const row: TaskRow = [withPushTimeout(board, wish), board.asker.caller, board.asker.lease, board.nowMs];
-  const task = toTask(row);
-  const { id, idempotencyKey, delayMs } = task;
+  const terms = termsOf(withPushTimeout(board, wish));
+  const task = toTask(wish.id, [
+    wish.type,
+    terms,
+    board.asker.caller,
+    board.asker.lease,
+    board.nowMs,
+    null,
+    wish.input,
+  ]);
+  const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : board.get("keys", idempotencyKey);
   if (known !== undefined) return { type: "task.known", id: known as string };
   const obstacle = findObstacle(board, task);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
-  board.set("tasks", id, row);
+  const queueId = avoids === null ? queueToJoin(board, task) : null;
+  board.add(id, toTaskRow(task, terms, queueId));
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
-  const sinceMs = board.nowMs;
-  const dueMs = sinceMs + delayMs;
-  board.setStand(id, {
-    state: "delayed",
-    sinceMs,
-    dueMs,
-    queue: null,
-    worker: null,
-    token: null,
-    lease: null,
-    attempts: 0,
-    interruptions: 0,
-    avoids,
-    round: 0,
-  });
+  if (avoids !== null) board.setStand(id, { ...board.stand(id), avoids });
   board.note("task.created", id, task.worker);
-  if (delayMs > 0) board.wakeAt(board.alarmOf("due", id), dueMs);
-  else admit(board, task);
+  begin(board, task, queueId);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
+}
+
+/** The queue in which others like it wait already, if nothing else holds it back: nobody has room for it then (TK3). */
+function queueToJoin(board: Board, task: Task): string | null {
+  if (task.delayMs > 0 || task.limit !== null) return null;
+  return findQueue(board, queueFor(task, { avoids: null, token: null })) ?? null;
+}
+
+function begin(board: Board, task: Task, queueId: string | null): void {
+  if (task.delayMs > 0) return board.wakeAt(board.alarmOf("due", task.id), board.nowMs + task.delayMs);
+  if (queueId === null) return admit(board, task);
+  board.tableOf("queue", queueId).set(task.id, true);
+  limitWait(board, task);
 }
 
 function withPushTimeout({ limits }: Board, wish: TaskWish): TaskWish {
@@ -86,7 +93,7 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
     dueMs: board.nowMs,
     round: round + 1,
   });
-  board.delete("ends", id);
+  board.ends.delete(id);
   board.delete("progress", id);
   board.note("task.redriven", id, null);
   admit(board, board.task(id));

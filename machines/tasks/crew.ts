@@ -4,9 +4,9 @@
  * `kindIds` leads from what a kind can do to its id, `kinds` back; `members <kind>` has its workers, `idle <kind>` those with room, the one that
  * got work last at the end. `able <type>` and `able <type> <label>` have the kinds that run this type, `ready <type>` those with somebody idle.
  */
-import type { Board, Kind, Load, Worker } from "./board.js";
+import type { Board, Kind, Worker } from "./board.js";
 import { countMet, exactLabel, exactNeed, missingLabel, type Needs } from "./fitting.js";
-import { NO_NEEDS } from "./rows.js";
+import { type Load, NO_NEEDS, toLoadRow } from "./rows.js";
 
 /** What a worker must be like. */
 export interface Demand {
@@ -60,7 +60,7 @@ export function roomOf({ slots, prefetch = 0, isPulling }: Worker, { used, asked
 /** Sets what it does, and puts it last among the idle of its kind, or takes it from them. */
 export function setLoad(board: Board, worker: Worker, load: Load): void {
   const next = roomOf(worker, load) > 0 ? String(board.token()) : null;
-  board.set("loads", worker.worker, { ...load, place: next });
+  board.loads.set(worker.worker, toLoadRow(load, next));
   if (load.place !== next) moveIdle(board, worker, { before: load.place, next });
 }
 
@@ -71,10 +71,10 @@ interface Places {
 
 function moveIdle(board: Board, { worker: id, kind, types }: Worker, { before, next }: Places): void {
   const table = board.tableOf("idle", kind);
-  const wasReady = board.size(table) > 0;
-  if (before !== null) board.delete(table, before);
-  if (next !== null) board.set(table, next, id);
-  const isReady = board.size(table) > 0;
+  const wasReady = table.size > 0;
+  if (before !== null) table.delete(before);
+  if (next !== null) table.set(next, id);
+  const isReady = table.size > 0;
   if (wasReady !== isReady) for (const type of types) board.set(`ready ${type}`, kind, isReady ? true : undefined);
 }
 
@@ -96,10 +96,11 @@ export function* ableKinds(
 
 /** Whether anybody could run it, with room or without; `except` one. */
 export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids">, except: string | null): boolean {
-  if (except === null && demand.needs === NO_NEEDS && demand.cost === 1) return board.size(`able ${demand.type}`) > 0;
+  if (except === null && demand.needs === NO_NEEDS && demand.cost === 1)
+    return board.tableOf("able", demand.type).size > 0;
   for (const kind of ableKinds(board, demand, false)) {
     const members = `members ${kind}`;
-    if (except === null || board.size(members) > 1 || board.first(members) !== except) return true;
+    if (except === null || board.size(members) > 1 || board.table(members).first() !== except) return true;
   }
   return false;
 }
@@ -125,10 +126,10 @@ export function findIdle(board: Board, demand: Demand, prefers: Needs): Worker |
 
 function firstWithRoom(board: Board, kind: string, demand: Demand): Worker | null {
   const table = board.tableOf("idle", kind);
-  const place = board.first(table);
-  const first = place === undefined ? null : withRoom(board, board.get(table, place) as string, demand);
+  const place = table.first();
+  const first = place === undefined ? null : withRoom(board, table.get(place) as string, demand);
   if (first !== null) return first;
-  for (const [, id] of board.entries(table)) {
+  for (const [, id] of table.entries()) {
     const worker = withRoom(board, id as string, demand);
     if (worker !== null) return worker;
   }

@@ -28,13 +28,14 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   board.note(EVENTS[state], id, stand.worker, message === "" ? undefined : { message });
   if (stand.state === "running") stopRunning(board, task);
   else stopWaiting(board, task, stand);
-  const end = shortEnd(board, { type: "task.ended", id, state, round: stand.round, message, by, result });
+  const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
+  const end = shortEnd(board, whole);
   endBlocking(board, end);
   board.notify(task.creator, end);
   const followers = board.followers(id);
   for (const lease of followers) board.notify(lease, shortEnd(board, end));
   if (followers.length > 0) board.delete("follows", id);
-  keepEnd(board, id, result === undefined ? [message, by] : [message, by, result]);
+  keepEnd(board, whole);
 }
 
 /** As it fits into a notice. */

@@ -66,7 +66,7 @@ function explainWait(board: Board, task: Task, stand: Stand): string {
   if (isLeft) return `${stand.avoids} leaves it to the other workers, which are busy or ask for nothing; ${others}`;
   const members = Array.from(ableKinds(board, task, false), (kind) => `members ${kind}`);
   const workers = members.reduce((sum, table) => sum + board.size(table), 0);
-  const isPulled = members.some((table) => board.worker(board.first(table) ?? "")?.isPulling === true);
+  const isPulled = members.some((table) => board.worker(board.table(table).first() ?? "")?.isPulling === true);
   const who = workers === 1 ? "the only worker that can run it is" : `all ${workers} workers that can run it are`;
   return `${who} busy${isPulled ? ", or yet to call next() or claim()" : ""}; ${others}`;
 }

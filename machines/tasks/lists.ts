@@ -6,16 +6,15 @@ import type { TaskQueue } from "./descriptions.js";
 import { describeWorker, explain, summaryOf } from "./explaining.js";
 import { findObstacle } from "./obstacles.js";
 import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
-import { type StandRow, toStand } from "./rows.js";
 
 export function listTasks(board: Board, request: RequestOf<"task.list">): TaskAnswer {
   const { state, taskType, capability } = request;
-  const isWanted = (row: unknown, id: string): boolean =>
-    (state === null || toStand(row as StandRow).state === state) &&
+  const isWanted = (id: string): boolean =>
+    (state === null || board.stand(id).state === state) &&
     (taskType === undefined || board.task(id).type === taskType) &&
     (capability === undefined || Object.hasOwn(board.task(id).needs, capability));
   const describe = (id: string) => summaryOf(board.task(id), board.stand(id));
-  return { type: "task.listed", ...pageOf(keysOf(board, "stands", isWanted), request, describe) };
+  return { type: "task.listed", ...pageOf(keysOf(board, "tasks", isWanted), request, describe) };
 }
 
 /** First those that nobody can run, then the longest. */
@@ -26,7 +25,7 @@ export function listQueues(board: Board, request: PageWish): TaskAnswer {
     isUnrunnable: findObstacle(board, demand as Demand) !== null,
   })).toSorted((one, other) => Number(other.isUnrunnable) - Number(one.isUnrunnable) || other.waiting - one.waiting);
   const page = pageOf(queues, request, ({ id, ...counted }): TaskQueue => {
-    const { id: next, type, needs, priority } = board.task(board.first(`queue ${id}`) ?? "");
+    const { id: next, type, needs, priority } = board.task(board.tableOf("queue", id).first() ?? "");
     const { sinceMs } = board.stand(next);
     return { type, needs, priority, next, sinceMs, explanation: explain(board, next), ...counted };
   });
@@ -47,8 +46,8 @@ export function listWorkers(board: Board, request: PageWish): TaskAnswer {
   return { type: "worker.listed", ...pageOf(ids, request, (id) => describeWorker(board, id)) };
 }
 
-function* keysOf(board: Board, table: string, isWanted: (row: unknown, key: string) => boolean): Iterable<string> {
-  for (const [key, row] of board.entries(table)) if (isWanted(row, key)) yield key;
+function* keysOf(board: Board, table: string, isWanted: (key: string) => boolean): Iterable<string> {
+  for (const [key] of board.entries(table)) if (isWanted(key)) yield key;
 }
 
 function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {

@@ -18,13 +18,17 @@ interface Queue extends Demand {
   readonly isAgain: boolean;
 }
 
-export function queueFor({ type, needs, cost, worker, priority }: Task, { avoids, token }: Stand): Queue {
+export function queueFor(
+  { type, needs, cost, worker, priority }: Task,
+  { avoids, token }: Pick<Stand, "avoids" | "token">,
+): Queue {
   return { type, needs, cost, worker, avoids, priority, isAgain: token !== null };
 }
 
-/** Names have no line breaks. */
+/** Names have no line breaks. The usual queue is named by its type alone, which need not be put together for each task. */
 function textOf({ type, needs, cost, worker, avoids, priority, isAgain }: Queue): string {
   const needed = needs === NO_NEEDS ? "{}" : JSON.stringify(needs);
+  if (needed === "{}" && (worker ?? avoids) === null && cost === 1 && priority === 0 && !isAgain) return type;
   return `${type}\n${needed}\n${worker ?? ""}\n${avoids ?? ""}\n${cost} ${priority} ${isAgain}`;
 }
 
@@ -40,23 +44,23 @@ export function findQueue(board: Board, queue: Queue): string | undefined {
 export function openQueue(board: Board, queue: Queue): string {
   const queueId = String(board.token());
   board.set("queueIds", textOf(queue), queueId);
-  board.set("queues", queueId, queue);
+  board.queues.set(queueId, queue);
   board.set(tableOf(queue), queueId, true);
   if (queue.avoids !== null) board.set(`avoided ${queue.type}`, queueId, queue.avoids);
   return queueId;
 }
 
 export function enqueue(board: Board, id: string, queueId: string): void {
-  board.set(board.tableOf("queue", queueId), id, true);
+  board.tableOf("queue", queueId).set(id, true);
   board.move(id, "task.queued", { queue: queueId });
 }
 
 export function dequeue(board: Board, id: string, queueId: string): void {
-  board.delete(board.tableOf("queue", queueId), id);
-  if (board.size(board.tableOf("queue", queueId)) > 0) return;
-  const queue = board.get("queues", queueId) as Queue;
+  board.tableOf("queue", queueId).delete(id);
+  if (board.tableOf("queue", queueId).size > 0) return;
+  const queue = board.queues.get(queueId) as Queue;
   board.delete("queueIds", textOf(queue));
-  board.delete("queues", queueId);
+  board.queues.delete(queueId);
   board.delete(tableOf(queue), queueId);
   if (queue.avoids !== null) board.delete(`avoided ${queue.type}`, queueId);
 }
@@ -68,10 +72,10 @@ export function avoidedFor(board: Board, type: string): readonly string[] {
 
 /** The most urgent task that the worker can run in so many slots; null for none. */
 export function nextTask(board: Board, worker: Worker, room: number): string | null {
-  const queues = board.size("queues");
+  const queues = board.queues.size;
   if (queues === 0) return null;
   // With one queue there is nothing to look up or to compare.
-  if (queues === 1) return headFor(board, worker, room, board.first("queues") ?? "");
+  if (queues === 1) return headFor(board, worker, room, board.queues.first() ?? "");
   let next: string | null = null;
   let nextRank = Infinity;
   for (const table of tablesFor(worker)) {
@@ -79,7 +83,7 @@ export function nextTask(board: Board, worker: Worker, room: number): string | n
     for (const [queueId] of board.entries(table)) {
       const task = headFor(board, worker, room, queueId);
       if (task === null) continue;
-      const queue = board.get("queues", queueId) as Queue;
+      const queue = board.queues.get(queueId) as Queue;
       // Both age alike: what is older by `ageingMs` is as urgent as what has a priority greater by 1.
       const rank = board.stand(task).dueMs - queue.priority * board.limits.ageingMs;
       if (rank < nextRank) [next, nextRank] = [task, rank];
@@ -90,10 +94,10 @@ export function nextTask(board: Board, worker: Worker, room: number): string | n
 
 /** The first task of a queue, if the worker is to have it. */
 function headFor(board: Board, worker: Worker, room: number, queueId: string): string | null {
-  const queue = board.get("queues", queueId) as Queue;
+  const queue = board.queues.get(queueId) as Queue;
   if (queue.worker !== null && queue.worker !== worker.worker) return null;
   if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, worker.worker, queue)) return null;
-  return board.first(board.tableOf("queue", queueId)) ?? null;
+  return board.tableOf("queue", queueId).first() ?? null;
 }
 
 function tablesFor({ worker, types, capabilities }: Worker): readonly string[] {
@@ -122,7 +126,7 @@ export function givePermitBack(board: Board, key: string): void {
 
 /** The task that is next with this key, and now has a permit; null for none. */
 export function nextPermitted(board: Board, key: string): Task | null {
-  const id = board.first(`limited ${key}`);
+  const id = board.table(`limited ${key}`).first();
   const next = id === undefined ? null : board.task(id);
   if (next === null || next.limit === null || !takePermit(board, next.limit)) return null;
   board.delete(`limited ${key}`, next.id);

@@ -44,7 +44,7 @@ export function refuseWorker(board: Board, { worker, types, metadata }: WorkerWi
     return { code: "FOREIGN_WORKER", message, details: { worker, path: former.path } };
   }
   const { maxWorkers } = board.limits;
-  if (former !== undefined || board.size("workers") < maxWorkers) return null;
+  if (former !== undefined || board.workers.size < maxWorkers) return null;
   const message = `${maxWorkers} workers are registered, as many as may (maxWorkers): raise the limit at the host`;
   return { code: "TOO_MANY_WORKERS", message, details: { maxWorkers } };
 }
@@ -77,7 +77,7 @@ export function refuseBlocker(board: Board, id: string): TaskRefusal | null {
 
 export function refuseMore(board: Board): TaskRefusal | null {
   const { tasksMax } = board.limits;
-  if (board.size("tasks") - board.size("ends") < tasksMax) return null;
+  if (board.tasks.size - board.ends.size < tasksMax) return null;
   const message = `${tasksMax} tasks have not ended, as many as may be (tasksMax): create this one later, or raise the limit at the host`;
   return { code: "TOO_MANY_TASKS", message, details: { tasksMax } };
 }

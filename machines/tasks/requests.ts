@@ -97,7 +97,7 @@ export interface TrailPage {
 
 export type TaskRequest =
   /** Decided in order, as many as one record holds. */
-  | { readonly type: "batch"; readonly requests: readonly TaskRequest[] }
+  | { readonly type: "batch"; readonly requests: readonly Short["request"][] }
   | ({ readonly type: "worker.register" } & WorkerWish)
   | { readonly type: "worker.update"; readonly worker: string; readonly capabilities: Capabilities }
   | { readonly type: "worker.unregister"; readonly worker: string }
@@ -154,9 +154,9 @@ export interface Assignment {
   /** 1 for the first; interrupted ones are not counted. */
   readonly attempt: number;
   readonly input?: unknown;
-  readonly meta?: TaskMeta;
+  readonly meta?: TaskMeta | undefined;
   /** How long the task has waited for this attempt since it was due, milliseconds; only for a worker that measures. */
-  readonly queuedMs?: number;
+  readonly queuedMs?: number | undefined;
   /** Unless it is 1. */
   readonly cost?: number | undefined;
   /** The input is to be read. */
@@ -189,11 +189,15 @@ export type TaskNotice =
   | { readonly type: "worker.replaced"; readonly worker: string }
   /** The first entries after `after` that begin with `what`. */
   | ({ readonly type: "trail.grown"; readonly what: string; readonly after: number } & TrailPage)
-  | { readonly type: "batch"; readonly notices: readonly TaskNotice[] };
+  | { readonly type: "batch"; readonly notices: readonly Short["notice"][] };
 
 export type TaskAnswer =
   /** The outcomes of the first requests, and what these gave to the client's own workers. */
-  | { readonly type: "batch"; readonly outcomes: readonly TaskOutcome[]; readonly assignments: readonly Assignment[] }
+  | {
+      readonly type: "batch";
+      readonly outcomes: readonly Short["outcome"][];
+      readonly assignments: readonly Short["assignment"][];
+    }
   | { readonly type: "worker.registered"; readonly claimTimeoutMs: number }
   | { readonly type: "worker.noted" }
   | ({ readonly type: "worker.listed" } & Page<WorkerDescription>)
@@ -225,6 +229,17 @@ export type TaskAnswer =
 export type RequestOf<Type extends TaskRequest["type"]> = Extract<TaskRequest, { readonly type: Type }>;
 
 export type TaskOutcome = TaskAnswer | { readonly refusal: Refusal };
+
+/** What batches are made of: see `short-forms.ts`. */
+export interface Short {
+  readonly request:
+    | TaskRequest
+    | [complete: 0, token: number, result?: unknown]
+    | [create: 1, id: string, type: string, input?: unknown];
+  readonly outcome: TaskOutcome | 0 | 1;
+  readonly assignment: Assignment | [worker: string, token: number, id: string, type: string, input?: unknown];
+  readonly notice: TaskNotice | [completed: string, by: string | null, result?: unknown];
+}
 
 export interface TasksOptions {
   /** Workers that are registered at a time. @default 10_000 */

@@ -12,16 +12,49 @@ export interface Task extends TaskTerms {
   readonly createdMs: number;
 }
 
-export type TaskRow = readonly [wish: TaskWish, by: string | null, creator: string, createdMs: number];
+/** `queue`: where it waited from its creation on. Such a task has no row in `stands` until something happens to it. */
+export type TaskRow = readonly [
+  type: string,
+  terms: Terms | null,
+  by: string | null,
+  creator: string,
+  createdMs: number,
+  queue: string | null,
+  input?: unknown,
+];
+
+/** What a wish says beside id, type and input: of most tasks, nothing. */
+type Terms = Partial<Omit<TaskTerms, "input">>;
 
 export const NO_NEEDS: Needs = Object.freeze({});
+const NO_TERMS: Terms = {};
 
-export function toTask(row: TaskRow): Task {
-  const wish = row[0];
+export function hasTerms(wish: TaskWish): boolean {
+  for (const name in wish) if (name !== "id" && name !== "type" && name !== "input") return true;
+  return false;
+}
+
+export function termsOf(wish: TaskWish): Terms | null {
+  if (!hasTerms(wish)) return null;
+  const { id: _id, type: _type, input: _input, ...terms } = wish;
+  return terms;
+}
+
+export function toTaskRow(
+  { type, by, creator, createdMs, input }: Task,
+  terms: Terms | null,
+  queue: string | null,
+): TaskRow {
+  if (input === undefined) return [type, terms, by, creator, createdMs, queue];
+  return [type, terms, by, creator, createdMs, queue, input];
+}
+
+export function toTask(id: string, row: TaskRow): Task {
+  const wish = row[1] ?? NO_TERMS;
   return {
-    id: wish.id,
-    type: wish.type,
-    input: wish.input,
+    id,
+    type: row[0],
+    input: row[6],
     meta: wish.meta ?? null,
     needs: wish.needs ?? NO_NEEDS,
     prefers: wish.prefers ?? NO_NEEDS,
@@ -36,9 +69,9 @@ export function toTask(row: TaskRow): Task {
     worker: wish.worker ?? null,
     idempotencyKey: wish.idempotencyKey ?? null,
     ifUnrunnable: wish.ifUnrunnable ?? "wait",
-    by: row[1],
-    creator: row[2],
-    createdMs: row[3],
+    by: row[2],
+    creator: row[3],
+    createdMs: row[4],
   };
 }
 
@@ -85,6 +118,42 @@ export function toStand(row: StandRow): Stand {
   };
 }
 
+/** Of a task to which nothing has happened since it was created. */
+export function firstStand(row: TaskRow): Stand {
+  const queue = row[5];
+  const dueMs = row[4] + (row[1]?.delayMs ?? 0);
+  return toStand([queue === null ? "delayed" : "waiting", row[4], dueMs, queue, null, null, null, 0, 0, null, 0]);
+}
+
+/** Fast because: Node 20 copies an object with fractions or large numbers several times slower by `...`. */
+export function moved(stand: Stand, state: TaskState, sinceMs: number): Stand {
+  const { dueMs, worker, token, attempts, interruptions, avoids, round } = stand;
+  return { state, sinceMs, dueMs, queue: null, worker, token, lease: null, attempts, interruptions, avoids, round };
+}
+
+export interface Load {
+  /** Slots in use. */
+  readonly used: number;
+  /** Tasks that a pulling worker asks for. */
+  readonly asked: number;
+  /** Its place among the idle of its kind; null if it has no room. */
+  readonly place: string | null;
+  readonly completed: number;
+  readonly failed: number;
+  /** Since it completed something. */
+  readonly failedInRow: number;
+}
+
+export type LoadRow = ReturnType<typeof toLoadRow>;
+
+export function toLoadRow({ used, asked, completed, failed, failedInRow }: Load, place: string | null) {
+  return [used, asked, place, completed, failed, failedInRow] as const;
+}
+
+export function toLoad(row: LoadRow): Load {
+  return { used: row[0], asked: row[1], place: row[2], completed: row[3], failed: row[4], failedInRow: row[5] };
+}
+
 export interface Claim {
   readonly lease: string;
   readonly token: number;
@@ -109,12 +178,4 @@ export function toClaim(lease: string, token: number, row: ClaimRow): Claim {
   return { lease, token, task: row[0], worker: row[1], cost: row[2], key: row[3], isVoid: row[4], isOffer: row[5] };
 }
 
-export type EndRow = readonly [message: string, by: string | null, result?: unknown];
-
-/** One operation in the trail. */
-export type NoteRow = readonly [what: string, task: string | null, worker: string | null, more?: NoteDetails];
-
-export interface NoteDetails {
-  readonly message: string;
-  readonly blocker?: string;
-}
+export type EndRow = readonly [stand: StandRow, message: string, by: string | null, result?: unknown];

@@ -1,16 +1,16 @@
 /** The board in numbers. */
-import type { Board, Load, Worker } from "./board.js";
+import type { Board, Worker } from "./board.js";
 import type { Demand } from "./crew.js";
 import type { TasksStats } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
-import { type StandRow, toStand } from "./rows.js";
+import { type LoadRow, toLoad } from "./rows.js";
 import { TASK_STATES, type TaskState } from "./task.js";
 
 export function statsOf(board: Board): TasksStats {
   const tasks = Object.fromEntries(TASK_STATES.map((state) => [state, 0])) as Record<TaskState, number>;
   let oldestMs = board.nowMs;
-  for (const [, value] of board.entries("stands")) {
-    const { state, dueMs } = toStand(value as StandRow);
+  for (const [id] of board.entries("tasks")) {
+    const { state, dueMs } = board.stand(id);
     tasks[state] += 1;
     if (state === "waiting" && dueMs < oldestMs) oldestMs = dueMs;
   }
@@ -21,7 +21,7 @@ export function statsOf(board: Board): TasksStats {
 function slotsOf(board: Board): Pick<TasksStats, "slots" | "used"> {
   let [slots, used] = [0, 0];
   for (const [, worker] of board.entries("workers")) slots += (worker as Worker).slots;
-  for (const [, load] of board.entries("loads")) used += (load as Load).used;
+  for (const [, load] of board.entries("loads")) used += toLoad(load as LoadRow).used;
   return { slots, used };
 }
 

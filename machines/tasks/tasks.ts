@@ -19,7 +19,8 @@ import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./
 import { describeTask, describeWorker } from "./explaining.js";
 import { listBlockers, listQueues, listTasks, listWorkers } from "./lists.js";
 import { refuseWorker, unknownTask, unknownWorker } from "./refusals.js";
-import type { RequestOf, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
+import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
+import { fullRequest, shortAssignment, shortNotice, shortOutcome } from "./short-forms.js";
 import { statsOf } from "./stats.js";
 import { confirmTrail, keepTrail, readTrail } from "./trail.js";
 import { ask, endLease, register, unregister, updateWorker } from "./workers.js";
@@ -44,7 +45,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   const limits: TasksLimits = { ...DEFAULTS, ...options };
   return {
     name: "tasks",
-    version: 1,
+    version: 2,
     decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {
       const board = new Board(tables, { facts, limits, asker: proposal });
       const outcome = answer(board, proposal.request);
@@ -66,7 +67,8 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
 /** Each client gets one notice for all that concerns it. */
 function concluded(board: Board): Board {
   keepTrail(board);
-  for (const [lease, notices] of board.news) if (notices.length > 0) board.tell(lease, { type: "batch", notices });
+  for (const [lease, notices] of board.news)
+    if (notices.length > 0) board.tell(lease, { type: "batch", notices: notices.map(shortNotice) });
   return board;
 }
 
@@ -117,16 +119,18 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
 }
 
 /** Whatever refuses a request does so before it changes anything. The next task comes with the answer to the last one's end. */
-function answerBatch(board: Board, requests: readonly TaskRequest[]): TaskAnswer {
-  const outcomes: TaskOutcome[] = [];
+function answerBatch(board: Board, requests: readonly Short["request"][]): TaskAnswer {
+  const outcomes: Short["outcome"][] = [];
   for (const request of requests) {
-    outcomes.push(answer(board, request));
+    outcomes.push(shortOutcome(answer(board, fullRequest(request))));
     if (board.isFull) break; // TK7
   }
   const own = board.news.get(board.asker.lease) ?? [];
   const rest = own.filter(({ type }) => type !== "task.assigned");
   board.news.set(board.asker.lease, rest);
-  const assignments = own.filter((notice) => notice.type === "task.assigned").map(({ assignment }) => assignment);
+  const assignments = own
+    .filter((notice) => notice.type === "task.assigned")
+    .map(({ assignment }) => shortAssignment(assignment));
   return { type: "batch", outcomes, assignments };
 }
 

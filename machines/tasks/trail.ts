@@ -8,10 +8,9 @@
 import { bytesOfData } from "../plain-data.js";
 import type { Board } from "./board.js";
 import type { TrailEntry } from "./descriptions.js";
+import { entriesIn, type Stretch } from "./notes.js";
 import { PAGE_BYTES_MAX, type RequestOf, type TaskOutcome, type TrailPage } from "./requests.js";
-import type { NoteRow } from "./rows.js";
 
-type Stretch = readonly [atMs: number, by: string | null, notes: readonly NoteRow[]];
 type Span = readonly [first: number, next: number];
 
 interface TrailReader {
@@ -31,7 +30,7 @@ export function keepTrail(board: Board): void {
   const { notes, limits } = board;
   if (notes.length === 0) return;
   const [first, next] = spanOf(board) ?? firstSpan(board);
-  board.set("trail", String(next), [board.nowMs, board.asker.caller, notes] satisfies Stretch);
+  board.set("trail", String(next), notes.toStretch(board.nowMs, board.asker.caller));
   shorten(board, [first, next + notes.length]);
   if (first === next) board.wakeAt("trail", board.nowMs + limits.trailMs);
   if (board.size("trail readers") === 0) return;
@@ -74,7 +73,7 @@ function shorten(board: Board, [from, next]: Span): Stretch | undefined {
 }
 
 function tellReader(board: Board, key: string, { lease, what, after }: TrailReader, before: number): void {
-  if (!board.notes.some((note) => note[0].startsWith(what))) return;
+  if (!board.notes.has(what)) return;
   board.delete("trail readers", key);
   const page = pageOf(board, { after: before, what, limit: TOLD_ENTRIES_MAX });
   board.count(bytesOfData(page));
@@ -111,15 +110,9 @@ function* entriesOf(board: Board, [first, next]: Span, { after, what }: Wanted):
   if (number >= next) return;
   while (stretchAt(board, number) === undefined) number -= 1;
   for (let stretch = stretchAt(board, number); stretch !== undefined; stretch = stretchAt(board, number)) {
-    for (const note of stretch[2]) {
-      if (number > after && note[0].startsWith(what)) yield toEntry(number, stretch, note);
-      number += 1;
-    }
+    for (const entry of entriesIn(stretch, number, what)) if (entry.number > after) yield entry;
+    number += stretch[2].length;
   }
-}
-
-function toEntry(number: number, [atMs, by]: Stretch, [what, task, worker, more]: NoteRow): TrailEntry {
-  return { number, atMs, what, by, ...(task !== null && { task }), ...(worker !== null && { worker }), ...more };
 }
 
 function lossOf({ nowMs }: Board, after: number, number: number): TrailEntry {

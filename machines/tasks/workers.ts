@@ -1,6 +1,6 @@
 /** Workers come, change, ask and go. */
 import type { Board, Worker } from "./board.js";
-import { fill } from "./claims.js";
+import { fill, refill } from "./claims.js";
 import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
@@ -16,8 +16,14 @@ export function register(board: Board, wish: WorkerWish): void {
   if (former !== undefined) unregister(board, former);
   if (former !== undefined && former.lease !== lease)
     board.notify(former.lease, { type: "worker.replaced", worker: id });
-  const worker: Worker = { ...wish, lease, path: caller, sinceMs: board.nowMs, kind: joinKind(board, id, wish) };
-  board.set("workers", id, worker);
+  // Fast because: with `{ ...wish, lease }` Node 20 gives each worker a hidden class of its own.
+  const worker: Worker = Object.assign({}, wish, {
+    lease,
+    path: caller,
+    sinceMs: board.nowMs,
+    kind: joinKind(board, id, wish),
+  });
+  board.workers.set(id, worker);
   board.set(`of ${lease}`, id, true);
   setLoad(board, worker, {
     used: usedBy(board, worker),
@@ -43,7 +49,7 @@ export function updateWorker(board: Board, before: Worker, capabilities: Capabil
   const { worker: id } = before;
   leaveKind(board, before);
   const worker: Worker = { ...before, capabilities, kind: joinKind(board, id, { ...before, capabilities }) };
-  board.set("workers", id, worker);
+  board.workers.set(id, worker);
   setLoad(board, worker, { ...board.load(id), place: null });
   board.note("worker.updated", null, id);
   fill(board, id);
@@ -66,8 +72,8 @@ function fillForAvoided(board: Board, { types }: Worker): void {
 
 export function ask(board: Board, worker: Worker, count: number): void {
   const load = board.load(worker.worker);
-  setLoad(board, worker, { ...load, asked: Math.max(0, load.asked + count) });
-  fill(board, worker.worker);
+  if (count > 0) refill(board, worker, { ...load, asked: load.asked + count });
+  else setLoad(board, worker, { ...load, asked: Math.max(0, load.asked + count) });
 }
 
 /** The client has ended: all that its workers had goes on elsewhere (TK5). They go first, or they would get each other's tasks. */

@@ -5,26 +5,26 @@
  * grown old, the old table stays behind with all that it refers to, until the next full collection: a kilobyte for each call.
  * Mostly there is one item or none: it stands alone, because a Map whose last entry goes is made anew by V8 (decision 32).
  */
-export class Registry<Item> {
+export class Registry<Item, Id = string> {
   /** The oldest one, if it came when there was no other. */
   #first: Item | null = null;
-  #firstId = "";
+  #firstId: Id | null = null;
   /** Counts those that stood alone. */
   #turn = 0;
   /** Those that came while there were others. */
-  #others: Others<Item> | null = null;
+  #others: Others<Item, Id> | null = null;
 
   get size(): number {
     return (this.#first === null ? 0 : 1) + (this.#others?.size ?? 0);
   }
 
-  get(id: string): Item | undefined {
+  get(id: Id): Item | undefined {
     if (this.#first !== null && this.#firstId === id) return this.#first;
     return this.#others?.get(id);
   }
 
   /** Adds an item under an id that is not there. */
-  add(id: string, item: Item): void {
+  add(id: Id, item: Item): void {
     if (this.size > 0) return (this.#others ??= new Others()).add(id, item);
     this.#turn++;
     this.#first = item;
@@ -32,10 +32,10 @@ export class Registry<Item> {
   }
 
   /** Returns whether it was there. */
-  delete(id: string): boolean {
+  delete(id: Id): boolean {
     if (this.#first === null || this.#firstId !== id) return this.#others?.delete(id) === true;
     this.#first = null;
-    this.#firstId = "";
+    this.#firstId = null;
     return true;
   }
 
@@ -55,8 +55,8 @@ export class Registry<Item> {
 }
 
 /** The same for any number. */
-class Others<Item> {
-  readonly #places = new Map<string, number>();
+class Others<Item, Id> {
+  readonly #places = new Map<Id, number>();
   readonly #items: (Item | null)[] = [];
   readonly #free: number[] = [];
 
@@ -64,18 +64,18 @@ class Others<Item> {
     return this.#places.size;
   }
 
-  get(id: string): Item | undefined {
+  get(id: Id): Item | undefined {
     const place = this.#places.get(id);
     return place === undefined ? undefined : (this.#items[place] as Item);
   }
 
-  add(id: string, item: Item): void {
+  add(id: Id, item: Item): void {
     const place = this.#free.pop() ?? this.#items.length;
     this.#places.set(id, place);
     this.#items[place] = item;
   }
 
-  delete(id: string): boolean {
+  delete(id: Id): boolean {
     const place = this.#places.get(id);
     if (place === undefined) return false;
     this.#places.delete(id);

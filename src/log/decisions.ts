@@ -9,8 +9,9 @@ import type { LogTables } from "../../machines/log/log-tables.js";
 import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../errors.js";
 import { encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../time/clock.js";
+import { toRuns } from "./change-runs.js";
 import { DECISION_OVERHEAD_BYTES, RECORD_OVERHEAD_BYTES } from "./record-codec.js";
-import { CONTINUED, toEncoded } from "./replica.js";
+import { CONTINUED } from "./replica.js";
 
 /** One decision: a function of the state and of what the host knows. It may be wrong by the time it returns, and then never counts. */
 export type Decide<Result> = (tables: Tables, facts: Facts) => Decided<Result>;
@@ -136,7 +137,7 @@ export class Decisions {
   /** In pieces that fit into a record each. */
   #encode(changes: readonly Change[], decided: Decided<unknown>): Uint8Array[] {
     const { recordBytesMax } = this.#port;
-    const piece = encodePayload(changes.map(toEncoded), "changes");
+    const piece = encodePayload(toRuns(changes), "changes");
     const bytes = RECORD_OVERHEAD_BYTES + DECISION_OVERHEAD_BYTES + piece.length;
     if (bytes <= recordBytesMax) return [piece];
     if (decided.maySpanRecords !== true || changes.length === 1) throw new PayloadTooLargeError(bytes, recordBytesMax);

@@ -4,8 +4,8 @@ import type { LogTables } from "../../machines/log/log-tables.js";
 import type { Place, ResignRecord, WriteRecord } from "../../machines/log/record.js";
 import { TermOverError } from "../errors.js";
 import type { Clock } from "../time/clock.js";
-import { Decisions, type Waiting } from "./decisions.js";
-import { type Content, encodeRecord } from "./record-codec.js";
+import { Decisions, type Turn, type Waiting } from "./decisions.js";
+import { type Content, encodeRecord, type SnapshotPart } from "./record-codec.js";
 import { type SnapshotHistory, SnapshotWriter } from "./snapshots.js";
 
 /** What is kept of a record until it comes back. */
@@ -61,8 +61,8 @@ export class Holder {
 
   /** Writes what was decided, also if that is nothing. */
   flush(): void {
-    const { decisions, waiting, ...facts } = this.decisions.take();
-    this.#write({ decisions, snapshot: null }, facts, waiting);
+    const turn = this.decisions.take();
+    this.#write(turn, null);
   }
 
   /** What was read behind a record that is under way counts only with that, and so follows it as a record. */
@@ -123,9 +123,10 @@ export class Holder {
     for (const each of unwritten) each.fail(new TermOverError(this.#port.name, "notStarted"));
   }
 
-  #write(content: Content, facts: Pick<WriteRecord, "token" | "wallMs">, waiting: readonly Waiting[]): void {
-    const outgoing: Outgoing = { bytes: NOTHING, waiting, isPart: content.snapshot !== null };
-    this.#send(outgoing, this.holding.write(outgoing, facts, this.#port.clock.now()), content);
+  #write(turn: Turn, snapshot: SnapshotPart | null): void {
+    const { decisions, waiting } = turn;
+    const outgoing: Outgoing = { bytes: NOTHING, waiting, isPart: snapshot !== null };
+    this.#send(outgoing, this.holding.write(outgoing, turn, this.#port.clock.now()), { decisions, snapshot });
   }
 
   #send(outgoing: Outgoing, record: WriteRecord | ResignRecord, content: Content | null): void {
@@ -141,10 +142,10 @@ export class Holder {
 
   #writePart(snapshot: SnapshotWriter): void {
     if (!this.decisions.isEmpty) this.flush();
-    const { decisions, waiting, ...facts } = this.decisions.take();
+    const turn = this.decisions.take();
     const part = snapshot.part();
     this.#isPartOpen = true;
-    this.#write({ decisions, snapshot: part }, facts, waiting);
+    this.#write(turn, part);
     if (part.step === "last") this.#snapshot = null;
   }
 }

@@ -2,16 +2,17 @@
  * A machine's functions as decisions of a log's holder: what several machines keep in one log stays apart, and their alarms
  * are kept in it, too, so that the next holder knows of them.
  */
-import type {
-  AlarmChange,
-  Change,
-  Effects,
-  Facts,
-  LogMachine,
-  Notice,
-  Proposal,
-  Refusal,
-  Tables,
+import {
+  type AlarmChange,
+  type Change,
+  type Effects,
+  type Facts,
+  type LogMachine,
+  type Notice,
+  type Proposal,
+  type Refusal,
+  type Tables,
+  viewOf,
 } from "../../machines/log-machine.js";
 import { LogTooNewError } from "../errors.js";
 import type { Decided } from "./decisions.js";
@@ -103,6 +104,7 @@ export class MachineSteps<Request, Answer, Told> {
       get: (table, key) => tables.get(this.#nameOf(table), key),
       size: (table) => tables.size(this.#nameOf(table)),
       entries: (table) => tables.entries(this.#nameOf(table)),
+      table: (name) => viewOf(tables, this.#nameOf(name)),
     };
   }
 

@@ -27,7 +27,8 @@ export interface Newer {
   readonly format: number;
 }
 
-const FORMAT = 1;
+/** Since 2 a run may have several changes. Records of 1 are read as they are. */
+const FORMAT = 2;
 const KINDS = ["ask", "lead", "resign", "write"] as const;
 const STEPS = ["first", "next", "last"] as const;
 

@@ -7,6 +7,7 @@
 import type { Change } from "../../machines/log-machine.js";
 import { LogTables } from "../../machines/log/log-tables.js";
 import { decodePayload } from "../protocol/payload.js";
+import { forEachChange, type Run } from "./change-runs.js";
 import type { Content, SnapshotPart } from "./record-codec.js";
 
 interface Late {
@@ -65,16 +66,9 @@ export class Replica {
   }
 
   #decided(decisions: readonly Uint8Array[], index: number): void {
+    const apply = (change: Change): void => this.tables.apply(change, index);
     for (const decision of decisions) {
-      const changes = decodePayload(decision, "record") as readonly Encoded[];
-      for (const change of changes) this.tables.apply({ table: change[0], key: change[1], value: change[2] }, index);
+      for (const run of decodePayload(decision, "record") as readonly Run[]) forEachChange(run, apply);
     }
   }
-}
-
-type Encoded = readonly [table: string, key: string, value?: unknown];
-
-/** For `encodePayload`. */
-export function toEncoded({ table, key, value }: Change): Encoded {
-  return value === undefined ? [table, key] : [table, key, value];
 }

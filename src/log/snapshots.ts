@@ -7,8 +7,8 @@
 import type { Change } from "../../machines/log-machine.js";
 import { encodePayload } from "../protocol/payload.js";
 import { Writer } from "../protocol/writer.js";
+import type { Run } from "./change-runs.js";
 import type { SnapshotPart } from "./record-codec.js";
-import { toEncoded } from "./replica.js";
 
 /** A part takes about so many bytes at most, unless a single value is larger: its making holds the event loop for about a millisecond. */
 const PART_BYTES_MAX = 65_536;
@@ -77,7 +77,7 @@ const writer = new Writer();
 
 /** Encodes a snapshot, part after part, as the state is when each is made. */
 export class SnapshotWriter {
-  readonly #changes: Iterator<Change>;
+  readonly #changes: Iterator<Change, unknown>;
   readonly #partBytes: number;
   #isBegun = false;
   /** Did not fit into the last part. */
@@ -107,8 +107,8 @@ export class SnapshotWriter {
   }
 
   #encodeNext(): Uint8Array | null {
-    const { done, value } = this.#changes.next();
-    return done === true ? null : encodePayload(toEncoded(value), "value");
+    const { done, value: change } = this.#changes.next();
+    return done === true ? null : encodePayload([change.table, change.key, change.value] satisfies Run, "value");
   }
 }
 

@@ -47,25 +47,21 @@ function fault(rule: string): Fault {
 
 /** Returns the first fault; its place is put together on the way back, because nearly all values have none. */
 function write(writer: Writer, value: unknown, depth: number): Fault | null {
-  switch (typeof value) {
-    case "string":
-      return writeText(writer, value);
-    case "number":
-      if (!Number.isFinite(value)) return fault(`is ${value}, which is no JSON number`);
-      writer.number(value);
-      return null;
-    case "boolean":
-      writer.bool(value);
-      return null;
-    case "object":
-      return writeObject(writer, value, depth);
-    case "bigint":
-      if (value < INT64_MIN || value > UINT64_MAX) return fault("exceeds 64 bits");
-      writer.raw(packr.pack(value));
-      return null;
-    default:
-      return fault(`is of type ${typeof value}, which cannot travel`);
-  }
+  // No `switch`: for that, Node 20 makes the name of the type and compares texts.
+  if (typeof value === "string") return writeText(writer, value);
+  if (typeof value === "object") return writeObject(writer, value, depth);
+  if (typeof value === "number" && Number.isFinite(value)) writer.number(value);
+  else if (typeof value === "boolean") writer.bool(value);
+  else return writeRare(writer, value);
+  return null;
+}
+
+function writeRare(writer: Writer, value: unknown): Fault | null {
+  if (typeof value === "number") return fault(`is ${value}, which is no JSON number`);
+  if (typeof value !== "bigint") return fault(`is of type ${typeof value}, which cannot travel`);
+  if (value < INT64_MIN || value > UINT64_MAX) return fault("exceeds 64 bits");
+  writer.raw(packr.pack(value));
+  return null;
 }
 
 function writeText(writer: Writer, value: string): Fault | null {

@@ -6,6 +6,8 @@
  * long keeps a slab, and copies it instead.
  */
 const SLAB_BYTES = 16_384;
+/** Room behind a large value, for the few fields that follow it. */
+const TAIL_BYTES = 1_024;
 const NOTHING = Buffer.alloc(0);
 /** All that is a byte long, as null, true, and small numbers are: an array costs more than a hundred. */
 const ONE_BYTE = Array.from({ length: 0x100 }, (_, byte) => Uint8Array.of(byte));
@@ -217,7 +219,7 @@ export class Writer {
   #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#bytes.length) return;
     const written = this.#at - this.#start;
-    const slab = Buffer.allocUnsafeSlow(Math.max(this.#slabBytes, 2 * (written + bytes)));
+    const slab = Buffer.allocUnsafeSlow(Math.max(this.#slabBytes, 2 * written + bytes + TAIL_BYTES));
     slab.set(this.#bytes.subarray(this.#start, this.#at));
     this.#use(slab);
     this.#start = 0;

@@ -7,6 +7,7 @@
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { bytesOfData } from "../../../machines/plain-data.js";
 import { codeOf } from "../../mishaps.js";
+import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
 import { clientContract, type Push, type Telling } from "./host-contract.js";
 
@@ -62,7 +63,10 @@ export class Messenger {
   /** Nobody can call a node whose path is not known. */
   add(lease: string, path: string | null): void {
     if (path === null || this.#recipients.has(lease)) return;
-    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false, gone: new AbortController() });
+    const gone = new AbortController();
+    // With one listener that stays, none is added to the signal and removed again for each call.
+    onAbort(gone.signal, () => {});
+    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false, gone });
   }
 
   delete(lease: string): void {
@@ -111,7 +115,7 @@ export class Messenger {
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
     const answer = await this.#port
-      .call(path, clientContract.tell, telling, { ...CALL, signal: recipient.gone.signal })
+      .call(path, clientContract.tell, telling, { signal: recipient.gone.signal, ...CALL })
       .catch(codeOf);
     if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
     else if (!UNSENDABLE.has(answer)) recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);

@@ -5,7 +5,8 @@
  * TB2. A request fails for its own fault only, or with the lease.
  */
 import { weigh } from "../../../machines/tasks/board.js";
-import type { Assignment, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
+import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
+import { fullAssignment, fullOutcome, shortRequest } from "../../../machines/tasks/short-forms.js";
 import { RequestRefusedError } from "../../errors.js";
 import type { Clock } from "../../time/clock.js";
 import { answerOf } from "../client/answers.js";
@@ -33,10 +34,18 @@ export class BoardLine {
   readonly lease: UsedLease;
   readonly #port: BoardLinePort;
   readonly #pending: Pending[] = [];
+  readonly #idPrefix: string;
+  #ids = 0;
 
   constructor(port: BoardLinePort, lease: UsedLease) {
     this.#port = port;
     this.lease = lease;
+    this.#idPrefix = `${Number(lease.name).toString(36)}.`;
+  }
+
+  /** No other lease makes the same. It is short, because the log has it a dozen times for each task. */
+  newId(): string {
+    return this.#idPrefix + (++this.#ids).toString(36);
   }
 
   /** @throws RequestRefusedError, LeaseLostError, … */
@@ -64,14 +73,16 @@ export class BoardLine {
     let answer: AnswerTo<"batch">;
     try {
       answer = answerOf(
-        await this.lease.propose({ service: TASKS, request: { type: "batch", requests } }),
+        await this.lease.propose({ service: TASKS, request: { type: "batch", requests: requests.map(shortRequest) } }),
       ) as typeof answer;
     } catch (error) {
       return this.#failed(requests.length, error);
     }
     const { outcomes, assignments } = answer;
-    this.#take(outcomes.length).forEach((pending, place) => settle(pending, outcomes[place] as TaskOutcome));
-    for (const assignment of assignments) this.#port.assigned(this, assignment);
+    this.#take(outcomes.length).forEach((pending, place) =>
+      settle(pending, fullOutcome(outcomes[place] as Short["outcome"])),
+    );
+    for (const assignment of assignments) this.#port.assigned(this, fullAssignment(assignment));
   }
 
   /** While the lease lasts, a batch that fails was not decided: it was too large for a message or a record (TB2). */

@@ -1,6 +1,7 @@
 /** One attempt at a task, at the worker that has it. */
 import type { TaskError } from "../../../machines/tasks/descriptions.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
+import type { Registry } from "../../calls/registry.js";
 import { TaskRevokedError } from "../../errors.js";
 import type { ActivityEnd } from "../../node/options/activity.js";
 import type { Measured } from "../../node/options/instruments.js";
@@ -56,7 +57,11 @@ export interface ClaimOwner {
 }
 
 export interface ClaimPort {
-  readonly crew: { readonly board: RemoteBoard; readonly followed: FollowedTasks; readonly claims: Map<number, Claim> };
+  readonly crew: {
+    readonly board: RemoteBoard;
+    readonly followed: FollowedTasks;
+    readonly claims: Registry<Claim, number>;
+  };
   readonly owner: ClaimOwner;
   readonly line: BoardLine;
   readonly assignment: Assignment;
@@ -105,7 +110,7 @@ export class Claim implements ClaimedTask {
   }
 
   get isOpen(): boolean {
-    return this.#port.crew.claims.has(this.token);
+    return this.#port.crew.claims.get(this.token) !== undefined;
   }
 
   abort(reason: unknown): void {

@@ -5,6 +5,7 @@
  *      who has just redriven a task does not get its former end.
  */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
+import { Registry } from "../../calls/registry.js";
 import { TaskFailedError, WaitTimeoutError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import type { WaitOptions } from "../../node/wait.js";
@@ -39,7 +40,7 @@ export class Follower {
 
 export class FollowedTasks {
   readonly #board: RemoteBoard;
-  readonly #followers = new Map<string, readonly Follower[]>();
+  readonly #followers = new Registry<{ all: readonly Follower[] }>();
   #line: BoardLine | null = null;
   #unkeep = nothing;
 
@@ -51,7 +52,8 @@ export class FollowedTasks {
   add(id: string): Follower {
     const follower = new Follower(id);
     const others = this.#followers.get(id);
-    this.#followers.set(id, others === undefined ? [follower] : [...others, follower]);
+    if (others === undefined) this.#followers.add(id, { all: [follower] });
+    else others.all = [...others.all, follower];
     return follower;
   }
 
@@ -89,7 +91,7 @@ export class FollowedTasks {
   }
 
   ended(end: TaskEnd): void {
-    for (const follower of this.#followers.get(end.id) ?? []) {
+    for (const follower of this.#followers.get(end.id)?.all ?? []) {
       follower.end = end;
       this.#settle(follower);
     }
@@ -103,9 +105,9 @@ export class FollowedTasks {
   }
 
   forget(follower: Follower): void {
-    const others = this.#followers.get(follower.id)?.filter((each) => each !== follower) ?? [];
-    if (others.length > 0) this.#followers.set(follower.id, others);
-    else this.#followers.delete(follower.id);
+    const same = this.#followers.get(follower.id);
+    if (same !== undefined) same.all = same.all.filter((each) => each !== follower);
+    if (same?.all.length === 0) this.#followers.delete(follower.id);
     if (this.#followers.size === 0) this.#letGo();
   }
 
@@ -137,7 +139,7 @@ export class FollowedTasks {
   #followAnew({ lease }: BoardLine): void {
     this.#letGo();
     const reason: unknown = lease.signal.reason;
-    for (const follower of [...this.#followers.values()].flat()) {
+    for (const follower of [...this.#followers.values()].flatMap(({ all }) => all)) {
       if (codeOf(reason) !== "LEASE_LOST") this.fail(follower, reason);
       else if (follower.round !== null) void this.follow(follower);
     }

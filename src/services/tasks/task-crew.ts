@@ -1,5 +1,6 @@
 /** The workers of one node, and the claims that they have: where the board's notices find them. */
 import type { Assignment } from "../../../machines/tasks/requests.js";
+import { Registry } from "../../calls/registry.js";
 import { TaskRevokedError } from "../../errors.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { BoardLine } from "./board-line.js";
@@ -21,7 +22,7 @@ export class Crew {
   readonly followed: FollowedTasks;
   /** Those that are not closed, by id. */
   readonly members = new Map<string, CrewMember>();
-  readonly claims = new Map<number, Claim>();
+  readonly claims = new Registry<Claim, number>();
   /** How many its workers have reported outside of tasks. */
   blockers = 0;
   /** By token: a notice may overtake the answer that has the claim. */
@@ -48,7 +49,7 @@ export class Crew {
 
   open(owner: ClaimOwner, line: BoardLine, assignment: Assignment): Claim {
     const claim = new Claim({ crew: this, owner, line, assignment });
-    this.claims.set(claim.token, claim);
+    this.claims.add(claim.token, claim);
     const message = this.#revocations.get(claim.token);
     if (message !== undefined) this.revoked(claim.token, message);
     const { signal } = line.lease;
@@ -66,6 +67,6 @@ export class Crew {
 
   #watch(line: BoardLine, signal: AbortSignal): void {
     this.#watched = line;
-    onAbort(signal, () => this.claims.forEach((claim) => claim.abort(signal.reason)));
+    onAbort(signal, () => [...this.claims.values()].forEach((claim) => claim.abort(signal.reason)));
   }
 }

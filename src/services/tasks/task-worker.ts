@@ -241,7 +241,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (!(await claim.prepare())) return this.#slots?.free(cost);
     let how = {};
     try {
-      const result: unknown = await this.#handle(claim, handler, cost);
+      const result: unknown = await (this.#slots === null ? claim.run(handler) : this.#handle(claim, handler, cost));
       // A result that cannot travel would be the same next time.
       how = { isFinal: true };
       await claim.complete(result);

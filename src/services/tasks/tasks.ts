@@ -8,7 +8,9 @@ import type {
   WorkerDescription,
 } from "../../../machines/tasks/descriptions.js";
 import type { TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import { fullNotice } from "../../../machines/tasks/short-forms.js";
 import type { TaskState } from "../../../machines/tasks/task.js";
+import { codeOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, known, record } from "../../option-checks.js";
@@ -137,7 +139,6 @@ class TasksOfNode implements Tasks {
   readonly #followed: FollowedTasks;
   readonly #crew: Crew;
   readonly #trail: TaskTrail;
-  #created = 0;
 
   constructor(client: ServiceClient) {
     this.#client = client;
@@ -256,7 +257,7 @@ class TasksOfNode implements Tasks {
     else if (notice.type === "task.revoked") this.#crew.revoked(notice.token, notice.message);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
-    else for (const each of notice.notices) this.#told(line, each);
+    else for (const each of notice.notices) this.#told(line, fullNotice(each));
   }
 
   #createWithin(wish: TaskWish, wait: HostWaitOptions | undefined): Promise<Task> {
@@ -275,16 +276,17 @@ class TasksOfNode implements Tasks {
   }
 
   /** Named by the client, the same task is created once, whatever becomes of its lease. */
-  #propose(wish: TaskWish): Promise<Task> {
-    let task = wish;
-    return this.#board.withLine(async (line) => {
-      if (task.id === "") task = { ...wish, id: `${line.lease.name}.${++this.#created}` };
+  async #propose(wish: TaskWish): Promise<Task> {
+    for (let task = wish; ;) {
+      const line = await this.#board.line();
+      if (task.id === "") task = { ...wish, id: line.newId() };
       const follower = this.#followed.add(task.id);
       let answer: AnswerTo<"task.created" | "task.known">;
       try {
         answer = await line.propose<"task.created" | "task.known">({ type: "task.create", task });
       } catch (error) {
         this.#followed.forget(follower);
+        if (codeOf(error) === "LEASE_LOST") continue;
         throw error;
       }
       if (answer.type === "task.known") {
@@ -293,7 +295,7 @@ class TasksOfNode implements Tasks {
       }
       this.#followed.confirm(follower, line, 0);
       return { id: task.id, isNew: true, obstacle: answer.obstacle ?? null, result: follower.result };
-    });
+    }
   }
 
   async #follow(id: string): Promise<Pick<Task, "id" | "result">> {

@@ -1,5 +1,5 @@
 /** Short ways to say what workers and tasks do. A worker `a` belongs to the client `a`, `a2` too. */
-import type { Load, Worker } from "../../../machines/tasks/board.js";
+import { Board, type BoardContext, type Worker } from "../../../machines/tasks/board.js";
 import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
 import type {
   Assignment,
@@ -12,13 +12,14 @@ import type {
 } from "../../../machines/tasks/requests.js";
 import {
   type ClaimRow,
-  type StandRow,
+  type LoadRow,
   type Task,
   type TaskRow,
   toClaim,
-  toStand,
+  toLoad,
   toTask,
 } from "../../../machines/tasks/rows.js";
+import { fullNotice } from "../../../machines/tasks/short-forms.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
 import { LogHost } from "../log-host.js";
 
@@ -39,7 +40,7 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
   }
 
   override told(lease: string): readonly TaskNotice[] {
-    return super.told(lease).flatMap((notice) => (notice.type === "batch" ? notice.notices : notice));
+    return super.told(lease).flatMap((notice) => (notice.type === "batch" ? notice.notices.map(fullNotice) : notice));
   }
 
   /** What the worker has just been given. */
@@ -88,13 +89,19 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
     return Array.from(this.tables.entries(table));
   }
 
+  /** Only to read. */
+  get view(): Board {
+    return new Board(this.tables, { facts: {} } as BoardContext);
+  }
+
   get stands() {
-    return this.rows("stands").map(([id, stand]) => [id, toStand(stand as StandRow)] as const);
+    const { view } = this;
+    return this.rows("tasks").map(([id]) => [id, view.stand(id)] as const);
   }
 
   get workers() {
     return this.rows("workers").map(([id, worker]) => {
-      return { id, worker: worker as Worker, load: this.tables.get("loads", id) as Load };
+      return { id, worker: worker as Worker, load: toLoad(this.tables.get("loads", id) as LoadRow) };
     });
   }
 
@@ -106,7 +113,7 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
   }
 
   task(id: string): Task {
-    return toTask(this.tables.get("tasks", id) as TaskRow);
+    return toTask(id, this.tables.get("tasks", id) as TaskRow);
   }
 }
 

@@ -1,7 +1,6 @@
 /** What may happen to a board, at random. */
 import * as fc from "fast-check";
 import type { Capabilities, Needs } from "../../../machines/tasks/fitting.js";
-import { type StandRow, toStand } from "../../../machines/tasks/rows.js";
 import { same } from "../log-host.js";
 import { judge } from "./judge.js";
 import { clientOf, TaskBoard } from "./kit.js";
@@ -80,8 +79,7 @@ export class RandomRun {
   }
 
   #hasTried(id: string, attempts: number): void {
-    const stand = this.board.tables.get("stands", id) as StandRow | undefined;
-    if (stand !== undefined) same(toStand(stand).attempts, attempts);
+    if (this.board.view.has(id)) same(this.board.view.stand(id).attempts, attempts);
   }
 
   #take(happened: Happening): void {

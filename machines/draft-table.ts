@@ -1,0 +1,90 @@
+/** One table as a decision that is being made sees it: with its own writes. */
+import { type Change, type Tables, type TableView, viewOf } from "./log-machine.js";
+
+interface Written extends Change {
+  /** Undefined for a key that goes. */
+  value: unknown;
+  /** The table did not have the key before this decision. */
+  readonly isNew: boolean;
+}
+
+/** How often a decision has written, and how long the names of those tables and keys are together. */
+export interface Writes {
+  count: number;
+  characters: number;
+}
+
+type Entry = readonly [key: string, value: unknown];
+
+export class DraftTable {
+  readonly #tables: Tables;
+  readonly #name: string;
+  readonly #before: TableView;
+  readonly #writes: Writes;
+  #rows: Map<string, Written> | null = null;
+  #size: number;
+  /** Where `first` has got to. */
+  #cursor: Iterator<Entry, unknown> | null = null;
+  #first: string | undefined;
+
+  constructor(tables: Tables, name: string, writes: Writes) {
+    this.#tables = tables;
+    this.#name = name;
+    this.#writes = writes;
+    this.#before = viewOf(tables, name);
+    this.#size = this.#before.size;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(key: string): unknown {
+    if (this.#size === 0) return undefined;
+    const row = this.#rows?.get(key);
+    return row === undefined ? this.#before.get(key) : row.value;
+  }
+
+  set(key: string, value: unknown): void {
+    const rows = (this.#rows ??= new Map<string, Written>());
+    const row = rows.get(key);
+    const isNew = (row === undefined ? this.#before.get(key) : row.value) === undefined;
+    if (row === undefined) rows.set(key, { table: this.#name, key, value, isNew });
+    else row.value = value;
+    this.#size += (isNew ? 1 : 0) - (value === undefined ? 1 : 0);
+    if (value === undefined && key === this.#first) this.#first = undefined;
+    this.#writes.count += 1;
+    this.#writes.characters += this.#name.length + key.length;
+  }
+
+  delete(key: string): void {
+    this.set(key, undefined);
+  }
+
+  /** What is set or deleted meanwhile is seen, too. */
+  *entries(): Generator<Entry> {
+    for (const entry of this.#tables.entries(this.#name)) {
+      const row = this.#rows?.get(entry[0]);
+      if (row === undefined) yield entry;
+      else if (row.value !== undefined) yield [row.key, row.value];
+    }
+    for (const { key, value, isNew } of this.#rows?.values() ?? [])
+      if (isNew && value !== undefined) yield [key, value];
+  }
+
+  /** The key that was set first. It goes on where it was: a batch takes hundreds from the front of one table. */
+  first(): string | undefined {
+    while (this.#first === undefined && this.#size > 0) {
+      const next = (this.#cursor ??= this.entries()).next();
+      if (next.done === true) this.#cursor = null;
+      else this.#first = next.value[0];
+    }
+    return this.#first;
+  }
+
+  /** A key that came and went is no change. Deletions are together: a record has them as one list. */
+  addChangesTo(changes: Change[]): void {
+    this.#rows?.forEach((row) => row.value === undefined && !row.isNew && changes.push(row));
+    this.#rows?.forEach((row) => row.value !== undefined && changes.push(row));
+  }
+}
