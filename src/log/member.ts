@@ -63,6 +63,10 @@ export class Member implements LogReader {
     return this.#candidate.place;
   }
 
+  get candidate(): string {
+    return this.#options.candidate;
+  }
+
   get leaseMs(): number {
     return this.#options.log.leaseMs;
   }

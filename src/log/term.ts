@@ -15,7 +15,7 @@ export interface Term {
   readonly number: number;
   /** This term's fencing token: larger than all that were given out before. Whatever checks it is safe from former leaders. */
   readonly token: number;
-  /** The name under which this process holds the log. */
+  /** The `id` under which this process has stood for the log. */
   readonly holder: string;
   /** How many records of the log have counted so far. */
   readonly index: number;
@@ -78,7 +78,7 @@ export class HeldTerm implements Term {
     this.#member = member;
     this.number = member.place.term;
     this.token = member.place.token;
-    this.holder = member.place.holder;
+    this.holder = member.candidate;
     this.ended = new Promise((resolve) => (this.#end = resolve));
   }
 

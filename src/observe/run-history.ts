@@ -8,9 +8,9 @@ export interface RunEntry {
   readonly atMs: number;
   /** As `run.paused` or `step.failed`. */
   readonly what: string;
-  readonly step: string | undefined;
-  readonly by: string | undefined;
-  readonly message: string | undefined;
+  readonly step?: string | undefined;
+  readonly by?: string | undefined;
+  readonly message?: string | undefined;
 }
 
 export interface Span {
@@ -33,19 +33,12 @@ export class RunHistory {
   >();
 
   constructor(changes: readonly RunChange[]) {
-    for (const { version, atMs, events, steps } of changes) {
-      const told = events.map(({ type, step, by, reason }) => ({
-        version,
-        atMs,
-        what: type,
-        step,
-        by,
-        message: reason,
-      }));
+    for (const { version, atMs, status, events, steps } of changes) {
       // What somebody did leads to the steps' changes, and those lead to the run's end.
-      this.entries.push(...told.filter((entry) => !isEnd(entry)));
+      for (const { type, step, by, reason } of events)
+        if (type !== "run.ended") this.entries.push({ version, atMs, what: type, step, by, message: reason });
       for (const record of steps) this.#take(record, { version, atMs });
-      this.entries.push(...told.filter(isEnd));
+      if (events.some(({ type }) => type === "run.ended")) this.entries.push({ version, atMs, what: `run.${status}` });
     }
   }
 
@@ -65,10 +58,6 @@ export class RunHistory {
     const message = status === "failed" || status === "retrying" ? error?.message : reason;
     this.entries.push({ version, atMs, what: `step.${status}`, step: id, by, message });
   }
-}
-
-function isEnd({ what, by }: RunEntry): boolean {
-  return by === undefined && ["run.completed", "run.failed", "run.cancelled"].includes(what);
 }
 
 function moveOn(spans: Span[], status: StepStatus, atMs: number): void {

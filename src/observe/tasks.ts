@@ -57,7 +57,7 @@ export const TASK_READINGS = {
 };
 
 export const TASK_ACTIONS = {
-  "task.retry": action({ id: param.text }, async ({ endpoint }, { id }) => {
+  "task.retry": action({ id: param.text, reason: param.optional(param.text) }, async ({ endpoint }, { id }) => {
     await tasks(endpoint).redrive(id);
     return { effect: `task ${id} is tried anew, with all its attempts` };
   }),

@@ -36,11 +36,11 @@ export function toneOfNode({ state, link, draining, held, unseen }: TreeRow): "g
 const TONES = {
   active: ["running", "full"],
   good: ["completed", "complete", "converged", "arrived", "ready"],
-  warning: ["waiting", "limited", "queued", "retrying", "paused", "questioned", "cancelling"],
-  bad: ["failed", "failing", "dead", "expired", "unrunnable"],
+  warning: ["waiting", "limited", "queued", "retrying", "paused", "questioned", "cancelling", "high"],
+  bad: ["failed", "failing", "dead", "expired", "unrunnable", "critical"],
 };
 
-/** The colour for a state of a task, a worker, a group, a stream, a run or a step. */
+/** The colour for a state of a task, a worker, a group, a stream, a run or a step, or for the severity of a blocker. */
 export function toneOfState(state: string): keyof typeof TONES | "plain" {
   return (Object.keys(TONES) as (keyof typeof TONES)[]).find((tone) => TONES[tone].includes(state)) ?? "plain";
 }

@@ -1,5 +1,6 @@
 /** The runs of workflows. */
 import { type RunStatus, runTable } from "../../machines/workflows/lifecycles.js";
+import { WrongStateError } from "../errors.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, WINDOW } from "./params.js";
@@ -97,6 +98,8 @@ export const RUN_ACTIONS = {
   }),
 
   "run.cancel": action(TARGET, async ({ runs }, target, who) => {
+    const [run] = await (await runs()).list({ ids: [target.id] });
+    if (run?.status === "cancelled") throw new WrongStateError(`cannot cancel run ${run.id}: it is cancelled already`);
     await (await runs()).cancel(target.id, signed(target, "branch", who));
     return { effect: `${nameOf(target)} is cancelled; attempts under way may finish` };
   }),

@@ -7,7 +7,7 @@ import { toJson } from "../../src/cli/terminal/text.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { Observer } from "../../src/observe/observer.js";
-import { locks, tasks, workstreams } from "../../src/services.js";
+import { barriers, elections, locks, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { forever } from "../node/kit.js";
 import { hostedTree } from "../services/kit.js";
@@ -150,4 +150,57 @@ test("holds and releases a run, with who; in an outage the page says so and keep
   world.kill(shop);
   await world.settle(top.refresh());
   expect(await press("g")).toMatch(/^runs \[1\] .*5000 ms.*\n.*\nr1/);
+});
+
+test("shows the host, barriers and elections, and leads from the board's counts through a long list", async () => {
+  const { world, a, press } = await stage({ rows: 14 });
+  await world.settle(barriers(a).open("dawn", { participants: ["east", "west"] }));
+  await world.settle(elections(a).elect("reports").next());
+  await world.settle(tasks(a).work({ print: ({ blocked }) => blocked({ message: "no paper" }) }));
+  await world.settle(
+    Promise.all(Array.from({ length: 201 }, (_, n) => tasks(a).create({ id: `t${n}`, type: "paint", needs: ["gpu"] }))),
+  );
+  await world.settle(tasks(a).create({ id: "p", type: "print" }));
+  expect(await press(": h return")).toMatch(/shop .*holds the log/);
+  expect(await press(": b a return")).toMatch(/dawn +0\/2 +east west/);
+  expect(await press("e")).toContain("missing: east, west");
+  expect(await press(": e l return")).toMatch(/reports +shop\.a/);
+  expect(await press("e")).toContain("shop.a leads reports");
+  expect(await press(": b l return")).toMatch(/p +medium +no paper/);
+  expect(await press(": b o return")).toMatch(/waiting +202.*unrunnable +202/s);
+  expect(await press("G return")).toMatch(/paint +gpu +201 +no worker/);
+  await press("return");
+  expect(await press("G return")).toMatch(/from 201 \[1\].*t200/s);
+});
+
+test(":q quits, although a view begins with that letter", async () => {
+  const { visit } = await stage();
+  let hasQuit = false;
+  const port = { pages: servicePages(visit), allowsActions: false, changed() {}, quit: () => void (hasQuit = true) };
+  const top = new Top(port, waysOf(visit, "node", "shop").explain());
+  for (const key of [":", "q", "return"]) top.press(key);
+  expect(hasQuit).toBe(true);
+});
+
+test("leads into a group and into a run, down to one element of a mapped step", async () => {
+  const { world, a, press } = await stage();
+  await world.settle(workstreams(a).work({ use: ({ request }) => request({ db: 1 }).then(forever) }));
+  const streams = ["one", "two"].map((id) => ({ id, type: "use" }));
+  const group = await world.settle(workstreams(a).open("tests", { streams, resources: { db: 1 } }));
+  await world.settle(group.state.set("seed", 7));
+  const steps = [
+    { id: "work", map: { over: [1, 2] } },
+    { id: "sum", dependencies: ["work"] },
+  ];
+  await world.settle(workflows(a, { executors: { work: forever } }).start(steps, { id: "r1" }));
+  for (const keys of [": g return", "return"]) await press(keys);
+  expect(await press("return")).toMatch(/two +running +shop\.a +it waits for 1 db/);
+  for (const shown of [/db +one +two/, /seed +- +7/, /resource\.queued +two/])
+    expect(await press("escape j return")).toMatch(shown);
+  for (const keys of [": r return", "return"]) await press(keys);
+  expect(await press("return")).toMatch(/work +running +█+ .*\nsum +pending +·+ /);
+  await press("return");
+  expect(await press("j h y")).toContain("step work[0] of run r1 is held");
+  expect(await press("escape escape j return")).toMatch(/work +2 running.*\nsum +pending +work/);
+  expect(await press("escape j return")).toMatch(/step\.paused +work\[0\] +ada/);
 });

@@ -135,7 +135,7 @@ export class Top {
 
   #go(typed: string): void {
     const [name] = this.#views(typed);
-    if (name === "quit") return this.#port.quit();
+    if (name === "quit" || typed === ":q") return this.#port.quit();
     if (name === undefined)
       return this.#tell(`there is no view ${typed}; there are ${this.#views(":").join(", ")}`, "bad");
     this.#enter(this.#port.pages[name]?.());

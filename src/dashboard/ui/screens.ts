@@ -1,9 +1,14 @@
 /** The screens, by the first word of their route. */
 import type { ComponentType } from "preact";
 import type { Route } from "./router.js";
+import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
 import { NodeScreen } from "./screens/node.js";
+import { RunScreen } from "./screens/run.js";
+import { TaskScreen, TasksScreen } from "./screens/tasks.js";
 import { TreeScreen } from "./screens/tree.js";
+import { WorkflowsScreen } from "./screens/workflows.js";
+import { GroupScreen, WorkstreamsScreen } from "./screens/workstreams.js";
 
 interface Screen {
   readonly view: ComponentType<Route>;
@@ -19,6 +24,19 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
     menu: { title: "Tree", icon: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4" },
   },
   node: { view: NodeScreen, under: "tree" },
+  agreement: {
+    view: AgreementScreen,
+    menu: { title: "Agreement", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
+  },
+  tasks: { view: TasksScreen, menu: { title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" } },
+  task: { view: TaskScreen, under: "tasks" },
+  workstreams: {
+    view: WorkstreamsScreen,
+    menu: { title: "Workstreams", icon: "M2 5c8 0 5 7 13 7M2 19c8 0 5-7 13-7M2 12h20M18 8l4 4-4 4" },
+  },
+  group: { view: GroupScreen, under: "workstreams" },
+  workflows: { view: WorkflowsScreen, menu: { title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" } },
+  run: { view: RunScreen, under: "workflows" },
   incidents: { view: IncidentsScreen, menu: { title: "Incidents", icon: "M2 12h4l3-8 6 16 3-8h4" } },
 };
 

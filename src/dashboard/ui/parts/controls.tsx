@@ -5,8 +5,16 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { route, setQuery } from "../router.js";
 import type { Parent } from "./layout.js";
 
-/** The key `/` leads here. */
-export function Filter({ label, name = "q" }: { label: string; name?: string }) {
+/** The key `/` leads here. Typing removes the names in `resets` from the query. */
+export function Filter({
+  label,
+  name = "q",
+  resets = [],
+}: {
+  label: string;
+  name?: string;
+  resets?: readonly string[];
+}) {
   return (
     <input
       type="search"
@@ -14,7 +22,9 @@ export function Filter({ label, name = "q" }: { label: string; name?: string }) 
       placeholder={label}
       spellcheck={false}
       value={route.value.query[name] ?? ""}
-      onInput={({ currentTarget }) => setQuery({ [name]: currentTarget.value })}
+      onInput={({ currentTarget }) =>
+        setQuery({ ...Object.fromEntries(resets.map((each) => [each, ""])), [name]: currentTarget.value })
+      }
     />
   );
 }

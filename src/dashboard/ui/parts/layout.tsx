@@ -65,7 +65,7 @@ export function Facts({ of }: { of: Readonly<Record<string, ComponentChildren>> 
   );
 }
 
-interface TableProps<Row> {
+export interface TableProps<Row> {
   readonly rows: readonly Row[];
   /** The cell of a row, by the heading of its column. */
   readonly columns: Readonly<Record<string, (row: Row) => ComponentChildren>>;

@@ -1,0 +1,135 @@
+/** Long lists: counts that filter, and one window whose place is in the URL. */
+import "./lists.css";
+import { useRef } from "preact/hooks";
+import type { Window } from "../../../observe/lists.js";
+import type { Read, ReadingName, ReadingParams } from "../../../observe/model.js";
+import { toneOfState } from "../../../observe/words.js";
+import { type Live, useReading } from "../api.js";
+import { count } from "../format.js";
+import { href, route, setQuery } from "../router.js";
+import { Card, type Parent, Table, type TableProps } from "./layout.js";
+import { Loaded } from "./reading.js";
+import { wordsOf } from "./services.js";
+
+/** As `useReading`, but the last value stays until the one for new parameters is there: nothing jumps, and the focus stays. */
+export function useSteady<Name extends ReadingName>(name: Name, params: ReadingParams<Name>): Live<Read<Name>> {
+  const live = useReading(name, params);
+  const last = useRef(live);
+  if (live.value !== undefined || live.failure !== undefined) last.current = live;
+  return last.current;
+}
+
+/** The window of the list whose offset has this name in the URL's query. */
+export function rangeOf(name: string) {
+  return { offset: route.value.query[name], limit: 25 };
+}
+
+/** A link to this screen with some names of its query changed. */
+export function hrefWith(changes: Readonly<Record<string, string>>): string {
+  const { screen, id, query } = route.value;
+  return href(screen, id, { ...query, ...changes });
+}
+
+export function Pager({ name, of: { items, offset, limit, hasMore, total } }: { name: string; of: Window<unknown> }) {
+  if (offset === 0 && !hasMore) return null;
+  const turn = (to: number) => () => setQuery({ [name]: to > 0 ? String(to) : "" });
+  return (
+    <span class="row pager">
+      <span class="muted number">
+        {items.length === 0 ? "None" : `${count(offset + 1)}–${count(offset + items.length)}`}
+        {total !== null && ` of ${count(total)}`}
+      </span>
+      <button
+        aria-label={`Previous ${name}`}
+        disabled={offset === 0}
+        onClick={turn(items.length === 0 ? 0 : offset - limit)}
+      >
+        ‹
+      </button>
+      <button aria-label={`Next ${name}`} disabled={!hasMore} onClick={turn(offset + limit)}>
+        ›
+      </button>
+    </span>
+  );
+}
+
+/** The children stand in the card's head. */
+interface ListProps<Row> extends Parent, Omit<TableProps<Row>, "rows"> {
+  readonly title: string;
+  /** As for `rangeOf`. */
+  readonly name: string;
+  readonly live: Live<Window<Row>>;
+}
+
+export function List<Row>({ title, name, live, children, empty, ...table }: ListProps<Row>) {
+  return (
+    <Card
+      title={title}
+      tools={
+        <>
+          {children}
+          {live.value && <Pager name={name} of={live.value} />}
+        </>
+      }
+    >
+      <Loaded live={live}>
+        {({ items, offset }) => (
+          <Table rows={items} empty={offset > 0 ? "The list ends before this page." : empty} {...table} />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+/** A figure for each state. Choosing one sets `name` in the query, and takes `list` back to its beginning. */
+export function StateFilter({
+  counts,
+  name,
+  list,
+}: {
+  counts: Readonly<Record<string, number>>;
+  name: string;
+  list: string;
+}) {
+  const all = Object.values(counts).reduce((sum, each) => sum + each, 0);
+  return (
+    <nav class="card figures" aria-label={`Filter by ${name}`}>
+      {Object.entries({ "": all, ...counts }).map(([state, value]) => (
+        <a
+          key={state}
+          href={hrefWith({ [name]: state, [list]: "" })}
+          aria-current={state === (route.value.query[name] ?? "")}
+        >
+          {wordsOf(state || "all")}
+          <b class={state && (value === 0 ? "plain" : toneOfState(state))}>{count(value)}</b>
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** Those of the query's `names` that filter a list now, each as a link that removes it. */
+export function ActiveFilters({ names, list }: { names: readonly string[]; list: string }) {
+  const { query } = route.value;
+  return (
+    <>
+      {names
+        .filter((name) => query[name])
+        .map((name) => (
+          <a key={name} class="chip" title="Remove this filter" href={hrefWith({ [name]: "", [list]: "" })}>
+            {name}: {query[name]} ×
+          </a>
+        ))}
+    </>
+  );
+}
+
+/** Opens an item by its id. The key `/` leads here. */
+export function OpenById({ screen }: { screen: string }) {
+  const label = `Open a ${screen} by its id`;
+  const open = ({ key, target }: KeyboardEvent): void => {
+    const id = (target as HTMLInputElement).value.trim();
+    if (key === "Enter" && id !== "") location.assign(href(screen, id));
+  };
+  return <input type="search" aria-label={label} placeholder={label} spellcheck={false} onKeyDown={open} />;
+}

@@ -1,0 +1,232 @@
+/** The board of tasks, and one task. */
+import type { Read } from "../../../observe/model.js";
+import { useReading } from "../api.js";
+import { count, duration } from "../format.js";
+import { Badge, Card, Facts, Heading, Table, Time } from "../parts/layout.js";
+import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
+import { ExplainButton } from "../parts/reading.js";
+import { Actions, age, Chips, Hosted, Meter, Name, Payloads, Prose, State, Thrown, Why } from "../parts/services.js";
+import { href, type Route } from "../router.js";
+
+/** With a filter, the list that it filters is all there is. */
+export function TasksScreen({ query }: Route) {
+  const live = useReading("board", {});
+  const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"]);
+  return (
+    <>
+      <Heading title="Tasks" note={live.value && <Load board={live.value} />}>
+        <OpenById screen="task" />
+      </Heading>
+      <Hosted live={live}>
+        {({ tasks }) => (
+          <>
+            <StateFilter counts={tasks} name="state" list="tasks" />
+            {!isFiltered && (
+              <>
+                <Queues />
+                <Blockers />
+                <Workers />
+              </>
+            )}
+            <Tasks query={query} />
+          </>
+        )}
+      </Hosted>
+    </>
+  );
+}
+
+function Load({ board: { unrunnable, used, slots, longestWaitMs } }: { board: Read<"board"> }) {
+  return (
+    <>
+      {unrunnable > 0 && <Badge tone="bad">{count(unrunnable)} cannot run</Badge>}
+      {count(used)} of {count(slots)} slots in use{longestWaitMs > 0 && ` · longest wait ${duration(longestWaitMs)}`}
+    </>
+  );
+}
+
+function Queues() {
+  return (
+    <List
+      title="Waiting, by type and capability"
+      name="queues"
+      live={useSteady("queues", rangeOf("queues"))}
+      empty="No task waits for a worker."
+      columns={{
+        Type: ({ type }) => typeLink(type, "waiting"),
+        Needs: ({ needs }) => <Labels of={needs} />,
+        Tasks: ({ waiting, isUnrunnable }) => (
+          <Badge tone={isUnrunnable ? "bad" : "warning"}>
+            {count(waiting)} {isUnrunnable ? "cannot run" : "waiting"}
+          </Badge>
+        ),
+        For: ({ sinceMs }) => age(sinceMs),
+        Why: ({ explanation }) => <Prose>{explanation}</Prose>,
+      }}
+    />
+  );
+}
+
+function Blockers() {
+  const live = useSteady("blockers", rangeOf("blockers"));
+  if (!live.value?.items.length && !live.value?.offset && !live.failure) return null;
+  return (
+    <List
+      title="Blockers"
+      name="blockers"
+      live={live}
+      keyOf={({ help }) => help.id}
+      empty="Nothing blocks a worker."
+      columns={{
+        Blocked: ({ task, worker }) => (task === null ? <Name of={worker} /> : <Name of={task} screen="task" />),
+        Severity: ({ severity }) => <State of={severity} />,
+        By: ({ message }) => <Prose>{message}</Prose>,
+        Help: ({ help }) => (
+          <Prose>
+            <a href={href("task", help.id)}>{help.explanation}</a>
+          </Prose>
+        ),
+      }}
+    />
+  );
+}
+
+function Workers() {
+  return (
+    <List
+      title="Workers"
+      name="workers"
+      live={useSteady("workers", rangeOf("workers"))}
+      keyOf={({ id }) => id}
+      empty="No worker is registered. A node becomes one by tasks(node).work(…)."
+      columns={{
+        Worker: ({ id, path }) => (
+          <a class="named" href={href("node", path ?? "")}>
+            {id}
+          </a>
+        ),
+        Health: ({ health }) => <State of={health} />,
+        Slots: ({ used, slots }) => <Meter value={used} max={slots} state="running" />,
+        Types: ({ types }) => <Chips of={types.map((type) => typeLink(type))} />,
+        Capabilities: ({ capabilities }) => <Labels of={capabilities} />,
+        Completed: ({ completed }) => count(completed),
+        Failed: ({ failed }) => count(failed),
+      }}
+    />
+  );
+}
+
+function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
+  return (
+    <List
+      title="Tasks, oldest first"
+      name="tasks"
+      live={useSteady("tasks", { state, type, capability, ...rangeOf("tasks") })}
+      keyOf={({ id }) => id}
+      empty="There are no such tasks."
+      columns={{
+        Task: ({ id }) => <Name of={id} screen="task" />,
+        Type: (task) => typeLink(task.type, state),
+        State: (task) => <State of={task.state} />,
+        For: ({ sinceMs }) => age(sinceMs),
+        Worker: ({ worker }) => <Name of={worker} />,
+        Actions: ({ id, actions }) => (
+          <Actions of={actions} id={id}>
+            <ExplainButton kind="task" id={id} />
+          </Actions>
+        ),
+      }}
+    >
+      <ActiveFilters names={["state", "type", "capability"]} list="tasks" />
+    </List>
+  );
+}
+
+function typeLink(type: string, state?: string) {
+  return (
+    <a class="named" href={href("tasks", "", { type, state })}>
+      {type}
+    </a>
+  );
+}
+
+function Labels({ of }: { of: Read<"task">["needs"] }) {
+  return (
+    <Chips
+      of={of.map(({ label, text }) => (
+        <a key={label} href={href("tasks", "", { capability: label })}>
+          {text}
+        </a>
+      ))}
+    />
+  );
+}
+
+export function TaskScreen({ id }: Route) {
+  const live = useReading("task", { id });
+  return (
+    <>
+      <Heading
+        title={`Task ${id}`}
+        note={
+          <>
+            {live.value && <State of={live.value.state} />}
+            <a href={href("tasks")}>All tasks</a>
+          </>
+        }
+      >
+        <Actions of={live.value?.actions ?? []} id={id} />
+      </Heading>
+      <Hosted live={live}>
+        {(task) => (
+          <>
+            <Why state={task.obstacle ? "unrunnable" : task.state}>{task.explanation}</Why>
+            <div class="columns">
+              <About task={task} />
+              <Card title="Payloads">
+                <Payloads of={{ Input: task.input, Progress: task.progress, Result: task.result }} />
+              </Card>
+            </div>
+            <Failures of={task.failures} />
+          </>
+        )}
+      </Hosted>
+    </>
+  );
+}
+
+function About({ task }: { task: Read<"task"> }) {
+  return (
+    <Card title="About">
+      <Facts
+        of={{
+          Type: typeLink(task.type),
+          Needs: <Labels of={task.needs} />,
+          Created: <Time atMs={task.createdMs} />,
+          "Created by": <Name of={task.by} screen="node" />,
+          Worker: task.worker,
+          Priority: task.priority,
+          Slots: task.cost,
+          "Failed attempts": `${task.attempts} of ${task.attemptsMax}`,
+          Interruptions: task.interruptions,
+        }}
+      />
+    </Card>
+  );
+}
+
+function Failures({ of }: { of: Read<"task">["failures"] }) {
+  return (
+    <Card title="Failures">
+      <Table
+        rows={of.toReversed()}
+        empty="No attempt has failed."
+        columns={{
+          Time: ({ atMs }) => <Time atMs={atMs} />,
+          Worker: ({ worker }) => <Name of={worker} />,
+          Error: (failure) => <Thrown error={failure} />,
+        }}
+      />
+    </Card>
+  );
+}

@@ -1,0 +1,223 @@
+/** The groups of workstreams, and one group. */
+import type { Read } from "../../../observe/model.js";
+import type { Payload } from "../../../observe/payloads.js";
+import { countsText, payloadText } from "../../../observe/words.js";
+import { type Live, useReading } from "../api.js";
+import { Badge, Card, Heading, Table, Time } from "../parts/layout.js";
+import { List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
+import { Actions, age, Chips, Hosted, Name, Prose, Shares, State, Why } from "../parts/services.js";
+import { href, type Route } from "../router.js";
+
+type Group = Read<"group">;
+
+export function WorkstreamsScreen({ query: { state } }: Route) {
+  const live = useSteady("groups", { state, ...rangeOf("groups") });
+  return (
+    <>
+      <Heading title="Workstreams" note="Groups of streams that work in parallel and converge">
+        <OpenById screen="group" />
+      </Heading>
+      <Hosted live={live}>
+        {(value) => (
+          <>
+            <StateFilter counts={value.counts} name="state" list="groups" />
+            <Groups live={{ value }} />
+          </>
+        )}
+      </Hosted>
+    </>
+  );
+}
+
+function Groups({ live }: { live: Live<Read<"groups">> }) {
+  return (
+    <List
+      title="Groups"
+      name="groups"
+      live={live}
+      keyOf={({ name }) => name}
+      empty="There are no such groups. workstreams(node).open(…) opens one."
+      columns={{
+        Group: ({ name }) => <Name of={name} screen="group" />,
+        State: ({ state }) => <State of={state} />,
+        For: ({ sinceMs }) => age(sinceMs),
+        Converged: ({ counts, streams }) => (
+          <span class="gauge">
+            <Shares counts={counts} />
+            {counts.converged} of {streams}
+          </span>
+        ),
+        Why: ({ explanation }) => <Prose>{explanation}</Prose>,
+        Actions: ({ name, actions }) => <Actions of={actions} id={name} />,
+      }}
+    />
+  );
+}
+
+export function GroupScreen({ id }: Route) {
+  const live = useReading("group", { id });
+  return (
+    <>
+      <Heading
+        title={`Group ${id}`}
+        note={
+          <>
+            {live.value && <Convergence group={live.value} />}
+            <a href={href("workstreams")}>All groups</a>
+          </>
+        }
+      >
+        <Actions of={live.value?.actions ?? []} id={id} />
+      </Heading>
+      <Hosted live={live}>
+        {(group) => (
+          <>
+            <Why state={group.state}>{group.explanation}</Why>
+            <Streams group={group} />
+            <Contentions group={group} />
+            {group.conflicts.length > 0 && <Conflicts group={group} />}
+            <div class="columns">
+              <Changes id={id} />
+              <Events id={id} />
+            </div>
+          </>
+        )}
+      </Hosted>
+    </>
+  );
+}
+
+function Convergence({ group: { state, isSequential, convergence, convergences } }: { group: Group }) {
+  return (
+    <>
+      <State of={state} />
+      {isSequential && <Badge tone="warning">One stream at a time</Badge>}
+      <span>
+        {convergence} convergence, {convergences} so far
+      </span>
+    </>
+  );
+}
+
+function Streams({ group: { streams, counts } }: { group: Group }) {
+  return (
+    <Card
+      title="Streams"
+      tools={
+        <>
+          <span class="muted">{countsText(counts)}</span>
+          <Shares counts={counts} />
+        </>
+      }
+    >
+      <Table
+        rows={streams}
+        keyOf={({ id }) => id}
+        empty="No stream is registered yet."
+        columns={{
+          Stream: ({ id, task }) =>
+            task === null ? (
+              <Name of={id} />
+            ) : (
+              <a class="named" title="Its task" href={href("task", task)}>
+                {id}
+              </a>
+            ),
+          State: ({ state }) => <State of={state} />,
+          For: ({ sinceMs }) => age(sinceMs),
+          Worker: ({ worker }) => <Name of={worker} screen="node" />,
+          Failures: ({ failures }) => failures,
+          Reports: ({ status }) => inLine(status),
+          Why: ({ explanation }) => <Prose>{explanation}</Prose>,
+        }}
+      />
+    </Card>
+  );
+}
+
+function Contentions({ group: { name, contentions } }: { group: Group }) {
+  const contender = ({ group, stream, amount, sinceMs }: Group["contentions"][number]["holders"][number]) => (
+    <>
+      {group !== name && (
+        <>
+          <Name of={group} screen="group" /> /{" "}
+        </>
+      )}
+      {stream} ({amount}) {age(sinceMs)}
+    </>
+  );
+  return (
+    <Card title="Contentions">
+      <Table
+        rows={contentions}
+        empty="No stream waits for a file or a resource."
+        columns={{
+          "File or resource": ({ resource }) => <Name of={resource} />,
+          "Held by": ({ holders }) => <Chips of={holders.map(contender)} />,
+          "Queue, next first": ({ waiters }) => <Chips of={waiters.map(contender)} />,
+        }}
+      />
+    </Card>
+  );
+}
+
+function Conflicts({ group: { conflicts } }: { group: Group }) {
+  return (
+    <Card title="Conflicts">
+      <Table
+        rows={conflicts}
+        empty=""
+        columns={{
+          File: ({ path }) => <Prose>{path}</Prose>,
+          "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "somebody outside the group")} />,
+        }}
+      />
+    </Card>
+  );
+}
+
+function Changes({ id }: { id: string }) {
+  return (
+    <List
+      title="Change log"
+      name="changes"
+      live={useSteady("group.changes", { id, ...rangeOf("changes") })}
+      empty="Nothing was written to the shared state."
+      columns={{
+        Time: ({ atMs }) => <Time atMs={atMs} />,
+        Key: ({ key, version }) => (
+          <>
+            <Name of={key} /> <span class="muted">v{version}</span>
+          </>
+        ),
+        Stream: ({ stream }) => <Name of={stream} />,
+        Value: ({ value }) => inLine(value),
+      }}
+    />
+  );
+}
+
+function Events({ id }: { id: string }) {
+  return (
+    <List
+      title="Events"
+      name="events"
+      live={useSteady("group.events", { id, ...rangeOf("events") })}
+      empty="Nothing has happened yet."
+      columns={{
+        Time: ({ atMs }) => <Time atMs={atMs} />,
+        Event: ({ what }) => what,
+        Stream: ({ stream }) => <Name of={stream} />,
+        Details: ({ message }) => <Prose>{message}</Prose>,
+      }}
+    />
+  );
+}
+
+function inLine(payload: Payload | null) {
+  return (
+    <code>
+      <Name of={payloadText(payload)} />
+    </code>
+  );
+}
