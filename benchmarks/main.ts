@@ -9,6 +9,7 @@ import { codec } from "./codec.js";
 import { commands } from "./commands.js";
 import { consensus } from "./consensus/consensus.js";
 import { dashboard } from "./dashboard/dashboard.js";
+import { readings } from "./dashboard/readings.js";
 import { deep } from "./deep.js";
 import { detection } from "./detection.js";
 import { type Environment, readEnvironment, toHeader } from "./environment.js";
@@ -35,6 +36,7 @@ const BENCHES: readonly Bench[] = [
   commands,
   consensus,
   dashboard,
+  readings,
   deep,
   detection,
   fanout,

@@ -177,7 +177,7 @@ test(":q quits, although a view begins with that letter", async () => {
   const { visit } = await stage();
   let hasQuit = false;
   const port = { pages: servicePages(visit), allowsActions: false, changed() {}, quit: () => void (hasQuit = true) };
-  const top = new Top(port, waysOf(visit, "node", "shop").explain());
+  const top = new Top(port, nodeWays(visit, "shop").explain());
   for (const key of [":", "q", "return"]) top.press(key);
   expect(hasQuit).toBe(true);
 });

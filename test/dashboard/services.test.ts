@@ -27,11 +27,11 @@ const at = (path: string) => stage.node(`shop.${path}`);
 const ignore = (): void => {};
 const untilAborted = ({ signal }: { readonly signal: AbortSignal }) =>
   once(signal, "abort").then(() => signal.throwIfAborted());
-const click = (selector: string, text: string) =>
-  stage.page.locator(`main ${selector}`, { hasText: text }).first().click();
+const choose = (selector: string, text: string) =>
+  stage.page.locator(`main ${selector}`, { hasText: text }).first().press("Enter");
 
 async function act(selector: string, label: string): Promise<string> {
-  await click(`${selector} button`, label);
+  await choose(`${selector} button`, label);
   return stage.confirm();
 }
 
@@ -71,9 +71,11 @@ test("agreement: a lock and a leadership pass on when their node fails", async (
   await stage.sees(/reports\s+shop.orders.eu-1.*eu-2.*us-1/s, "Elections");
   await stage.look("agreement");
   at("orders.eu-1").fail("out of memory");
-  await click("button", "Explain");
+  await choose("button", "Explain");
   await stage.sees(/us-1 holds it.*eu-2 waits.*behind shop.orders.us-1/s);
   await stage.sees(/reports\s+shop.orders.eu-2/, "Elections");
+  await stage.open("node/shop.orders.eu-2");
+  await stage.sees(/Why\s+stock\/A1\s+1 waiting(?!.*prices)/s, "Locks held and awaited");
 });
 
 test("tasks: what cannot run and what blocks, filters and pages, and the task of a failed worker", async () => {
@@ -102,7 +104,7 @@ test("tasks: what cannot run and what blocks, filters and pages, and the task of
   await stage.sees(/Full\s+4 of 4/, "Workers");
   await stage.look("tasks");
   at("catalog.images").fail("the GPU has fallen off the bus");
-  await click("a", "gpu");
+  await choose("a", "gpu");
   await stage.page.getByLabel("Next tasks").click();
   await stage.page.reload();
   await stage.sees(/capability: gpu.*26–34.*resize-26/s);
@@ -156,7 +158,7 @@ test("workstreams: convergence, contention and change log; a group outlives its 
   await stage.open("workstreams");
   await stage.sees(/release-2.5\s+Running.*2 of 5.*hotfix-2.4.1\s+Failed.*the key has expired/s, "Groups");
   await stage.look("workstreams", "light");
-  await click("a", "release-2.5");
+  await choose("a", "release-2.5");
   await stage.sees(/database\s+\w+ \(1\).*\w+ \(1\)/s, "Contentions");
   await stage.sees('{"rows":18200}', "Streams");
   await stage.sees(/password v1\s+\w+\s+"\[hidden\]".*passed v2/s, "Change log");
@@ -198,7 +200,7 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees(/charge retrying\s+the bank does not answer/, "Events");
   expect(await stage.page.locator("tr", { hasText: "charge" }).locator("i.bad").count()).toBe(2);
   await stage.look("run");
-  await click(".dag a", "reserve");
+  await choose(".dag a", "reserve");
   await stage.sees("reserve[3]", "Timeline");
   expect(await act("> header", "Hold")).toBe("run order-4711 is held");
   at("shipping.tracking").fail("out of memory");
@@ -212,7 +214,7 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees("has failed: the address has no postcode", "Selected step");
   expect(await act("section", "Retry")).toContain("step label of run order-4711 runs again");
   await heir.result("order-4711");
-  await click("a", "step: label");
+  await choose("a", "step: label");
   await stage.sees(/run completed.*run rerun by ada.*run paused by ada/s, "Events");
 });
 
@@ -231,11 +233,11 @@ test("hostile names are text, and their links lead to them", async () => {
     workflows: "Graph",
   })) {
     await stage.open(list);
-    await click("bdi a", HOSTILE);
+    await choose("bdi a", HOSTILE);
     await stage.sees(HOSTILE, card);
     expect(await stage.page.locator("main img").count()).toBe(0);
   }
-  await click(".dag a", HOSTILE);
+  await choose(".dag a", HOSTILE);
   await stage.sees("constructor is pending", "Selected step");
 });
 

@@ -1,11 +1,21 @@
 /** What the dashboard and the terminal read of the services and do to them, in virtual time. */
 import { expect, test } from "vitest";
+import { SeverableLog } from "../../src/cli/severable-log.js";
+import { memoryLog } from "../../src/index.js";
 import type { ActionName, ActionParams, ReadingName, ReadingParams } from "../../src/observe/model.js";
 import { Observer } from "../../src/observe/observer.js";
 import { disclose, payload, type PayloadPolicy } from "../../src/observe/payloads.js";
-import { locks, type RunningTask, type RunningWorkstream, tasks, workstreams } from "../../src/services.js";
+import {
+  hosting,
+  hostStatus,
+  locks,
+  type RunningTask,
+  type RunningWorkstream,
+  tasks,
+  workstreams,
+} from "../../src/services.js";
 import { workflows, workSteps } from "../../src/workflows.js";
-import { forever } from "../node/kit.js";
+import { forever, World } from "../node/kit.js";
 import { hostedTree } from "../services/kit.js";
 
 async function stage() {
@@ -85,6 +95,20 @@ test("locks: the longest queue first, and those of one node; the log's position 
     [],
   ]);
   expect((await read("host", {})).index).toBeGreaterThan(before.index + 3);
+});
+
+test("a host that has lost its log says so, while the other readings time out", async () => {
+  const world = new World();
+  const log = new SeverableLog(memoryLog({ clock: world.clock }), 2_000);
+  const shop = world.node({ path: "shop", ...hosting(log) });
+  await world.settle(shop.start());
+  const client = world.client();
+  expect(await world.settle(hostStatus(client))).toMatchObject({ isSure: true, log: "shop" });
+  log.sever();
+  await expect(world.settle(new Observer(client, { timeoutMs: 3_000 }).read("board", {}))).rejects.toThrow(
+    "reach its log",
+  );
+  expect(await world.settle(hostStatus(client))).toMatchObject({ isSure: false });
 });
 
 test("an action without effect says why", async () => {

@@ -80,5 +80,5 @@ export function toneOf(state: string): Tone {
 }
 
 export function timeOf({ atMs }: { readonly atMs: number }): string {
-  return new Date(atMs).toISOString();
+  return new Date(atMs).toISOString().replace(/\.\d+/, "");
 }

@@ -1,9 +1,11 @@
 /** The pages of `top` for one node and for the incidents, and the keys that act on nodes. */
 import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail } from "../../index.js";
 import { holdOf, stateOf } from "../../observe/words.js";
+import { timeOf } from "./list-page.js";
 import type { Item, Page } from "./page.js";
 import { type Items, linesOf, ReadPage, textPage, waysOf } from "./pages.js";
 import type { Tone } from "./screen.js";
+import { locks } from "./service-pages.js";
 import type { Visit } from "./visit.js";
 
 const ACTION_KEYS = { h: "hold", u: "release", r: "restart", c: "recover", "ctrl-d": "drain" } as const;
@@ -42,12 +44,7 @@ export function incidentsPage(visit: Visit): Page {
   const read = async (): Promise<Items> =>
     (await visit.observer.read("incidents", { path: visit.path })).toReversed().map((incident) => ({
       id: incident.id,
-      cells: [
-        timeOf(incident.atMs),
-        incident.kind,
-        incident.path,
-        `${incident.by && `${incident.by}: `}${incident.text}`,
-      ],
+      cells: [timeOf(incident), incident.kind, incident.path, `${incident.by && `${incident.by}: `}${incident.text}`],
       tone: TONES[incident.kind],
       open: factsPage(visit, incident.kind, incident),
       explain: waysOf(visit, "node", incident.path).explain,
@@ -61,6 +58,7 @@ async function nodeItems(visit: Visit, path: string): Promise<Items> {
   if (detail === null) return [{ ...own, cells: ["node", path, unseen], tone: "bad" }];
   const { children, calls, operations, events } = detail;
   const rest: readonly Item[] = [
+    { cells: ["locks", "", "held and awaited: press enter"], open: () => locks(visit, path) },
     ...calls.map((call) => ({ cells: callCells(call) })),
     ...operations.map((each) => ({ cells: ["serves", each.command, ""], open: factsPage(visit, each.command, each) })),
     ...events.toReversed().map((event) => ({ cells: eventCells(event), tone: TONES[event.level] })),
@@ -74,7 +72,7 @@ async function nodeItems(visit: Visit, path: string): Promise<Items> {
 }
 
 function conditionOf(detail: NodeDetail): string {
-  return `${stateOf({ ...detail, link: "alive", held: detail.hold !== null })} since ${timeOf(detail.enteredAtMs)}`;
+  return `${stateOf({ ...detail, link: "alive", held: detail.hold !== null })} since ${timeOf({ atMs: detail.enteredAtMs })}`;
 }
 
 function factsOf({ epoch, failure, hold, strategy, totals }: NodeDetail): readonly (readonly string[])[] {
@@ -102,13 +100,9 @@ function callCells({ state, name, peer, remainingMs }: CallUnderWay): readonly s
 }
 
 function eventCells({ atMs, event, text, count }: LoggedEvent): readonly string[] {
-  return ["event", event, `${timeOf(atMs)} ${text}${count > 1 ? ` (${count} times)` : ""}`];
+  return ["event", event, `${timeOf({ atMs })} ${text}${count > 1 ? ` (${count} times)` : ""}`];
 }
 
 function factsPage(visit: Visit, title: string, facts: unknown): () => Page {
   return () => textPage(visit, title, () => Promise.resolve(linesOf(facts)));
-}
-
-function timeOf(atMs: number): string {
-  return new Date(atMs).toISOString().replace(/\.\d+/, "");
 }

@@ -29,9 +29,10 @@ function host(visit: Visit): Page {
   });
 }
 
-function locks(visit: Visit): Page {
+/** Of the whole tree, or those that one node holds or waits for. */
+export function locks(visit: Visit, node?: string): Page {
   return listPage(visit, "locks", {
-    read: (offset) => read(visit, "locks", { offset, limit }),
+    read: (offset) => read(visit, "locks", { node, offset, limit }),
     columns: {
       LOCK: ({ name }) => name,
       WAITING: ({ waiting }) => waiting,

@@ -10,6 +10,7 @@ import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
 import { tree } from "../tree.js";
+import { Locks } from "./agreement.js";
 import { CommandButton } from "./command-form.js";
 import { Calls, Children, Events } from "./node-lists.js";
 import { NodeSequence } from "./node-sequence.js";
@@ -59,6 +60,7 @@ export function NodeScreen({ id: path }: Route) {
           )
         }
       </Loaded>
+      {path !== "" && <Locks node={path} />}
       {row && <NodeSequence key={path} path={path} />}
     </>
   );
