@@ -6,6 +6,7 @@ import type { TaskQueue } from "./descriptions.js";
 import { describeWorker, explain, summaryOf } from "./explaining.js";
 import { findObstacle } from "./obstacles.js";
 import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
+import type { TaskState } from "./task.js";
 
 export function listTasks(board: Board, request: RequestOf<"task.list">): TaskAnswer {
   const { state, taskType, capability } = request;
@@ -14,7 +15,13 @@ export function listTasks(board: Board, request: RequestOf<"task.list">): TaskAn
     (taskType === undefined || board.task(id).type === taskType) &&
     (capability === undefined || Object.hasOwn(board.task(id).needs, capability));
   const describe = (id: string) => summaryOf(board.task(id), board.stand(id));
-  return { type: "task.listed", ...pageOf(keysOf(board, "tasks", isWanted), request, describe) };
+  return { type: "task.listed", ...pageOf(keysOf(board, tableWith(state), isWanted), request, describe) };
+}
+
+/** The smallest table that has all tasks in this state. */
+function tableWith(state: TaskState | null): string {
+  if (state === null || state === "waiting" || state === "delayed") return "tasks";
+  return state === "running" || state === "limited" ? "stands" : "ends";
 }
 
 /** First those that nobody can run, then the longest. */

@@ -16,7 +16,7 @@ const FILTER = {
   capability: param.optional(param.text),
 };
 
-/** To count or to filter, the root looks at every task: it is asked to look at no more than so many a millisecond. */
+/** To count or to filter, the root may look at every task: it is asked to look at no more than so many a millisecond. */
 const TASKS_PER_MS = 20;
 
 export const TASK_READINGS = {

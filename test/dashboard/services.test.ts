@@ -105,6 +105,7 @@ test("tasks: what cannot run and what blocks, filters and pages, and the task of
   await stage.look("tasks");
   at("catalog.images").fail("the GPU has fallen off the bus");
   await choose("a", "gpu");
+  await stage.sees("capability: gpu");
   await stage.page.getByLabel("Next tasks").click();
   await stage.page.reload();
   await stage.sees(/capability: gpu.*26–34.*resize-26/s);

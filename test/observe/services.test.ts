@@ -111,6 +111,35 @@ test("a host that has lost its log says so, while the other readings time out", 
   expect(await world.settle(hostStatus(client))).toMatchObject({ isSure: false });
 });
 
+test("the board's counts and lists agree in every state", async () => {
+  const { world, a, read } = await stage();
+  const board = tasks(a);
+  await world.settle(
+    board.work({ busy: forever, done: () => 1, fail: () => Promise.reject(new Error("no")) }, { slots: 9 }),
+  );
+  const limited = { type: "busy", limit: { key: "k", max: 1 } };
+  const wishes = {
+    waiting: [{ type: "x" }, { type: "x", delayMs: 100 }, { type: "y" }],
+    delayed: [
+      { type: "x", delayMs: 60_000 },
+      { type: "fail", backoffMs: 60_000 },
+    ],
+    running: [limited, { type: "busy" }],
+    limited: [limited],
+    completed: [{ type: "done" }],
+    dead: [{ type: "fail", attempts: 1 }],
+    expired: [{ type: "x", waitMs: 100 }],
+  };
+  for (const wish of Object.values(wishes).flat()) await world.settle(board.create(wish));
+  await world.run(2_000);
+  expect((await read("board", {})).longestWaitMs).toBeGreaterThanOrEqual(2_000);
+  for (const [state, all] of Object.entries(wishes))
+    expect(await read("tasks", { state })).toMatchObject({
+      total: all.length,
+      items: all.map(({ type }) => ({ type, state })),
+    });
+});
+
 test("an action without effect says why", async () => {
   const { world, a, act } = await stage();
   await world.settle(tasks(a).create({ id: "x", type: "paint" }));

@@ -3,7 +3,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { build } from "esbuild";
 
 const { metafile } = await build({
-  entryPoints: ["src/dashboard/ui/app.tsx", "src/dashboard/ui/inspector.ts", "src/dashboard/ui/icon.svg"],
+  entryPoints: [
+    "src/dashboard/ui/app.tsx",
+    "src/dashboard/ui/inspector.ts",
+    "src/dashboard/ui/graph-layout.ts",
+    "src/dashboard/ui/icon.svg",
+  ],
   outdir: "dist/dashboard",
   bundle: true,
   minify: true,

@@ -80,7 +80,7 @@ export interface Tasks {
   owner(id: string): Promise<string | null>;
   /** Its input, and its result if it has completed. It does not wait. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   values(id: string): Promise<{ readonly input: unknown; readonly result: unknown }>;
-  /** The tasks that the board knows, oldest first. */
+  /** The tasks that the board knows, oldest first. Those of one `state` past waiting come in the order in which they got under way, or ended. */
   list(options?: TaskListOptions): Promise<readonly TaskSummary[]>;
   /** The waiting tasks, counted by type and needs: first those that no worker can run, then the longest queues. */
   queues(options?: ListOptions): Promise<readonly TaskQueue[]>;
