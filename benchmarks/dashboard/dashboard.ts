@@ -58,6 +58,7 @@ async function measureTree(browser: Browser, input: ViewInput): Promise<readonly
   await using tree = forkProgram(new URL("dashboard-process.ts", import.meta.url), input);
   const { url, percent: idle } = (await tree.message()) as { url: string; percent: number };
   const first = await firstView(page, url, 1 + input.width + input.width ** 2);
+  await sleep(WINDOW_MS); // the garbage of the first view
   const looking = await cpuOf(tree);
   await page.goto("about:blank");
   const left = await cpuOf(tree);

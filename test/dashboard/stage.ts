@@ -36,7 +36,7 @@ export class Stage {
       await Promise.all([this.#startTree(options), this.#startBrowser()]);
       await this.page.goto(this.#board.link(this.url));
     });
-    afterEach(() => void expect(this.#errors.splice(0)).toEqual([]));
+    afterEach(() => expect(this.#errors.splice(0)).toEqual([]));
     afterAll(async () => {
       for (const end of this.#ends.toReversed()) await end();
     });
