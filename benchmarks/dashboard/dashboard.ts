@@ -34,7 +34,9 @@ export const dashboard: Bench = {
   isLong: true,
   notes: [
     "Tree and handler share one process, whose CPU is counted while the tree is idle. Chromium draws without a GPU on the same machine.",
+    "`more CPU` is a difference of two measurements. Over NATS the idle tree varies by several points, which is more than the goal.",
     "`first view`: from the start of navigation to the frame after the one that has all nodes. The download includes their rows.",
+    "The first view is also the first that the tree ever gives: its code is cold, and all its parents answer on one core.",
     "`frame`: the time between two animation frames, 16.7 ms at best, while 500 nodes change each second.",
   ],
   stage,

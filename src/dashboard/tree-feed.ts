@@ -3,7 +3,6 @@
  * take more, it gets the difference between what it was told and what is true by then.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../node/client.js";
 import type { Node } from "../node/node.js";
 import type { TreeRow, TreeView } from "../node/view/tree-view.js";
@@ -93,11 +92,16 @@ function takeRemoved(told: Map<string, TreeRow>, rows: TreeView["rows"]): readon
   return removed;
 }
 
+function isSame(value: unknown, other: unknown): boolean {
+  if (!Array.isArray(value) || !Array.isArray(other)) return value === other;
+  return value.length === other.length && value.every((each, place) => each === other[place]);
+}
+
 function patchOf(row: TreeRow, base: TreeRow | undefined): RowPatch {
   const patch: Record<string, unknown> = { path: row.path };
   let field: keyof TreeRow;
   for (field in row) {
-    if (row[field] !== base?.[field] && !isDeepStrictEqual(row[field], base?.[field])) patch[field] = row[field];
+    if (!isSame(row[field], base?.[field])) patch[field] = row[field];
   }
   return patch as RowPatch;
 }

@@ -130,6 +130,9 @@ test("of many nodes only those in sight are drawn, those that leave go, and mark
   await press("j G");
   await expect.poll(async () => (await names()).slice(-2)).toEqual(["n58", "n59"]);
   expect((await names()).length).toBeLessThan(30);
+  await stage.page.locator(".map rect").last().click(); // a square for two
+  await stage.sees(/^shop\.shipping\.labels\.n5[89]\n/);
+  await stage.open("tree/shop.shipping.labels");
   await Promise.all(many.map((each) => each.stop()));
   await expect.poll(names).toEqual(["labels"]);
 });

@@ -39,8 +39,8 @@ export function Loaded<Value>({
 }
 
 export function Explanation({ kind, id }: ReadingParams<"explain">) {
-  // To explain a node takes a look at many others: a millisecond of pause for each keeps that near 1 % of a core.
-  const nodes = kind === "node" ? tree.peek().entries.size : 0;
+  // To explain a node takes a look at its subtree: a millisecond of pause for each node keeps that near 1 % of a core.
+  const nodes = kind === "node" ? (tree.peek().entries.get(id)?.row.nodes ?? 0) : 0;
   const live = useReading("explain", { kind, id }, 1_000 * (1 + Math.floor(nodes / 1_000)));
   return (
     <Loaded live={live}>

@@ -64,17 +64,14 @@ function marksBelow(children: readonly Entry[], parent: Slot): readonly Mark[] {
 
 function Dot(mark: Mark) {
   const { entries, isMany, width } = mark;
-  const { id, row, children, parentPath } = entries[0] as Entry;
+  const tone = isMany ? worstOf(entries) : toneOfNode((entries[0] as Entry).row);
+  const { id, row, children } = entries.find((each) => !isMany || worstOf([each]) === tone) as Entry;
   const isBeside = !isMany && children.length > 0;
   const label = entries.length > 1 ? `×${entries.length}` : id;
   const fits = label.length * LETTER_PX < (isBeside ? width / 2 : width - 4);
-  const link = isMany ? href("tree", entries.length > 1 ? parentPath : row.path) : href("node", row.path);
+  const link = href(isMany && children.length > 0 ? "tree" : "node", row.path);
   return (
-    <g
-      class={isMany ? worstOf(entries) : toneOfNode(row)}
-      transform={`translate(${xOf(mark)} ${yOf(mark)})`}
-      onClick={() => location.assign(link)}
-    >
+    <g class={tone} transform={`translate(${xOf(mark)} ${yOf(mark)})`} onClick={() => location.assign(link)}>
       <title>{isMany ? `${row.path} and ${count(sizeOf(entries) - 1)} more` : `${row.path}: ${row.state}`}</title>
       <rect x={-5} y={-5} width={10} height={10} rx={isMany ? 2 : 5} />
       {fits &&
