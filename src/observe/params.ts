@@ -4,7 +4,7 @@ import { flag, known, oneOf, record } from "../option-checks.js";
 import { assertPath } from "../protocol/path.js";
 
 /** Checks one parameter. @throws InvalidOptionError, InvalidPathError */
-export type Param<Value, Given = Value> = (name: string, given: Given) => Value;
+export type Param<Value, Taken = Value> = (name: string, given: Taken) => Value;
 
 export type Params = Readonly<Record<string, Param<unknown, never>>>;
 

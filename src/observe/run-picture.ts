@@ -31,7 +31,9 @@ const VERSIONS_MAX = 1_000;
 const [VERTICES_MAX, EDGES_MAX] = [60, 200];
 
 export async function loadPicture(runs: Workflows, id: string): Promise<RunPicture> {
-  const [run, explained] = await Promise.all([runs.get(id), runs.explain(id, { limit: Number.MAX_SAFE_INTEGER })]);
+  // One after the other: each reads the whole run, and the process has other work between them.
+  const run = await runs.get(id);
+  const explained = await runs.explain(id, { limit: Number.MAX_SAFE_INTEGER });
   const limit = Math.min(run.version, VERSIONS_MAX);
   return new RunPicture(
     run,

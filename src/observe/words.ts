@@ -54,7 +54,8 @@ export function countsText(counts: Readonly<Record<string, number>>): string {
 
 /** The step of a workflow's definition: `resize` for the element `resize[7]`. */
 export function declaredId(step: string): string {
-  return step.split("[", 1).join();
+  const end = step.indexOf("[");
+  return end === -1 ? step : step.slice(0, end);
 }
 
 /** In a span with this status no attempt of its step runs. */

@@ -4,7 +4,7 @@ import { WrongStateError } from "../errors.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, WINDOW } from "./params.js";
-import { loadPicture, STEP_STATUSES, withActions } from "./run-picture.js";
+import { loadPicture, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { action, reading } from "./source.js";
 
 const RUN_STATUSES = Object.keys(runTable) as readonly RunStatus[];
@@ -60,22 +60,26 @@ export const RUN_READINGS = {
     };
   }),
 
-  run: reading(RUN, async ({ endpoint, runs, memo }, { id, step, status, eventOffset, ...range }) => {
-    const picture = await memo.get(
-      ["run", id],
-      async () => loadPicture(await runs(), id),
-      ({ size }) => STEP_KEPT_MS * size,
+  /** `nowMs` is when the run was loaded. */
+  run: reading(RUN, async ({ endpoint, runs, memo }, wanted) => {
+    const { picture, nowMs } = await memo.get(
+      ["run", wanted.id],
+      async () => ({ picture: await loadPicture(await runs(), wanted.id), nowMs: endpoint.clock.wallNow() }),
+      (loaded) => STEP_KEPT_MS * loaded.picture.size,
     );
-    return {
-      ...picture.summary,
-      nowMs: endpoint.clock.wallNow(),
-      graph: picture.graph(step),
-      steps: mapped(windowOf(picture.steps(step, status), range), (each) => picture.row(each)),
-      events: windowOf(picture.events(step), { ...range, offset: eventOffset }),
-      selected: picture.detail(step),
-    };
+    return { ...partOf(picture, wanted), nowMs };
   }),
 };
+
+function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit }: Checked<typeof RUN>) {
+  return {
+    ...picture.summary,
+    graph: picture.graph(step),
+    steps: mapped(windowOf(picture.steps(step, status), { offset, limit }), (each) => picture.row(each)),
+    events: windowOf(picture.events(step), { offset: eventOffset, limit }),
+    selected: picture.detail(step),
+  };
+}
 
 const TARGET = { id: param.text, step: param.optional(param.text), reason: param.optional(param.text) };
 

@@ -29,7 +29,11 @@ export const GROUP_READINGS = {
       const wanted = all.filter((group) => group.state === (state ?? group.state)).toSorted(byUrgency);
       const window = await described(windowOf(wanted, range), ({ name }) => describeGroup(source, name));
       return {
-        ...mapped(window, ({ streams, conflicts: _, ...group }) => ({ ...group, streams: streams.length })),
+        ...mapped(window, ({ streams, conflicts, ...group }) => ({
+          ...group,
+          streams: streams.length,
+          conflicts: conflicts.length,
+        })),
         counts: tally(
           GROUP_STATES,
           all.map((group) => group.state),

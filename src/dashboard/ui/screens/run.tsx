@@ -35,7 +35,7 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
   );
 }
 
-function Summary({ run: { status, name, counts, warnings } }: { run: Run }) {
+function Summary({ run: { status, name, counts, warnings, nowMs } }: { run: Run }) {
   return (
     <>
       <State of={status} />
@@ -51,6 +51,9 @@ function Summary({ run: { status, name, counts, warnings } }: { run: Run }) {
           ),
       )}
       {warnings > 0 && <Badge tone="warning">{count(warnings)} allowed to fail</Badge>}
+      <span>
+        as of <Time atMs={nowMs} />
+      </span>
     </>
   );
 }

@@ -41,10 +41,10 @@ function Groups({ live }: { live: Live<Read<"groups">> }) {
         Group: ({ name }) => <Name of={name} screen="group" />,
         State: ({ state }) => <State of={state} />,
         For: ({ sinceMs }) => age(sinceMs),
-        Converged: ({ counts, streams }) => (
+        "Streams done": ({ counts, streams }) => (
           <span class="gauge">
             <Shares counts={counts} />
-            {counts.converged} of {streams}
+            {counts.converged + counts.arrived} of {streams}
           </span>
         ),
         Why: ({ explanation }) => <Prose>{explanation}</Prose>,
