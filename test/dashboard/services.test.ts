@@ -252,6 +252,7 @@ test("a tree without services says how to get them", async () => {
     for (const title of ["Agreement", "Tasks", "Workstreams", "Workflows"]) {
       await stage.page.goto(`${http.url}/#/${title.toLowerCase()}`);
       await stage.sees(new RegExp(`^${title}.*hosts no services.*hosting\\(`, "s"));
+      expect(await stage.page.locator("main .card").count()).toBe(1);
     }
   } finally {
     board.close();
