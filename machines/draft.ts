@@ -20,11 +20,12 @@ export class Draft<Told> implements Tables {
   }
 
   get(table: string, key: string): unknown {
-    return this.table(table).get(key);
+    const draft = this.#drafts.get(table);
+    return draft === undefined ? this.#tables.get(table, key) : draft.get(key);
   }
 
   size(table: string): number {
-    return this.table(table).size;
+    return this.#drafts.get(table)?.size ?? this.#tables.size(table);
   }
 
   /** What is set or deleted meanwhile is seen, too. */

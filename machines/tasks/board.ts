@@ -118,6 +118,11 @@ export class Board extends Draft<TaskNotice> {
     this.#bytes += bytes;
   }
 
+  /** A batch asks the same tables again and again, and most are empty. */
+  override get(table: string, key: string): unknown {
+    return this.table(table).get(key);
+  }
+
   /** The table `<sort> <id>`: mostly the same as last time. */
   tableOf(sort: TableSort, id: string): DraftTable {
     const latest = this.#latest[sort];

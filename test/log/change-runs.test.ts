@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Change } from "../../machines/log-machine.js";
 import { forEachChange, type Run, toRuns } from "../../src/log/change-runs.js";
@@ -12,7 +12,11 @@ function changesOf(runs: readonly Run[]): readonly Change[] {
 it("changes come back from their runs, in their order", () => {
   const name = fc.constantFrom("a", "b", "");
   const change = fc.record({ table: name, key: name, value: fc.constantFrom(undefined, null, 0, "a", ["a"]) });
-  fc.assert(fc.property(fc.array(change), (changes) => void expect(changesOf(toRuns(changes))).toEqual(changes)));
+  fc.assert(
+    fc.property(fc.array(change), (changes) => {
+      expect(changesOf(toRuns(changes))).toEqual(changes);
+    }),
+  );
 });
 
 it("a deletion of the first format is still read", () => {
