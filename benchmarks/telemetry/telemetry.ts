@@ -19,6 +19,7 @@ export const telemetry: Bench = {
   chart: [RATE],
   notes: [
     "Spans go through OpenTelemetry's SDK and its batch processor to an exporter that drops them.",
+    "`floor`: nodes without telemetry, whose user makes the same two spans with the SDK for one call in a hundred.",
     "`context manager`: the SDK's AsyncLocalStorage is in use, which on Node 20 slows every promise of the process.",
   ],
   stage,

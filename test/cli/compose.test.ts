@@ -22,7 +22,7 @@ test("work outlives a server and a root; doctor called a log without majority ok
   serveSteps(node, { count: async () => (await stores(node).get("stock"))?.value });
   await node.start();
   await stores(node).put("stock", 7);
-  const doctor = () => runCli(["doctor", "--timeout-ms", String(PATIENCE_MS)]);
+  const doctor = () => runCli(["doctor", "--timeout-ms", String(PATIENCE_MS / 6)]);
   const [second, { stdout }] = await Promise.all([startServe(env), eventually(doctor)]);
   expect(stdout).toMatch(/ok +cluster +3 addresses.*replicas: 3.*ok +services.*ok +postgres/s);
 
