@@ -29,7 +29,7 @@ export async function readSequence(
   { endpoint, within }: Pick<Source, "endpoint" | "within">,
   { path, ...question }: SequenceQuestion & { readonly path: string },
 ): Promise<Sequence> {
-  const page = (await endpoint.call(path, SEQUENCE, question, within)) as SequencePage;
+  const page: SequencePage = await endpoint.call(path, SEQUENCE, question, within);
   const events = page.events.filter((event) => !isLookingBy(endpoint.path, event));
   return { ...page, events: events.map((event) => ({ ...event, payload: payloadOf(event) })) };
 }

@@ -109,7 +109,7 @@ test("a node's screen draws its messages without internet", async () => {
   await stage.open("node/shop.orders");
   await stage.sees(/Nothing yet|\d\.\d{3}/, "Messages");
   await stage.client.call("shop.orders.eu-1", "echo", 1);
-  await expect(stage.client.call("shop.orders.us-1", "refund", 1)).rejects.toThrow();
+  await expect(stage.client.call("shop.orders.us-1", "refund", 1)).rejects.toThrow("refund");
   stage.node("shop.orders.eu-2").fail("the database is gone");
   await stage.sees(
     /command\.run echo for eu-1.*error\.node the database is gone.*DEGRADED → SYNCHRONIZED/s,
