@@ -46,6 +46,8 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   return {
     name: "tasks",
     version: 2,
+    // Version 1 had other rows: only a board that was never used is the same.
+    canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
     decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {
       const board = new Board(tables, { facts, limits, asker: proposal });
       const outcome = answer(board, proposal.request);

@@ -14,7 +14,7 @@ import {
   type Tables,
   viewOf,
 } from "../../machines/log-machine.js";
-import { LogTooNewError } from "../errors.js";
+import { LogTooNewError, LogUnavailableError } from "../errors.js";
 import type { Decided } from "./decisions.js";
 
 /** What a machine has decided, once that counts. */
@@ -48,11 +48,16 @@ export class MachineSteps<Request, Answer, Told> {
    * The first decision: from now on the log has tables of this machine's version. Tells the alarms that are set.
    *
    * @throws LogTooNewError when a newer version has written them
+   * @throws LogUnavailableError when an earlier one has, and the machine cannot read them
    */
   begin(log: string, tables: Tables, { nowMs }: Facts): Decided<readonly AlarmChange[]> {
     const { name, version } = this.#machine;
     const present = Number(tables.get(VERSIONS, name) ?? 0);
     if (present > version) throw new LogTooNewError(log, name, present);
+    if (present > 0 && present < version && this.#machine.canRead?.(this.#own(tables), present) === false) {
+      const reason = `it has ${name} of version ${present}, which version ${version} cannot read`;
+      throw new LogUnavailableError(log, reason, "finish its work with the earlier version, then begin a new log");
+    }
     const changes = present === version ? NONE : [{ table: VERSIONS, key: name, value: version }];
     const alarms = Array.from(tables.entries(this.#nameOf(ALARMS)), ([key, when]) => ({
       key,

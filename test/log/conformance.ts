@@ -1,5 +1,6 @@
 /** What every engine of a log must do. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { createTasks } from "../../machines/tasks/tasks.js";
 import { elect, type Election, hostMachine, type Log, type Term, watchLeader } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
 import { counter } from "./counter.js";
@@ -143,6 +144,18 @@ export function describeLog(engine: string, open: () => Promise<LogStage>): void
         expect.objectContaining({ code: "LOG_TOO_NEW", version: 3 }),
       );
       expect(term.isSure).toBe(true);
+    });
+
+    it("refuses a board on the rows of its first version, which it would misread, but not on an unused one", async () => {
+      await using a = await stand(newName(), "a");
+      const term = await leads(a);
+      const decide = () => ({ answer: null, changes: [{ table: "tasks", key: "17", value: [] }] });
+      await hostMachine({ ...counter, name: "tasks", decide }, term).propose({ name: "n", add: 1 });
+      expect(() => hostMachine(createTasks(), term)).toThrowError(
+        "has tasks of version 1, which version 2 cannot read",
+      );
+      await hostMachine({ ...counter, name: "unused" }, term).propose({ name: "n", add: 1 });
+      expect(() => hostMachine({ ...createTasks(), name: "unused" }, term)).not.toThrowError();
     });
 
     it("refuses what cannot be kept, and keeps the rest of the same turn", async () => {
