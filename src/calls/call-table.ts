@@ -50,6 +50,8 @@ export class CallTable implements AlarmPort {
   /** For the deadlines of those who wait. */
   readonly #alarm: Alarm;
   #beside = 0;
+  /** Sent past this table in a session that is not open for its own calls yet. */
+  #early = 0;
 
   constructor(port: CallTablePort) {
     this.#port = port;
@@ -77,6 +79,7 @@ export class CallTable implements AlarmPort {
   sentBeside(): void {
     this.#sent++;
     this.#beside++;
+    if (!this.#open) this.#early++;
   }
 
   /** Changes with each call that this table sends. */
@@ -235,7 +238,7 @@ export class CallTable implements AlarmPort {
   opened(options: { readonly sameExecutor: boolean }): void {
     this.#open = true;
     this.#isHeld = false;
-    this.#sent = 0;
+    this.#sent = this.#early;
     this.#credit = this.#port.firstCredit;
     this.#queue = null;
     for (const entry of this.#entries.values()) this.#resume(entry, options.sameExecutor);
@@ -244,6 +247,7 @@ export class CallTable implements AlarmPort {
 
   /** The session is over for now, but its executor may come back: everything is kept. */
   suspend(): void {
+    this.#early = 0;
     if (this.#follower !== null) return this.lost("the executor was replaced");
     for (const entry of this.#shut().values()) {
       entry.wasSentBefore ||= entry.state === "sent" || entry.state === "cancelling";

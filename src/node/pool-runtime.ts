@@ -5,6 +5,8 @@
  * PN2. Its members outlive it, unless its parent shuts the tree down.
  */
 import { type ChildCounts, NO_CHILDREN } from "../../machines/thresholds.js";
+import type { ChildLink } from "./children/child-link.js";
+import { takeBack } from "./operating/child-actions.js";
 import { resolveSupervision } from "./options/child-options.js";
 import { NODE_DEFAULTS } from "./options/defaults.js";
 import type { ResolvedNodeOptions } from "./options/options.js";
@@ -17,6 +19,8 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   readonly pool: Balancer;
   readonly #parent: NodeRuntime;
   readonly #members: Members;
+  /** Members that were held at the last review. */
+  readonly #held = new WeakSet<ChildLink>();
   #isReviewDue = false;
   #wasFull = false;
   #wasReady = false;
@@ -84,12 +88,20 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     for (const link of this.children.all()) {
       const isReady = link.state === "alive" && !link.refuses("") && !link.isHeld;
       if (!isReady && link.pending > 0) link.calls.recall(`${link.path} is not ready`);
+      this.#reviewHold(link);
       if (link.state === "dead" && link.succession.offer === null) this.children.forget(link);
     }
     this.pool.reconsider();
     if (this.phase !== "running") return;
     this.#offerRoom();
     this.#tellReadiness();
+  }
+
+  /** Calls would wait at a held member until their deadlines, and a pool of one would serve nobody meanwhile. */
+  #reviewHold(link: ChildLink): void {
+    if (!link.isHeld || link.state !== "alive") return void this.#held.delete(link);
+    if (!this.#held.has(link) && link.pending > 0) takeBack(this, link);
+    this.#held.add(link);
   }
 
   /** Whoever was turned away would wait for its next announcement. */

@@ -78,6 +78,49 @@ describe("hold", () => {
     expect(await world.settle(web.call(path, "count"))).toBe(2);
   });
 
+  test("that was passed on to the next process leaves that one its backpressure", async () => {
+    const { opened, open } = gate();
+    const { world, a, act } = await operatedTree({
+      x: { commands: { slow: () => opened }, concurrency: 1, queueMax: 2 },
+    });
+    for (const action of ["hold", "restart", "release"] as const) await act(action, "shop.a.x");
+    const calls = Promise.allSettled(Array.from({ length: 10 }, () => a.command("x", "slow")));
+    await world.run(1_000);
+    open();
+    expect((await world.settle(calls)).filter(({ status }) => status === "rejected")).toEqual([]);
+  });
+
+  test("is not called done when it has reached only the process that a deploy replaces", async () => {
+    const { world, web, b } = await operatedTree();
+    world.processOf(b).stop();
+    const hold = web.call("shop.b", nodeOperations.hold, { by: "ada" });
+    await world.run(10);
+    await world.up(world.node({ path: "shop.b" }));
+    world.processOf(b).continue();
+    expect(await world.failure(hold)).toMatchObject({ status: "unknown", message: saying("a newer process") });
+  });
+
+  test.each(["one", "all"] as const)("of a member hands its queue to the others, where %s serve", async (serving) => {
+    const { opened, open } = gate();
+    const { world, web, act } = await operatedTree({ shop: { children: [pool("p", { serving })] } });
+    const join = (id: string) =>
+      world.up(
+        world.node({
+          path: `shop.p.${id}`,
+          concurrency: 1,
+          queueMax: 2,
+          commands: { who: () => opened.then(() => id) },
+        }),
+      );
+    await join("m");
+    const calls = Promise.all(Array.from({ length: 5 }, () => web.call("shop.p", "who")));
+    await world.run(100);
+    await join("n");
+    await act("hold", "shop.p.m");
+    open();
+    expect(await world.settle(calls, 1_000)).toEqual(["m", "n", "n", "n", "n"]);
+  });
+
   test("is not taken for a lack of progress", async () => {
     const { world, shop, workers, act } = await operatedTree({ spec: { requireProgress: { withinMs: 20_000 } } });
     await act("hold", "shop.a.x");

@@ -147,5 +147,9 @@ describe("incidents", () => {
     incidents.receive(link, Uint8Array.of(0xc1));
     expect(incidents.list("shop")).toEqual([{ ...good, atMs: clock.wallNow() }]);
     expect(root.core.dropped.get("garbled incidents")).toBe(1);
+    // Nor does a child keep others' incidents out by using their ids first.
+    incidents.receive(link, encodePayload([{ ...good, id: `${root.core.boot}.1` }], "data"));
+    incidents.note("action", "shop", "cancelled");
+    expect(story(incidents.list("shop"))).toContain("action shop");
   });
 });

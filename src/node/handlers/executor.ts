@@ -357,10 +357,13 @@ export class Executor implements AlarmPort {
   /** Refuses new calls from now on, and those that are held. */
   drain(): void {
     this.#draining = true;
+    this.refuseHeld("DRAINING", "it did not start before a stop or drain");
+  }
+
+  refuseHeld(code: "DRAINING" | "UNAVAILABLE", what: string): void {
     const hold = this.#hold;
     if (hold === null) return;
-    for (const entry of hold.calls.keys())
-      this.#finish(entry, hold.refusal("DRAINING", "it did not start before a stop or drain"));
+    for (const entry of hold.calls.keys()) this.#finish(entry, hold.refusal(code, what));
   }
 
   /** Tells later whether those that are queued or running now have ended. */

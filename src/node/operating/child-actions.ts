@@ -6,7 +6,7 @@ import { prepareCall } from "../caller/prepared-call.js";
 import type { ChildLink } from "../children/child-link.js";
 import { type BuiltInContext, Forbidden } from "../routing/built-in-lane.js";
 import { NOT_SUPERVISED, whyNot } from "./actions.js";
-import { type NodeAction, type NodeActionInput, type NodeActionResult, nodeOperations } from "./node-operations.js";
+import { type NodeActionInput, type NodeActionResult, nodeOperations } from "./node-operations.js";
 import type { OperatedNode } from "./operated-node.js";
 import { recordAction, toActionInput } from "./record.js";
 
@@ -24,7 +24,12 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const who = toActionInput(input);
   // To a parent that asks, any answer says that the node's `authorize` has no objection.
   if (child === undefined) return { done: false, text: whyNot(node).restart || ASK_THE_PARENT };
-  const { code, message } = await ask(node, child, { action: "restart", who, caller, timeoutMs: OBJECTION_MS });
+  const { code, message } = await ask(node, child, {
+    name: nodeOperations.restart.command,
+    who,
+    caller,
+    timeoutMs: OBJECTION_MS,
+  });
   if (code === "FORBIDDEN") throw new Forbidden(message);
   signal.throwIfAborted();
   const { id, path } = child;
@@ -75,12 +80,19 @@ export function holdAgain(node: OperatedNode, child: ChildLink): void {
   if (child.heldBoot === "" || child.heldBoot === child.boot) return;
   const { path } = node.core;
   const who = { by: path, reason: "the process before this one was held" };
-  void ask(node, child, { action: "hold", who, caller: path, timeoutMs: HOLD_MS });
+  void ask(node, child, { name: nodeOperations.hold.command, who, caller: path, timeoutMs: HOLD_MS });
+}
+
+export const GIVE_BACK = "ft.node.giveBack";
+
+/** Has a held member refuse the calls that wait there, so that its pool can give them to others. */
+export function takeBack(pool: OperatedNode, member: ChildLink): void {
+  void ask(pool, member, { name: GIVE_BACK, caller: pool.core.path, timeoutMs: HOLD_MS });
 }
 
 interface Question {
-  readonly action: NodeAction;
-  readonly who: NodeActionInput;
+  readonly name: string;
+  readonly who?: NodeActionInput;
   readonly caller: string | null;
   readonly timeoutMs: number;
 }
@@ -88,10 +100,10 @@ interface Question {
 function ask(
   { core, work }: OperatedNode,
   child: ChildLink,
-  { action, who, caller, timeoutMs }: Question,
+  { name, who, caller, timeoutMs }: Question,
 ): Promise<Outcome> {
   const id = randomId(core.options.random, 12);
-  const prepared = prepareCall(core, "", nodeOperations[action].command, who, { timeoutMs }, null);
+  const prepared = prepareCall(core, "", name, who, { timeoutMs }, null);
   const content = { ...prepared, origin: { caller, correlationId: id, hops: 0 } };
   return new Promise((settle) => {
     work.needLane().askChild({ id, target: "", content, sink: { progress: () => {}, settle } }, child.id);

@@ -80,17 +80,17 @@ export class Incidents {
   }
 
   #keep(incident: Incident): void {
-    if (this.#byId.has(incident.id)) return;
+    if (this.#byId.has(keyOf(incident))) return;
     const ofKind = this.#byKind.get(incident.kind) ?? [];
     ofKind.splice(ofKind.findLastIndex(({ atMs }) => atMs <= incident.atMs) + 1, 0, incident);
     this.#byKind.set(incident.kind, ofKind);
-    this.#byId.set(incident.id, incident);
+    this.#byId.set(keyOf(incident), incident);
     if (this.#port.uplink !== null) this.#untold.add(incident);
     if (ofKind.length > OF_A_KIND_MAX) this.#forget(ofKind.shift() as Incident); // IN1
   }
 
   #forget(incident: Incident): void {
-    this.#byId.delete(incident.id);
+    this.#byId.delete(keyOf(incident));
     this.#untold.delete(incident);
   }
 
@@ -105,6 +105,11 @@ export class Incidents {
     this.#untold.clear();
     channel.send({ kind: "status.incidents", seq: 0, data });
   }
+}
+
+/** With the path, since ids can be foreseen: a child could use up those of other branches (IN2). */
+function keyOf({ path, id }: Incident): string {
+  return `${path} ${id}`;
 }
 
 function decoded(data: Uint8Array): readonly unknown[] | null {

@@ -6,7 +6,7 @@ import { assertPath } from "../../protocol/path.js";
 import { isFromAbove } from "../routing/authorization.js";
 import { type BuiltInContext, Forbidden } from "../routing/built-in-lane.js";
 import { act } from "./actions.js";
-import { restart } from "./child-actions.js";
+import { GIVE_BACK, restart } from "./child-actions.js";
 import { detailOf } from "./detail.js";
 import { fittingLast } from "./fitting.js";
 import { nodeOperations } from "./node-operations.js";
@@ -24,6 +24,7 @@ export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   [nodeOperations.release.command]: guarded(act.bind(null, "release")),
   [nodeOperations.restart.command]: (node, input, context) =>
     (context.child === undefined ? restart : guarded(restart))(node, input, context),
+  [GIVE_BACK]: giveBack,
   // Every node may use the services, and so it may say that it did.
   [nodeOperations.record.command]: (node, input, { caller }) =>
     recordAction(node, toActionRecord(input), { path: node.core.path, caller }),
@@ -33,6 +34,11 @@ function incidentsOf({ core, incidents }: OperatedNode, input: unknown): readonl
   const { path = core.path } = record<{ readonly path?: string }>("input", input ?? {});
   assertPath("path", path);
   return fittingLast(incidents?.list(path) ?? [], core.maxBodyBytes());
+}
+
+function giveBack({ core, work }: OperatedNode, _input: unknown, { caller }: BuiltInContext): void {
+  if (!isFromAbove(core, caller)) throw new Forbidden(`${core.path} gives calls back only to its pool`);
+  work.executor.refuseHeld("UNAVAILABLE", "it was given back to the pool");
 }
 
 /** A node's `authorize` has been asked by now. Without one, a worker's credentials must not be enough to halt another branch. */

@@ -27,7 +27,7 @@ export function isBuiltIn(name: string): boolean {
 
 /** Whether it is a built-in operation that changes nothing. */
 export function onlyLooks(name: string): boolean {
-  return isBuiltIn(name) && !/\.(recover|drain|hold|release|restart|record)$/.test(name);
+  return isBuiltIn(name) && !/\.(recover|drain|hold|release|restart|record|giveBack)$/.test(name);
 }
 
 export interface BuiltInContext {
@@ -58,6 +58,9 @@ interface UnderWay {
 const RESTART = "ft.node.restart";
 
 const UNDER_WAY_MAX = 65_536;
+
+/** What was done to a process that is handing over does not hold for its successor. */
+const REPLACED = uncompleted("unknown", "EXECUTOR_LOST", "a newer process has taken the path meanwhile: ask again");
 
 export class BuiltInLane implements Way {
   readonly #port: BuiltInLanePort;
@@ -114,8 +117,10 @@ export class BuiltInLane implements Way {
   /** Returns whether the answer is to a call of this lane. */
   answered(link: ChildLink, id: string, outcome: Outcome): boolean {
     const entry = this.#calls.size === 0 ? undefined : this.#sent.get(link)?.get(id);
-    if (entry !== undefined) this.#settle(entry, outcome);
-    return entry !== undefined;
+    if (entry === undefined) return false;
+    const isInVain = this.#port.children.get(link.id) !== link && !onlyLooks(entry.call.content.name);
+    this.#settle(entry, isInVain ? REPLACED : outcome);
+    return true;
   }
 
   linkChanged(link: ChildLink): void {
