@@ -25,7 +25,7 @@ export interface InspectionNews {
 const ANSWER_MS = 2_000;
 const HISTORY_MAX = 2_000;
 /** So many messages of unknown nodes are kept: a child speaks before the view of the tree has it. */
-const EARLY_MAX = 200;
+const EARLY_EVENTS_MAX = 200;
 
 export class Inspection {
   readonly #endpoint: Endpoint;
@@ -107,7 +107,7 @@ export class Inspection {
 
   #tell(events: readonly Witnessed[]): readonly InspectionEvent[] {
     const told = events.map((each) => this.#actors.tell(each));
-    this.#early = events.filter((_, place) => told[place] === null).slice(-EARLY_MAX);
+    this.#early = events.filter((_, place) => told[place] === null).slice(-EARLY_EVENTS_MAX);
     return told.flatMap((each) => each ?? []);
   }
 }
