@@ -58,11 +58,15 @@ export function dashboard(endpoint: Endpoint, options: DashboardOptions = {}): D
   return Object.assign(handler, { link, listen: listenAt, close, [Symbol.dispose]: close });
 }
 
+/** Each has a compressor and its own copy of what it was told. */
+const STREAMS_MAX = 100;
+
 class Routes {
   readonly closing = new AbortController();
   readonly admission: Admission;
   readonly #observer: Observer;
   readonly #feed: TreeFeed;
+  #streams = 0;
 
   constructor(endpoint: Endpoint, options: DashboardOptions) {
     this.admission = new Admission(options);
@@ -80,7 +84,7 @@ class Routes {
     this.closing.signal.throwIfAborted();
     if (visitor === null) return file === undefined ? sendPage(response) : sendFile(file, response);
     if (act !== undefined) return sendJson(response, await this.#act(act as ActionName, request, visitor));
-    if (read === undefined) return this.#follow(response, visitor);
+    if (read === undefined) return this.#counted(() => this.#follow(response, visitor));
     return sendJson(
       response,
       await this.#observer.read(read as ReadingName, parsed("params", params) as never, visitor),
@@ -91,6 +95,13 @@ class Routes {
     if (!visitor.allowActions.includes(name))
       throw new Refusal(403, `the action '${name}' is not allowed for ${visitor.who}; see the option allowActions`);
     return this.#observer.act(name, (await jsonBodyOf(request)) as never, visitor);
+  }
+
+  #counted(stream: () => Promise<void>): Promise<void> {
+    if (this.#streams >= STREAMS_MAX)
+      throw new Refusal(503, `${STREAMS_MAX} browsers look already; close some, or run another dashboard`);
+    this.#streams += 1;
+    return stream().finally(() => (this.#streams -= 1));
   }
 
   async #follow(response: ServerResponse, { who, allowActions: actions }: Visitor): Promise<void> {

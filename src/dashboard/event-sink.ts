@@ -1,8 +1,10 @@
 /** Server-sent events to one browser. Who awaits `send` writes no faster than the browser reads. */
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { pipeline, type Writable } from "node:stream";
 import { constants, createBrotliCompress, createGzip } from "node:zlib";
+import { SharedListeners } from "../shared-listeners.js";
 import { chooseEncoding } from "./http.js";
 import { PULSE_MS } from "./wire.js";
 
@@ -30,7 +32,7 @@ export class EventSink {
     if (this.closed.aborted) return;
     const pulse = (): void => void (this.#out.writableNeedDrain || this.#write(":"));
     const timer = setInterval(pulse, PULSE_MS).unref();
-    response.once("close", () => clearInterval(timer));
+    this.closed.addEventListener("abort", () => clearInterval(timer));
     pulse();
   }
 
@@ -58,9 +60,18 @@ function packedInto(response: ServerResponse): Writable {
   return packer;
 }
 
+const closings = new SharedListeners<Socket>(new WeakMap(), (socket, listener) => {
+  socket.once("close", listener);
+  return () => socket.off("close", listener);
+});
+
+/** A response that waits behind another one on its connection is never told that the connection has closed. */
 function closeOf(response: ServerResponse): AbortSignal {
+  const { socket } = response.req;
+  if (response.destroyed || socket.destroyed) return AbortSignal.abort();
   const closed = new AbortController();
-  if (response.destroyed) closed.abort();
-  else response.once("close", () => closed.abort());
+  const close = (): void => closed.abort();
+  response.once("close", close);
+  if (response.socket === null) closed.signal.addEventListener("abort", closings.once(socket, close));
   return closed.signal;
 }

@@ -2,6 +2,7 @@
 import { WaitTimeoutError, WrongStateError } from "../errors.js";
 import type { Client } from "../node/client.js";
 import type { Endpoint } from "../node/node.js";
+import { LABEL_LENGTH_MAX } from "../node/operating/record.js";
 import { delay, oneOf } from "../option-checks.js";
 import { rootOf } from "../protocol/path.js";
 import { Patience } from "../services/client/patience.js";
@@ -78,9 +79,12 @@ export class Observer {
   ): Promise<Done<Name>> {
     const action = entryOf("action", ACTIONS, name) as Action;
     const params = checkParams(action.params, given);
+    this.source.within.signal.throwIfAborted();
+    // The record would refuse any other name, and only after the action.
+    const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
     const done = await this.#inTime(
       `${name}, which may still take effect,`,
-      runRecorded(this.source, action, { name, params, who }),
+      runRecorded(this.source, action, { name, params, who: by }),
     );
     this.#acted += 1;
     this.source.memo.clear();

@@ -1,6 +1,16 @@
 /** What a node has lately sent, received and decided. The node records it from the first reading on, for as long as it is read. */
+import { isLibraryCall } from "../node/handlers/hold.js";
+import { isText } from "../protocol/fields.js";
+import { parentPath } from "../protocol/path.js";
 import { decodePayload } from "../protocol/payload.js";
-import { type RecordedEvent, SEQUENCE, type SequencePage, type SequenceQuestion } from "../protocol/sequence.js";
+import {
+  allBelow,
+  EVENTS_MAX,
+  type RecordedEvent,
+  SEQUENCE,
+  type SequencePage,
+  type SequenceQuestion,
+} from "../protocol/sequence.js";
 import { param } from "./params.js";
 import { type Payload, payload } from "./payloads.js";
 import { reading, type Source } from "./source.js";
@@ -30,8 +40,17 @@ export async function readSequence(
   { path, ...question }: SequenceQuestion & { readonly path: string },
 ): Promise<Sequence> {
   const page: SequencePage = await endpoint.call(path, SEQUENCE, question, within);
-  const events = page.events.filter((event) => !isLookingBy(endpoint.path, event));
+  const events = page.events
+    .filter((event) => isWitnessedBy(path, event) && !isLookingBy(endpoint.path, event))
+    .slice(-EVENTS_MAX);
   return { ...page, events: events.map((event) => ({ ...event, payload: payloadOf(event) })) };
+}
+
+/** One node must not be able to break the inspector's picture of all, or to paint other nodes in it. */
+function isWitnessedBy(path: string, { from, to, kind, name = "", atMs, snapshot }: RecordedEvent): boolean {
+  if (![from, to, kind, name].every(isText) || !Number.isFinite(atMs) || snapshot === null) return false;
+  if (snapshot !== undefined) return from === path && to === path;
+  return from === path || to === path || (from === parentPath(path) && to === allBelow(from));
 }
 
 /** The reader's own questions to the services, which a dashboard asks each second. */
@@ -41,6 +60,8 @@ function isLookingBy(reader: string, { from, to, name = "" }: RecordedEvent): bo
 
 /** A node passes on bytes without reading them, so they may be garbled. */
 function payloadOf(event: RecordedEvent): Payload | null {
+  // The services carry users' values as bytes, in which no field can be hidden.
+  if (isLibraryCall(event.name ?? "")) return null;
   try {
     return payload(event.payload && decodePayload(event.payload, "payload"));
   } catch {

@@ -5,6 +5,9 @@ import { isUint } from "./fields.js";
 
 export const SEQUENCE = "ft.node.sequence";
 
+/** Of one recording. */
+export const EVENTS_MAX = 200;
+
 export interface SequenceQuestion {
   /** The id of the recording that `after` counts in; empty at first. */
   readonly recording: string;

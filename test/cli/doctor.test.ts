@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { nkeys } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { openTransport } from "../../src/cli/connection.js";
-import { doctor } from "../../src/cli/doctor/command.js";
+import { doctor, toText } from "../../src/cli/doctor/command.js";
 import type { Finding } from "../../src/cli/doctor/finding.js";
 import { openLine } from "../../src/cli/doctor/line.js";
 import { checkClock, checkNode, checkSecurity } from "../../src/cli/doctor/servers.js";
@@ -148,4 +148,9 @@ test("what no server here can show: a wrong clock, an old Node.js, an open serve
   });
   expect(["20.9.0", "20.19.0", "22.1.0"].map((version) => checkNode(version).status)).toEqual(["fail", "ok", "ok"]);
   expect(checkSecurity("127.example.org:4222", { auth_required: true }).status).toBe("warn");
+});
+
+test("what a node or a server says is no control sequence", () => {
+  const said = "\u001b]52;c;cm0=\u0007";
+  expect(toText({ status: "warn", check: "tree", found: said, cure: said })).not.toContain("\u001b");
 });

@@ -1,6 +1,7 @@
 /** What the dashboard's server enforces, whatever a page does; and what its stream costs. */
 import { once } from "node:events";
 import { type IncomingMessage, request, type RequestListener } from "node:http";
+import { connect } from "node:net";
 import { buffer, json, text } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { dashboard, type DashboardOptions } from "../../src/dashboard.js";
@@ -40,7 +41,7 @@ async function serve(handler: RequestListener) {
     const response = await open(...args);
     return `${response.statusCode} ${await text(response)}`;
   };
-  return { open, ask };
+  return { open, ask, port: Number(new URL(server.url).port) };
 }
 
 test.for<[Record<string, string>, number]>([
@@ -156,6 +157,20 @@ test("browsers share one view, which is open only while they look", async () => 
   board.close();
   await expect.poll(areClosed).toEqual([true, true]);
   expect(await ask(READ)).toMatch(/^503 /);
+});
+
+test("streams are limited, and end with their connection also while they wait behind another", async () => {
+  using followed = vi.spyOn(root, "followTree");
+  const board = vi.fn<RequestListener>(boardOf());
+  const { open, port } = await serve(board);
+  const socket = connect(port, "127.0.0.1");
+  socket.write(`GET /${FOLLOW} HTTP/1.1\r\nhost: localhost\r\n${TOKEN_HEADER}: ${TOKEN}\r\n\r\n`.repeat(100));
+  await expect.poll(() => board.mock.calls.length).toBe(100);
+  const refused = (await open(FOLLOW)).destroy();
+  expect(refused.statusCode).toBe(503);
+  socket.destroy();
+  await expect.poll(() => followed.mock.lastCall?.[1]?.signal?.aborted).toBe(true);
+  expect((await open(FOLLOW)).statusCode).toBe(200);
 });
 
 test("a sender waits until the browser reads", async () => {

@@ -1,8 +1,10 @@
 /** What nodes record of their messages, and what Stately's inspector is told of it. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { InspectionEvent } from "../../src/dashboard/inspector/actors.js";
 import { Inspection, type InspectionPlan } from "../../src/dashboard/inspector/inspection.js";
 import { Observer } from "../../src/observe/observer.js";
+import { tasks } from "../../src/services.js";
+import { hostedTree } from "../services/kit.js";
 import { World, type WorldNodeOptions } from "./kit.js";
 
 const commands = {
@@ -190,4 +192,32 @@ describe("an inspection", () => {
     await round();
     expect((await round()).status).toBe("Nodes: 1");
   });
+});
+
+test("calls of the services are shown without their payloads, in which no field could be hidden", async () => {
+  const { world } = await hostedTree();
+  const c = world.node({ path: "shop.c", revealPayloads: true });
+  await world.up(c);
+  const observer = new Observer(world.client());
+  const read = () => world.settle(observer.read("sequence", { path: "shop.c" }, { payloads: { hide: ["pin"] } }));
+  await read();
+  await world.settle(tasks(c).create({ type: "pay", input: { pin: "hunter2" } }));
+  const { events } = await read();
+  expect(events).not.toEqual([]);
+  expect(events.flatMap(({ payload }) => payload ?? [])).toEqual([]);
+});
+
+test("a node is believed only about itself, and no more than a recording holds", async () => {
+  const { web, read } = await stage();
+  const own = { number: 1, atMs: 1, from: "shop.a", to: "shop", kind: "status.data" };
+  const lies = [
+    { to: 7 },
+    { atMs: {} },
+    { from: "shop.b" },
+    { snapshot: { value: "FAILED" } },
+    { to: "shop.a", snapshot: null },
+  ];
+  const events = [...Array.from({ length: 300 }, () => own), ...lies.map((lie) => ({ ...own, ...lie }))];
+  vi.spyOn(web, "call").mockResolvedValue({ events });
+  expect((await read("shop.a")).events).toEqual(Array(200).fill({ ...own, payload: null }));
 });

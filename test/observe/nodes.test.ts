@@ -83,3 +83,17 @@ test("services go on at a held root and a held node, and actions on them are rec
     text: `task.cancel ${id}: task ${id} is cancelled`,
   });
 });
+
+test.for(["a".repeat(300), "\ud800"])("no name of a person keeps an action from the record (%#)", async (who) => {
+  const { world, observer, incidents } = await stage();
+  await world.settle(observer.act("node.command", { path: "shop.b", name: "count" }, { who }));
+  expect((await incidents()).at(-1)?.kind).toBe("action");
+});
+
+test("an action that arrives after the close has no effect", async () => {
+  const { world, a } = await hostedTree();
+  const { id } = await world.settle(tasks(a).create({ type: "paint" }));
+  await world.failure(new Observer(a, { signal: AbortSignal.abort() }).act("task.cancel", { id }, ADA));
+  await world.run(100);
+  expect((await world.settle(tasks(a).explain(id))).state).toBe("waiting");
+});

@@ -2,6 +2,7 @@
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, natsOptionsOf } from "../connection.js";
 import { environment, present } from "../environment.js";
+import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { type Examination, examine } from "./examination.js";
 import type { Finding } from "./finding.js";
@@ -55,7 +56,7 @@ export async function doctor(args: readonly string[]): Promise<number> {
     if (flags.json !== true) console.log(toText(finding));
   }
   const ok = findings.every(({ status }) => status !== "fail");
-  if (flags.json === true) console.log(JSON.stringify({ ok, findings }));
+  if (flags.json === true) console.log(toJson({ ok, findings }));
   return ok ? 0 : 1;
 }
 
@@ -91,7 +92,7 @@ function userOf(
   return { who: `the node ${node}`, client: null, needed: natsPermissions(node, { ...names, ...more }) };
 }
 
-function toText({ status, check, found, cure }: Finding): string {
+export function toText({ status, check, found, cure }: Finding): string {
   const head = `${(status === "fail" ? "FAIL" : status).padEnd(6)}${check.padEnd(13)}`;
-  return `${head}${found}${cure === undefined ? "" : `\n${" ".repeat(head.length)}→ ${cure}`}`;
+  return `${head}${printable(found)}${cure === undefined ? "" : `\n${" ".repeat(head.length)}→ ${printable(cure)}`}`;
 }

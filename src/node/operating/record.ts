@@ -4,7 +4,7 @@ import { flag, record } from "../../option-checks.js";
 import type { ActionRecord, NodeActionInput } from "./node-operations.js";
 import type { WitnessPort } from "./witness.js";
 
-const LABEL_LENGTH_MAX = 200;
+export const LABEL_LENGTH_MAX = 200;
 const NOTE_LENGTH_MAX = 1_024;
 
 /** @throws InvalidOptionError */

@@ -13,6 +13,7 @@ import { sendableText } from "../../protocol/fields.js";
 import type { Message, UnknownMessage } from "../../protocol/messages.js";
 import { encodePayload } from "../../protocol/payload.js";
 import {
+  EVENTS_MAX,
   isSequenceQuestion,
   type MachineSnapshot,
   type RecordedEvent,
@@ -32,7 +33,6 @@ interface RecordingPort {
 
 /** It goes on so long without a question: a node that was cut off can then tell what it did meanwhile. */
 const KEPT_MS = 30_000;
-const EVENTS_MAX = 200;
 const CALLS_MAX = 1_000;
 const EACH_SECOND = { calls: 20, answers: 100, heartbeats: 20, others: 50 } as const;
 
