@@ -219,5 +219,5 @@ test("a node is believed only about itself, and no more than a recording holds",
   ];
   const events = [...Array.from({ length: 300 }, () => own), ...lies.map((lie) => ({ ...own, ...lie }))];
   vi.spyOn(web, "call").mockResolvedValue({ events });
-  expect((await read("shop.a")).events).toEqual(Array(200).fill({ ...own, payload: null }));
+  expect((await read("shop.a")).events).toEqual(Array.from({ length: 200 }, () => ({ ...own, payload: null })));
 });
