@@ -20,6 +20,8 @@ export default defineConfig({
     hookTimeout: TEST_LIMIT_MS,
     expect: { poll: PATIENTLY },
     maxWorkers: "100%",
+    // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
+    server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
     projects: [
       {
         extends: true,

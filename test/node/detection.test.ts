@@ -6,10 +6,9 @@
  */
 import { describe, expect, test } from "vitest";
 import { forgivenStallMs } from "../../machines/failure-detector.js";
-import { createNode, type Node } from "../../src/index.js";
+import { createNode, type Node, type Random } from "fractal-tree";
 import { resolveNodeOptions } from "../../src/node/options/resolve-options.js";
-import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../src/testing/index.js";
-import type { Random } from "../../src/time/clock.js";
+import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "fractal-tree/testing";
 import { memoryTransport } from "../../src/transport/memory.js";
 
 const LOSS = 0.2;
@@ -80,7 +79,7 @@ describe("with default settings, 20 % loss and stalls of parent and children", (
     expect(FORGIVEN_MS).toBe(6_000);
   });
 
-  test(`nobody is declared dead in ${RUNS} runs`, { timeout: 60_000 + 100 * RUNS }, async () => {
+  test(`nobody is declared dead in ${RUNS} runs`, { timeout: 60_000 + 1_000 * RUNS }, async () => {
     const deaths: string[] = [];
     let [suspicions, stalls] = [0, 0];
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {

@@ -1,5 +1,5 @@
 /** A failed run as people read it: what broke, the faults, what happened last on the paths concerned, and how to replay it. */
-import type { SimulationResult } from "../../src/testing/index.js";
+import type { SimulationResult } from "fractal-tree/testing";
 
 const TRACE_MAX = 60;
 
