@@ -124,6 +124,20 @@ describe("followTree", () => {
     expect(view.rows.get("shop.a")).toMatchObject({ running: 1, pending: 1 });
   });
 
+  test("a node that begins to serve more is never shown without its version", async () => {
+    const { world, x, web } = await stage();
+    using view = await world.settle(web.followTree("shop"));
+    const versions = new Set<string | undefined>();
+    void (async () => {
+      for await (const _ of view) versions.add(view.rows.get(x.path)?.version);
+    })();
+    for (let call = 0; call < 4; call++) web.call(x.path, "forever").catch(() => {});
+    x.serve(orders, { one: forever, two: forever });
+    await world.run(4_000);
+    expect(view.rows.get(x.path)).toMatchObject({ queued: 2, serves: ["forever", "orders@2", "quick"] });
+    expect([...versions]).toEqual(["1.0"]);
+  });
+
   test("shows a silent node's lag, and nothing below a dead one", async () => {
     const { world, a, web } = await stage();
     using view = await world.settle(web.followTree("shop"));

@@ -1,7 +1,8 @@
 /** Versions and what is served. Reports carry a number for both: of ten thousand nodes that are alike, one is asked what it means. */
+import { formatEpoch } from "../../../machines/epoch.js";
 import { CommandError } from "../../errors.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
-import { isProfile, PROFILE, type Profile, profileNumber } from "../../protocol/view.js";
+import { isProfile, PROFILE, type Profile, profileNumber, type ViewEntry } from "../../protocol/view.js";
 import { Questions, type QuestionsPort } from "./questions.js";
 import type { Rows } from "./rows.js";
 
@@ -36,15 +37,16 @@ export class Profiles {
     this.#port = port;
   }
 
-  /** What is known now. The row is amended when there is more. */
-  of(path: string, number: number): Profile {
+  /** What is known now. The row is amended when there is more; until then an incarnation keeps what it had. */
+  of(path: string, { 2: epoch, 4: number }: ViewEntry): Profile {
     this.forget(path);
     const known = number === 0 ? UNKNOWN : this.#known.get(number);
     if (known !== undefined) return known;
     const search = this.#searches.get(number) ?? this.#begin(number);
     search.paths.add(path);
     this.#searchOf.set(path, search);
-    return UNKNOWN;
+    const row = this.#port.rows.byPath.get(path);
+    return row !== undefined && row.epoch === formatEpoch(epoch) ? row : UNKNOWN;
   }
 
   forget(path: string): void {
