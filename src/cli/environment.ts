@@ -1,5 +1,6 @@
 /** Environment variables that several commands read. */
 import type { TasksOptions } from "../../machines/tasks/requests.js";
+import type { PostgresStateOptions } from "../workflows.js";
 import { UsageError } from "./usage.js";
 
 const BOARD_VARIABLES = {
@@ -27,6 +28,19 @@ export function boardLimits(usage: string): TasksOptions {
     ([name, variable]) => [name, integerVariable(variable, usage)] as const,
   );
   return present(Object.fromEntries(limits));
+}
+
+export function postgresVariables(): PostgresStateOptions {
+  return present({
+    connectionString: environment("FRACTAL_TREE_POSTGRES_URL"),
+    schema: environment("FRACTAL_TREE_POSTGRES_SCHEMA"),
+  });
+}
+
+/** For commands that look at a database which others own: they never make or change its tables. */
+export function visitedDatabase(): PostgresStateOptions | undefined {
+  const options = postgresVariables();
+  return options.connectionString === undefined ? undefined : { ...options, autoMigrate: false };
 }
 
 /** Without what is undefined. */

@@ -9,6 +9,7 @@ import { explainNode } from "./node-explanation.js";
 import { param } from "./params.js";
 import { reading, type Source } from "./source.js";
 import { describeTask } from "./tasks.js";
+import { holdOf } from "./words.js";
 import { describeGroup } from "./workstreams.js";
 
 export interface Explanation {
@@ -57,8 +58,13 @@ const EXPLAIN = {
   },
 
   async run({ runs }: Source, id: string): Promise<Explanation> {
-    const facts = await (await runs()).explain(id);
-    return { facts, lines: [facts.explanation, ...facts.steps.map((step) => `${step.id}: ${step.explanation}`)] };
+    const flows = await runs();
+    const facts = await flows.explain(id);
+    const hold = facts.status === "paused" ? await holdOfRun(flows, id) : [];
+    return {
+      facts,
+      lines: [facts.explanation, ...hold, ...facts.steps.map((step) => `${step.id}: ${step.explanation}`)],
+    };
   },
 } as const;
 
@@ -71,6 +77,22 @@ export const EXPLANATION_READINGS = {
 };
 
 const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
+
+/** The latest versions of a run, in which its hold is looked for. */
+const HOLD_VERSIONS = 100;
+
+async function holdOfRun(flows: Awaited<ReturnType<Source["runs"]>>, id: string): Promise<readonly string[]> {
+  const from = Math.max(1, (await flows.get(id)).version - HOLD_VERSIONS + 1);
+  const changes = await flows.history(id, { from, limit: HOLD_VERSIONS });
+  return changes
+    .flatMap(({ events, atMs }) => events.map((event) => ({ ...event, atMs })))
+    .filter(({ type }) => type === "run.paused" || type === "run.rolledBack")
+    .slice(-1)
+    .map(
+      ({ by = "somebody", reason = "", atMs }) =>
+        `it is held ${holdOf({ by, reason, atMs })}: release it to let steps begin`,
+    );
+}
 
 function linesOfBarrier({
   name,

@@ -23,6 +23,11 @@ export function stateOf({
   return notes.length === 0 ? state : `${state} (${notes.join(", ")})`;
 }
 
+/** False for the library's own contracts and operations, such as `ft-client@1`, which a node serves once it takes a lock. */
+export function isOfApplication(name: string): boolean {
+  return !name.startsWith("ft-");
+}
+
 /** For services that keep a reason, and no person. */
 export function signature(who: string, reason: string | undefined): string {
   return reason === undefined ? `by ${who}` : `${reason} (by ${who})`;

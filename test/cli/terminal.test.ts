@@ -1,17 +1,18 @@
 /** The built commands against a tree at a real server, with the permissions of a client; `top` in a real terminal. */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
 import { call } from "../../src/cli/terminal/call.js";
 import { explain } from "../../src/cli/terminal/explain.js";
 import { hold } from "../../src/cli/terminal/hold.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { tree as list } from "../../src/cli/terminal/tree.js";
-import { memoryLog } from "../../src/index.js";
+import { contract, HandlerError, memoryLog, operation } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
@@ -55,8 +56,17 @@ afterAll(async () => {
 const run = async (line: string, code = 0) => (await runCli([...line.split(" "), ...PATIENT], { env, code })).stdout;
 const json = async (line: string, code = 0): Promise<unknown> => JSON.parse(await run(`${line} --json`, code));
 
+/** What a command prints, without the cost of a process. */
+async function printed(command: typeof call, line: string, more: NodeJS.ProcessEnv = {}): Promise<string> {
+  using log = vi.spyOn(console, "log").mockImplementation(() => {});
+  using error = vi.spyOn(console, "error").mockImplementation(() => {});
+  for (const [name, value] of Object.entries({ ...env, ...more })) vi.stubEnv(name, value);
+  await command([...PATIENT, ...line.split(" ")]).finally(() => vi.unstubAllEnvs());
+  return [...log.mock.calls, ...error.mock.calls].join("\n");
+}
+
 test("tree", async () => {
-  expect(await run("tree")).toMatch(/^NODE .*\nshop .*\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/);
+  expect(await run("tree")).toMatch(/^NODE .*\nshop .* -\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/);
   expect(await json("tree shop.a --depth 0")).toMatchObject([{ path: "shop.a" }]);
 });
 
@@ -66,6 +76,24 @@ test("call", async () => {
   expect(await json("call shop.a.x other", 1)).toMatchObject({
     error: { code: "UNKNOWN_COMMAND", status: "notStarted" },
   });
+});
+
+test("call lists the application's operations with their inputs, and tells a handler's code", async () => {
+  const input = z.object({ sku: z.string().nullable(), to: z.array(z.enum(["eu", "us"])).optional() });
+  const orders = contract("orders", 1, { reserve: operation({ input, output: z.unknown() }) });
+  const refusal = new HandlerError("OUT_OF_STOCK", { message: "too few", details: { left: 2 } });
+  tree.node("shop").serve(orders, { reserve: () => Promise.reject(refusal) });
+  expect(await printed(call, "shop")).toBe('orders@1.reserve  { "sku": string | null, "to"?: ["eu" | "us", …] }');
+  expect(await printed(call, 'shop orders@1.reserve {"sku":"A"}')).toContain('too few (OUT_OF_STOCK {"left":2})');
+});
+
+test.each([
+  [list, "--root other --timeout-ms 20", "give it by --root"],
+  [call, "a.x --timeout-ms 20", "another name than a, begin the path with it"],
+  [call, "shop reserve", "call PATH lists"],
+  [explain, "run elsewhere", "set FRACTAL_TREE_POSTGRES_URL"],
+])("a failure says what to do: %#", async (command, line, advice) => {
+  expect(await printed(command, line, { NATS_USER: "admin" })).toContain(advice);
 });
 
 test("dashboard prints its link, and serves until it is interrupted", async () => {
@@ -98,6 +126,9 @@ test("hold and explain", async () => {
   expect(await run("explain run r1")).toMatch(/work: .*paused/);
   expect(await run("hold run r1 --step work --release")).toBe("step work of run r1 is released\n");
   expect((await result).status).toBe("completed");
+  await flows.start([{ id: "approve", signal: "go" }], { id: "r2" });
+  await printed(hold, "run r2 --reason freeze", { USER: undefined });
+  expect(await printed(explain, "run r2")).toMatch(new RegExp(`held by ${userInfo().username} .*freeze`));
 });
 
 test("hold of a node", async () => {

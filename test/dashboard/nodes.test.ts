@@ -76,6 +76,7 @@ test("a node shows its state, children, calls and events, and why commands wait"
   await stage.sees(/eu-2\s+Synchronized/, "Children");
   await stage.sees("the database refuses connections", "Last events");
   expect(await litState()).toBe("Synchronized");
+  await stage.sees(/Version\s+2.4.1\s+Serves\s+echo, export, orders@1/, "Explanation");
   await stage.look("node", "light");
   work.abort();
   await stage.open("node/shop.billing");
@@ -90,9 +91,13 @@ test("a command's form is made of its contract; the node's refusal is shown, and
   await page.getByLabel("Operation").selectOption("orders@1.reserve");
   await page.getByLabel("delivery").selectOption({ label: "express" });
   await page.getByLabel("quantity").fill("3");
+  const size = { width: 1360, height: 860 };
+  await page.setViewportSize({ ...size, height: 400 });
   await page.getByLabel("sku").fill("B7");
   await press("Enter");
   await stage.sees(/must start with "A"/);
+  expect((await page.locator("dialog .notice").boundingBox())?.y).toBeLessThan(350);
+  await page.setViewportSize(size);
   await page.getByLabel("sku").fill("A7");
   await press("Enter");
   const result: unknown = JSON.parse(await page.locator("dialog pre").innerText());

@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { Pool } from "pg";
-import { beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
+import { visitedDatabase } from "../../src/cli/environment.js";
 import { createNode, memoryTransport } from "../../src/index.js";
 import {
   diamond,
@@ -78,6 +79,13 @@ describe("the port", () => {
 });
 describe("runs", () => {
   testRuns(open);
+});
+
+it("the commands that only visit a database use the schema that is named, and make no tables", async () => {
+  vi.stubEnv("FRACTAL_TREE_POSTGRES_URL", connectionString).stubEnv("FRACTAL_TREE_POSTGRES_SCHEMA", "misspelt");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await using state = postgresState(visitedDatabase());
+  await expect(state.initialize()).rejects.toThrow('the schema "misspelt" is 1 migrations behind');
 });
 
 it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {

@@ -1,7 +1,7 @@
 /** `fractal-tree doctor`: checks what a tree depends on, and says what to mend. */
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, natsOptionsOf } from "../connection.js";
-import { environment, present } from "../environment.js";
+import { environment, present, visitedDatabase } from "../environment.js";
 import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { type Examination, examine } from "./examination.js";
@@ -72,7 +72,7 @@ function planOf(flags: Flags): Examination {
     root,
     monitor,
     timeoutMs,
-    postgres: environment("FRACTAL_TREE_POSTGRES_URL"),
+    postgres: visitedDatabase(),
     ...userOf(flags, { nats, root }),
   };
 }

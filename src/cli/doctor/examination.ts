@@ -4,6 +4,7 @@ import { textOf } from "../../mishaps.js";
 import { streamOfLog } from "../../protocol/subjects.js";
 import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
 import type { NatsPermissions } from "../../transport/nats-permissions.js";
+import type { PostgresStateOptions } from "../../workflows.js";
 import type { Finding } from "./finding.js";
 import { openLine } from "./line.js";
 import { checkPermissions } from "./permissions.js";
@@ -20,7 +21,7 @@ export interface Examination {
   /** The name under which to look at the tree; null with the credentials of a node. */
   readonly client: string | null;
   readonly monitor: string | undefined;
-  readonly postgres: string | undefined;
+  readonly postgres: PostgresStateOptions | undefined;
   readonly timeoutMs: number;
 }
 
@@ -28,7 +29,8 @@ const CURES = {
   server: "check the address, the credentials and the certificates: see docs/troubleshooting.md",
   monitor: "give the address of the server's http_port",
   tree: "start the root, and check --tree, --namespace and --root",
-  postgres: "check FRACTAL_TREE_POSTGRES_URL; the first start of an orchestrator makes the tables",
+  postgres:
+    "check FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA; the first start of an orchestrator makes the tables",
 };
 
 export async function* examine(plan: Examination): AsyncIterable<Finding> {

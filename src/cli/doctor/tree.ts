@@ -2,7 +2,7 @@
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { tasks } from "../../services/tasks/tasks.js";
-import { postgresState } from "../../workflows/state/postgres-state.js";
+import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
 import { type Finding, judged } from "./finding.js";
 
 const NAMED_MAX = 10;
@@ -49,8 +49,8 @@ async function checkBoard(client: Endpoint, timeoutMs: number): Promise<Finding>
   }
 }
 
-export async function checkPostgres(connectionString: string): Promise<Finding> {
-  await using state = postgresState({ connectionString, autoMigrate: false });
+export async function checkPostgres(options: PostgresStateOptions): Promise<Finding> {
+  await using state = postgresState(options);
   await state.initialize();
   return judged("postgres", "it answers, and the tables of workflows are up to date");
 }

@@ -38,6 +38,7 @@ the leader shows /dashboard.
   FRACTAL_TREE_RAFT_MEMBERS      and the names of all, separated by commas
   FRACTAL_TREE_POOLS             pools below the root, separated by commas
   FRACTAL_TREE_POSTGRES_URL      keeps workflows there; needs the package pg. Default: in the tree's store
+  FRACTAL_TREE_POSTGRES_SCHEMA   of their tables. Default: fractal_tree
   FRACTAL_TREE_MAX_WORKERS       workers that the task board takes. Default: 10000
   FRACTAL_TREE_CLAIM_TIMEOUT_MS  how long a claim waits for the board's answer. Default: 5000
   FRACTAL_TREE_PUSH_TIMEOUT_MS   how long a pushed task waits for room at its worker. Default: 10000

@@ -11,7 +11,7 @@ import type { HostingOptions } from "../../services.js";
 import { text } from "../../services/client/request-checks.js";
 import type { PostgresStateOptions, WorkflowsOptions } from "../../workflows.js";
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "../connection.js";
-import { boardLimits, environment, integerVariable, present } from "../environment.js";
+import { boardLimits, environment, integerVariable, postgresVariables, present } from "../environment.js";
 import { UsageError } from "../usage.js";
 import { type Level, LEVELS } from "./json-logger.js";
 
@@ -92,7 +92,7 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
     },
     pools: Object.fromEntries(listVariable("FRACTAL_TREE_POOLS")?.map((id) => [id, pools?.[id] ?? {}]) ?? []),
     services: { tasks: { ...record("services.tasks", services?.tasks ?? {}), ...boardLimits(USAGE) } },
-    postgres: { connectionString: environment("FRACTAL_TREE_POSTGRES_URL") },
+    postgres: postgresVariables(),
     dashboard: {
       token: environment("FRACTAL_TREE_DASHBOARD_TOKEN"),
       origins: listVariable("FRACTAL_TREE_DASHBOARD_ORIGINS"),

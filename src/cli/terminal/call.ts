@@ -2,6 +2,8 @@
 import { text } from "node:stream/consumers";
 import type { ServedOperation } from "../../index.js";
 import { textOf } from "../../mishaps.js";
+import { isOfApplication } from "../../observe/words.js";
+import { shapeOf } from "../../observe/schemas.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
@@ -35,7 +37,12 @@ function onProgress(progress: unknown): void {
 async function printServed({ client, path, within }: Visit, { json }: { readonly json: boolean }): Promise<void> {
   const served = await client.call<readonly ServedOperation[]>(path, "ft.describe", undefined, within);
   if (json) console.log(toJson(served));
-  else printLines(served.map(({ command, input }) => (input === null ? command : `${command}  ${toJson(input)}`)));
+  else
+    printLines(
+      served
+        .filter(({ command }) => isOfApplication(command))
+        .map(({ command, input }) => (input === null ? command : `${command}  ${shapeOf(input)}`)),
+    );
 }
 
 function inputOf(json: string | undefined): unknown {

@@ -1,7 +1,7 @@
 /** Texts for a terminal. What nodes and their users named is never a control sequence. */
 import type { TreeRow } from "../../index.js";
 import { plain } from "../../observe/payloads.js";
-import { stateOf } from "../../observe/words.js";
+import { isOfApplication, stateOf } from "../../observe/words.js";
 
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
@@ -27,7 +27,7 @@ export const TREE_HEAD = ["NODE", "STATE", "RESTARTS", "RUN", "QUEUE", "DONE", "
 export function treeCells(row: TreeRow, name: string): readonly string[] {
   const counts = [row.restarts, row.running, row.queued, row.handled].map(String);
   const lag = row.lagMs === 0 ? "-" : `${(row.lagMs / 1_000).toFixed(1)}s`;
-  const note = row.problem || row.unseen || row.serves.join(" ");
+  const note = row.problem || row.unseen || row.serves.filter(isOfApplication).join(" ");
   return [name, stateOf(row), ...counts, lag, printable(row.version || "-"), printable(note)];
 }
 

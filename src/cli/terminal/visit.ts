@@ -1,10 +1,19 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
-import { type Client, CommandError, createClient, InvalidOptionError, InvalidPathError } from "../../index.js";
+import { userInfo } from "node:os";
+import {
+  type Client,
+  CommandError,
+  createClient,
+  InvalidOptionError,
+  InvalidPathError,
+  WaitTimeoutError,
+} from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
 import type { Workflows } from "../../workflows.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, openTransport } from "../connection.js";
+import { environment, visitedDatabase } from "../environment.js";
 import { interruptible } from "../interruption.js";
 import { UsageError } from "../usage.js";
 import { printable, toJson } from "./text.js";
@@ -23,7 +32,9 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
   --timeout-ms N       how long to wait for the root, and for each answer. Default: 10000
   --root ID            the root, where no path names it. Default: FRACTAL_TREE_ROOT, or the tree's name
   --as NAME            the name of this client, by which permissions go. Default: FRACTAL_TREE_CLIENT, or cli
-  --tree-id ID         the nodes' option treeId, if they have one`;
+  --tree-id ID         the nodes' option treeId, if they have one
+
+Runs of workflows are read from the tree's store, or from FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.`;
 
 type Flags = ConnectionFlags & { readonly [Name in "root" | "as" | "tree-id" | "timeout-ms"]?: string | undefined } & {
   readonly json?: boolean | undefined;
@@ -88,11 +99,15 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     commandTimeoutMs: timeoutMs,
     shutdownTimeoutMs: 1_000,
   });
-  await client.ready({ timeoutMs, signal });
+  await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
+    const advice = path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it";
+    if (error instanceof WaitTimeoutError) error.message += `. If the root has another name than ${root}, ${advice}`;
+    throw error;
+  });
   let opened: Promise<Workflows> | undefined;
   let endedWhy = "";
   client.on("node.ended", ({ reason }) => (endedWhy = reason));
-  const who = `${process.env["USER"] ?? process.env["USERNAME"] ?? "somebody"} (${client.path})`;
+  const who = `${userName()} (${client.path})`;
   await act({
     client,
     path: path ?? root,
@@ -103,11 +118,20 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
 }
 
+/** Containers set no USER, and some run under an id that has no name. */
+function userName(): string {
+  try {
+    return environment("USER") ?? userInfo().username;
+  } catch {
+    return "somebody";
+  }
+}
+
 async function openRuns(client: Client): Promise<Workflows> {
   const { postgresState, workflows } = await import("../../workflows.js");
-  const connectionString = process.env["FRACTAL_TREE_POSTGRES_URL"];
-  if (!connectionString) return workflows(client, { runsMax: 0 });
-  const state = postgresState({ connectionString });
+  const database = visitedDatabase();
+  if (database === undefined) return workflows(client, { runsMax: 0 });
+  const state = postgresState(database);
   client.onStop("database", () => state.close());
   return workflows(client, { runsMax: 0, state });
 }
@@ -118,9 +142,17 @@ function failed(error: unknown, { flags, usage }: Plan): number {
     throw new UsageError(error.message, usage);
   const { status, handlerCode, retryable, details } =
     error instanceof CommandError ? error : ({} as Partial<CommandError>);
-  const message = textOf(error);
+  const message = textOf(error) + adviceFor(codeOf(error));
+  const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true)
     console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
-  else console.error(`fractal-tree: ${printable(message)}`);
+  else console.error(`fractal-tree: ${printable(message + told)}`);
   return 1;
+}
+
+function adviceFor(code: string): string {
+  if (code === "UNKNOWN_COMMAND") return ". fractal-tree call PATH lists what is served, by its full names";
+  if (code === "WORKFLOW_NOT_FOUND" && visitedDatabase() === undefined)
+    return ". Only the tree's store was asked: for runs in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL";
+  return "";
 }

@@ -97,7 +97,7 @@ export class Database {
     if (this.#options.autoMigrate === true) return migrate(session, this.schema);
     throw new StateManagerError(
       `the schema ${this.schema} is ${missing} migrations behind`,
-      "call migrate() of postgresState once, or leave autoMigrate on",
+      "call migrate() of postgresState once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
     );
   }
 

@@ -1,6 +1,6 @@
 /** A button that asks before it acts, and then tells the effect or why there was none. */
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ActionName, ActionParams, Done } from "../../../observe/model.js";
 import { act, type Failure } from "../api.js";
 import { session } from "../stream.js";
@@ -35,6 +35,11 @@ export function ActionButton<Name extends ActionName>(props: ActionProps<Name>) 
 
 function ActionDialog<Name extends ActionName>({ name, label, target, params, result, children }: ActionProps<Name>) {
   const [{ isBusy, done, failure }, setState] = useState<{ isBusy?: true; done?: Done<Name>; failure?: Failure }>({});
+  const answer = useRef<HTMLDivElement>(null);
+  // Below a long form the answer would be out of sight.
+  useLayoutEffect(() => {
+    answer.current?.scrollIntoView({ block: "start" });
+  }, [done, failure]);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
@@ -50,9 +55,13 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
       <form class="stack" onInput={() => done && setState({})} onSubmit={(event) => void submit(event)}>
         {children}
         <p class="muted">Recorded as done by {session.value?.who}.</p>
-        {failure && <Notice tone="bad">{failure.message}</Notice>}
-        {done && <Notice tone="good">{done.effect}</Notice>}
-        {done && result?.(done)}
+        {(done ?? failure) && (
+          <div ref={answer} class="stack">
+            {failure && <Notice tone="bad">{failure.message}</Notice>}
+            {done && <Notice tone="good">{done.effect}</Notice>}
+            {done && result?.(done)}
+          </div>
+        )}
         <DialogButtons>
           <button class="primary" disabled={isBusy ?? done !== undefined}>
             {isBusy ? "Working…" : label}

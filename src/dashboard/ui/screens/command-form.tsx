@@ -1,23 +1,15 @@
 /** Calls an operation of a node, with a form that is made of its input's JSON Schema. The node checks the input, as for any caller. */
 import { useState } from "preact/hooks";
 import type { ServedOperation } from "../../../node/options/contract.js";
+import { type Schema, shapeOf } from "../../../observe/schemas.js";
 import { ActionButton, Field } from "../parts/action.js";
 import { PayloadView } from "../parts/reading.js";
-
-/** What the form understands. Anything else is entered as JSON. */
-interface Schema {
-  readonly type?: unknown;
-  readonly description?: string;
-  readonly default?: unknown;
-  readonly enum?: readonly unknown[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
-}
 
 interface Input {
   readonly name: string;
   readonly schema: Schema;
-  readonly isRequired: boolean;
+  /** Absent for a whole input, of which JSON Schema does not say it. */
+  readonly isRequired?: boolean;
 }
 
 export function CommandButton({ path, operations }: { path: string; operations: readonly ServedOperation[] }) {
@@ -84,14 +76,13 @@ function Control({ name, schema, isRequired }: Input) {
   }
   if (schema.type === "string") return <input name={common.name} autocomplete="off" />;
   if (isNumber(schema)) return <input {...common} type="number" step={schema.type === "integer" ? 1 : "any"} />;
-  const fields = Object.keys(schema.properties ?? {}).map((field) => `"${field}": …`);
-  return (
-    <textarea {...common} spellcheck={false} placeholder={fields.length > 0 ? `{ ${fields.join(", ")} }` : "JSON"} />
-  );
+  const shape = shapeOf(schema);
+  return <textarea {...common} spellcheck={false} placeholder={shape === "JSON" ? shape : `JSON: ${shape}`} />;
 }
 
 function hintOf({ schema, isRequired }: Input): string {
-  const need = schema.default === undefined ? !isRequired && "optional" : `default: ${JSON.stringify(schema.default)}`;
+  const need =
+    schema.default === undefined ? isRequired === false && "optional" : `default: ${JSON.stringify(schema.default)}`;
   return [schema.description, need].filter(Boolean).join(" · ");
 }
 
@@ -102,7 +93,7 @@ function schemaOf(operations: readonly ServedOperation[], chosen: string): Schem
 /** One for each property of an object; for anything else, one for the whole. */
 function inputsOf(whole: Schema): readonly Input[] {
   const { properties, required = [] } = whole;
-  if (properties === undefined) return [{ name: "Input", schema: whole, isRequired: false }];
+  if (properties === undefined) return [{ name: "Input", schema: whole }];
   return Object.entries(properties).map(([name, schema]) => ({ name, schema, isRequired: required.includes(name) }));
 }
 

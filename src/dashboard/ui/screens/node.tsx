@@ -2,10 +2,11 @@
 import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../node/operating/node-operations.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
+import { isOfApplication } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration, epoch } from "../format.js";
 import { ActionButton, Field } from "../parts/action.js";
-import { Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
+import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded } from "../parts/reading.js";
 import { href, type Route } from "../router.js";
@@ -21,7 +22,8 @@ const MEANINGS: Readonly<Record<NodeAction, string>> = {
   release: "The commands that wait begin.",
   recover: "The node calls its missing children again.",
   drain: "The node finishes what it has accepted, and refuses new calls until it is restarted.",
-  restart: "Its supervisor ends the node in order, with all that it has started, and starts it again.",
+  restart:
+    "Its supervisor ends the node in order, and starts it again. All nodes below it end too, also those that others have started.",
 };
 
 export function NodeScreen({ id: path }: Route) {
@@ -35,6 +37,8 @@ export function NodeScreen({ id: path }: Route) {
         note={
           <>
             {row && <StateBadge row={row} />}
+            {row?.held && <Badge tone="warning">Held</Badge>}
+            {row?.draining && <Badge tone="warning">Draining</Badge>}
             <Ancestors path={path} screen="node" />
           </>
         }
@@ -127,7 +131,7 @@ function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
         "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
         Epoch: epoch(row.epoch),
         Version: row.version,
-        Serves: row.serves.join(", "),
+        Serves: row.serves.filter(isOfApplication).join(", "),
         Concurrency: detail?.concurrency,
         Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
         "Last failure": detail?.failure,

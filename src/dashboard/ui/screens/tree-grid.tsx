@@ -1,6 +1,6 @@
 /** A list of any number of nodes. Only the rows in sight exist in the document. */
 import { useState } from "preact/hooks";
-import { toneOfNode } from "../../../observe/words.js";
+import { isOfApplication, toneOfNode } from "../../../observe/words.js";
 import { count, duration, epoch } from "../format.js";
 import { Icon } from "../parts/layout.js";
 import { StateBadge, troubleOf } from "../parts/node-state.js";
@@ -154,7 +154,7 @@ function Row({
   const depth = closed === null ? 0 : row.path.slice(entries[0]?.row.path.length).split(".").length - 1;
   const isOpen = openness(entry, closed);
   const trouble = troubleOf(row);
-  const note = trouble || [row.version, ...row.serves].filter(Boolean).join(" · ");
+  const note = trouble || [row.version, ...row.serves.filter(isOfApplication)].filter(Boolean).join(" · ");
   return (
     <div
       role="row"

@@ -1,7 +1,7 @@
 /** The live tree, or the subtree that the route names: its sums, a map and the list of its nodes. */
 import "./tree.css";
 import type { TreeRow } from "../../../node/view/tree-view.js";
-import { toneOfNode } from "../../../observe/words.js";
+import { isOfApplication, toneOfNode } from "../../../observe/words.js";
 import { count } from "../format.js";
 import { Choice, Filter } from "../parts/controls.js";
 import { Heading, Stats } from "../parts/layout.js";
@@ -90,7 +90,8 @@ const texts = new WeakMap<TreeRow, string>();
 /** `!word` matches where the word is not. */
 function matches(row: TreeRow, word: string): boolean {
   const text =
-    texts.get(row) ?? [row.path, row.state, row.version, troubleOf(row), ...row.serves].join(" ").toLowerCase();
+    texts.get(row) ??
+    [row.path, row.state, row.version, troubleOf(row), ...row.serves.filter(isOfApplication)].join(" ").toLowerCase();
   texts.set(row, text);
   return word.startsWith("!") ? !text.includes(word.slice(1)) : text.includes(word);
 }
