@@ -87,9 +87,9 @@ async function measureOne(bench: Bench, options: Arguments): Promise<void> {
   const tell = (line: string): void => console.error(`${bench.name}: ${line}`);
   const environment = await readEnvironment();
   const startedAtMs = performance.now();
-  const readings = await takeReadings(bench, { ...options, runs: options.runs ?? bench.runs, tell });
+  const taken = await takeReadings(bench, { ...options, runs: options.runs ?? bench.runs, tell });
   const tookSeconds = Math.round((performance.now() - startedAtMs) / 1_000);
-  const rows = toRows(bench, readings);
+  const rows = toRows(bench, taken);
   for (const label of missing(bench, rows)) tell(`not measured: ${label}`);
   tell(`took ${tookSeconds} s`);
   console.log(options.json ? JSON.stringify(rows) : toPage(bench, environment, toTable(rows)));

@@ -10,7 +10,9 @@ import { FLOWING, INPUT } from "./loads.js";
 
 async function root(setting: Setting, watched = (log: Log): Log => log): Promise<Node> {
   const transport = await connected(setting);
-  const node = createNode({ path: "bench", transport, ...hosting(watched(jetStreamLog(transport))) });
+  // The snapshot is to be that of the tasks, not of the history of what fills the log.
+  const hosted = hosting(watched(jetStreamLog(transport)), { store: { pastBytesMax: 1_048_576 } });
+  const node = createNode({ path: "bench", transport, ...hosted });
   await node.start();
   return node;
 }

@@ -73,7 +73,7 @@ export const tasks: Bench = {
     "Without `prefetch` a slot is idle from the end of a task until the board's answer brings the next: an overhead of 8 % leaves 0.8 ms for that round trip.",
     "The workers of a row share one node and have one slot each; the 8 that contend have a node and a connection each. The board has its default options, with the trail.",
     "BullMQ has one worker with a concurrency of 100, gets its jobs by `addBulk`, and keeps 10,000 completed ones, as the board does. Its creator is told no results; the board's is. Redis writes nothing to disk; JetStream writes to a file.",
-    "Writes of 32 KB to the store bring the snapshot about and go on during it. The store's history keeps them, so they are most of its parts, and their buffers cause the collections of garbage that make the long turns. `longest turn before it` is under the same writes while no snapshot is written.",
+    "Writes of 32 KB to the store bring the snapshot about and go on during it. The store keeps 1 MiB of their history. With its default of 64 MiB they were nine tenths of the snapshot, and the longest turn took 28 to 62 ms. `longest turn before it` is under the same writes while no snapshot is written.",
     "`memory` is what heap and buffers of the root's process have gained after a collection; it is measured once.",
   ],
   stage,
