@@ -41,6 +41,8 @@ export interface NatsServer extends AsyncDisposable {
 /** Below the range of ephemeral ports: a client that dials a port of that range in vain may end up connected to itself. */
 const FIRST_PORT = 10_000;
 const LAST_PORT = 30_000;
+/** None is drawn twice: a cluster's ports are found free some time before its servers listen there. */
+const drawn = new Set<number>();
 
 const START_ATTEMPTS = 5;
 const LOG_LENGTH_MAX = 100_000;
@@ -188,5 +190,8 @@ export async function signalChild(child: ChildProcess, signal: NodeJS.Signals, w
 
 /** A port to try: it may be taken. */
 export function candidatePort(): number {
-  return FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
+  const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
+  if (drawn.has(port)) return candidatePort();
+  drawn.add(port);
+  return port;
 }
