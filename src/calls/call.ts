@@ -132,3 +132,12 @@ export function refused(code: CommandErrorCode, message: string): Outcome {
 export function withoutCertainty(outcome: Outcome): Outcome {
   return outcome.status === "notStarted" ? { ...outcome, status: "unknown" } : outcome;
 }
+
+/**
+ * Whether an outcome may be told only in the session in which its call arrived. A refusal is not remembered: in a later session it
+ * would cross the copy that the caller sends there, and say "not started" of a call that then runs. That copy gets an answer of its
+ * own; a call that was cancelled has none.
+ */
+export function isOfItsSession({ status, code }: Outcome): boolean {
+  return status === "notStarted" && code !== "CANCELLED";
+}

@@ -86,3 +86,11 @@ it("two roots whose clocks are 3 s apart start in the same millisecond of each, 
 it("a fenced node that stood still beyond its time to stop killed its child, and did not wait for the exit", async () => {
   expect((await simulate({ seed: 506_161, nodes: 6 })).broken).toEqual([]);
 });
+
+it("the refusal of a call went into the next session, where its second copy ran: the caller heard notStarted", async () => {
+  expect((await simulate({ seed: 4_011, nodes: 5 })).broken).toEqual([]);
+});
+
+it("a parent forgot the epoch of a child that it had deleted, and let an older process of that path join", async () => {
+  expect((await simulate({ seed: 6_236, nodes: 5 })).broken).toEqual([]);
+});

@@ -63,7 +63,7 @@ export class Admission {
   readonly #core: NodeCore;
   readonly #host: AdmissionHost;
   readonly #port: AdmissionPort;
-  /** Of joined children that left, the epoch that they had, by id; oldest first. */
+  /** Of children that were forgotten, the epoch that they had, by id; oldest first. */
   #formerEpochs: Map<string, Epoch> | null = null;
   /** The latest announcements of processes that wait for us to coordinate, by id. */
   #waiting: Map<string, Waiting> | null = null;
@@ -103,7 +103,7 @@ export class Admission {
     if (link !== null) this.#answer(link, message, version);
   }
 
-  /** A joined child is gone. */
+  /** A joined child is gone, or a declared one was deleted. */
   forget(link: ChildLink): void {
     if (link.epoch.length > 0) rememberLatest((this.#formerEpochs ??= new Map()), link.id, link.epoch, FORMER_MAX);
   }

@@ -249,6 +249,7 @@ export class Children
     link.pool?.close(why);
     link.endCalls(why);
     this.#remove(link);
+    this.admission.forget(link);
     for (const former of this.#handovers?.all() ?? []) if (former.id === link.id) former.close("child.died", why);
     this.#port.linksChanged();
   }

@@ -1,7 +1,14 @@
 /** Commands that come from the parent: run here, or passed on to the child that leads to their target. */
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { callCountIn } from "../../calls/call-ids.js";
-import { type CallSink, type Outcome, refused, uncompleted, withFittingDetails } from "../../calls/call.js";
+import {
+  type CallSink,
+  isOfItsSession,
+  type Outcome,
+  refused,
+  uncompleted,
+  withFittingDetails,
+} from "../../calls/call.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
@@ -39,6 +46,7 @@ export interface CommandRouterPort {
 
 /** A command passed on: where a cancel goes. */
 interface Relayed {
+  readonly id: string;
   readonly link: ChildLink;
   readonly sink: CallSink;
   /** In which it last arrived. */
@@ -66,6 +74,8 @@ export class CommandRouter implements CallSink, Way {
   #session = 0;
   /** Commands that ended while there was none, oldest first. */
   #untold: Map<string, true> | null = null;
+  /** Commands of earlier sessions that are under way, and have not come again in this one. */
+  #earlier: Set<string> | null = null;
 
   constructor(port: CommandRouterPort, executor: Executor, synchronizer: Synchronizer) {
     this.#port = port;
@@ -93,6 +103,7 @@ export class CommandRouter implements CallSink, Way {
   newSession(): void {
     this.#session++;
     this.#taken = 0;
+    this.#earlier = this.#idsUnderWay();
     const untold = this.#untold?.keys() ?? [];
     this.#untold = null;
     for (const id of untold) {
@@ -101,8 +112,15 @@ export class CommandRouter implements CallSink, Way {
     }
   }
 
+  #idsUnderWay(): Set<string> | null {
+    const ids = new Set(this.#parking.ids);
+    for (const { id } of [...this.#executor.underWay, ...this.#relayed.values()]) ids.add(id);
+    return ids.size === 0 ? null : ids;
+  }
+
   receive(message: CommandRun): void {
     this.#taken++;
+    this.#earlier?.delete(message.commandId);
     if (isBuiltIn(message.name)) return this.#receiveBuiltIn(message);
     if (this.#isKnown(message)) return;
     // Too large to be sent again, it has no name and asks for no document: the whole one is here.
@@ -141,6 +159,7 @@ export class CommandRouter implements CallSink, Way {
 
   settle(outcome: Outcome, commandId: string): void {
     const { core, uplink } = this.#port;
+    if (this.#earlier?.delete(commandId) === true && isOfItsSession(outcome)) return;
     if (uplink?.channel === null)
       rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
     else uplink?.send(toAnswer(commandId, outcome, core.maxBodyBytes()), true);
@@ -242,7 +261,8 @@ export class CommandRouter implements CallSink, Way {
       return this.settle(refused("TOO_LARGE_FOR_HOP", why), message.commandId);
     }
     if (this.#relayed === NOTHING_RELAYED) this.#relayed = new Registry();
-    if (link !== undefined) this.#relayed.add(message.commandId, { link, sink: call.sink, session: this.#session });
+    if (link !== undefined)
+      this.#relayed.add(message.commandId, { id: call.id, link, sink: call.sink, session: this.#session });
     this.submit(call, message.target);
   }
 

@@ -25,6 +25,10 @@ export class Parking {
     return this.#parked.has(commandId);
   }
 
+  get ids(): Iterable<string> {
+    return this.#parked.keys();
+  }
+
   /** Calls `start` with the time left, milliseconds, once the version is there. */
   park(message: CommandRun, sink: CallSink, start: (deadlineMs: number) => void): void {
     const { commandId, minSyncVersion, deadlineMs } = message;

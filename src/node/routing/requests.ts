@@ -9,6 +9,7 @@ import {
   type Call,
   type CallSink,
   completed,
+  isOfItsSession,
   type Outcome,
   refused,
   uncompleted,
@@ -60,7 +61,7 @@ interface Relayed {
   readonly to: Destination;
   readonly sink: CallSink;
   /** Who waits for it: an older process of the child's path, which finishes what it began, and a newer one may give the same key. */
-  readonly askers: Set<ChildLink>;
+  readonly askers: Map<ChildLink, CallSink>;
   /** In which it last arrived. */
   session: string;
 }
@@ -164,7 +165,7 @@ export class Requests implements Way {
     const relayed = this.#relayed.get(key);
     if (relayed !== undefined) {
       relayed.session = sessionOf(link);
-      relayed.askers.add(link);
+      relayed.askers.set(link, sink);
       return true;
     }
     const outcome = this.#memory.recall(key, sessionOf(link));
@@ -183,14 +184,14 @@ export class Requests implements Way {
     }
     const isLook = onlyLooks(call.name);
     if (isLook) this.#looks++;
-    const askers = new Set([link]);
+    const askers = new Map([[link, sink]]);
     const relayed: CallSink = {
       progress: () => {},
       settle: (outcome) => {
         if (isLook) this.#looks--;
         else this.#memory.note(key, outcome, this.#relayed.get(key)?.session ?? sessionOf(link));
         this.#relayed.delete(key);
-        for (const asker of askers) this.#replyDown(asker, requestId).settle(outcome, requestId);
+        for (const asker of askers.values()) asker.settle(outcome, requestId);
       },
     };
     this.#relayed.add(key, { id, to, sink: relayed, askers, session: sessionOf(link) });
@@ -218,7 +219,7 @@ export class Requests implements Way {
 
   /** As long as another process of the child waits for the same call, it goes on. */
   #cancelRelayed({ id, to, sink, askers }: Relayed, link: ChildLink, requestId: string): void {
-    const isShared = Array.from(askers).some((asker) => asker !== link && asker.isOpen);
+    const isShared = Array.from(askers.keys()).some((asker) => asker !== link && asker.isOpen);
     if (!isShared) return to.way.cancel(id, to.target, sink);
     askers.delete(link);
     this.#replyDown(link, requestId).settle(CANCELLED, requestId);
@@ -250,9 +251,11 @@ export class Requests implements Way {
   }
 
   #replyDown(link: ChildLink, requestId: string): CallSink {
+    const session = sessionOf(link);
     return {
       progress: () => {},
       settle: (outcome) => {
+        if (isOfItsSession(outcome) && session !== sessionOf(link)) return;
         const { status, code, message, handlerCode, output, retryable, details } = this.#sendable(outcome);
         const answer = { status: STATUSES.indexOf(status), code, message, handlerCode, output, retryable, details };
         link.send({ kind: "command.reply", seq: 0, requestId, ...answer });
