@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type CommandOutcome, compareEpochs, type Node } from "../../src/index.js";
 import { forever, pair, record, World } from "./kit.js";
+import { pack, RawParent } from "./raw-peers.js";
 
 /** It was "timedOut" or "cancelled", as if it might have had effects. */
 describe("what was never sent was not started", () => {
@@ -244,4 +245,23 @@ describe("the last document", () => {
     world.processOf(successor).passes = () => true;
     expect(await world.settle(answer)).toBe("new");
   });
+});
+
+/** It crossed the second copy, which then ran. */
+test("a command is refused only in a session in which it has come", async () => {
+  const world = new World();
+  const raw = new RawParent(world, "shop");
+  const awaitingDocument = (id: string): void =>
+    raw.send("a", [2, 0, raw.nextSeq("a"), id, "", "work", pack(null), 60_000, false, 1, null]);
+  await world.up(world.node({ path: "shop.a", commands: { work: () => 1 } }));
+  awaitingDocument("once");
+  awaitingDocument("twice");
+  await world.run(100);
+  raw.sessions.delete("a"); // it has lost the session, and asks the child to announce itself
+  raw.send("a", [1, 0, 0, "local", "raw-parent", [5], 1, 1]);
+  await world.until(() => raw.sessions.has("a"), "a new session");
+  await world.run(100);
+  awaitingDocument("twice");
+  await world.run(60_000);
+  expect(raw.received.filter(({ key }) => key === "8.0").map(({ fields }) => fields[0])).toEqual(["twice"]);
 });
