@@ -12,7 +12,7 @@ export interface CallContent {
   readonly input: Payload;
   /** Monotonic time at which it expires, milliseconds. */
   readonly deadlineAtMs: number;
-  /** Monotonic time after which it is not sent: whoever passes it on must tell its caller so in time. @default its deadline */
+  /** Monotonic time after which it is not sent: a relay must tell its caller so in time. @default its deadline */
   readonly sendUntilMs?: number;
   readonly idempotent: boolean;
   readonly minSyncVersion: number;

@@ -126,7 +126,7 @@ export class CallTable implements AlarmPort {
     this.#wait(call);
   }
 
-  /** Takes a call. One that is already known runs once: whoever gave it gets its outcome. */
+  /** Takes a call. One that is already known runs once: each of its callers gets its outcome. */
   submit(call: OutgoingCall): void {
     const known = this.#entries.get(call.id);
     if (known !== undefined) {
@@ -198,7 +198,7 @@ export class CallTable implements AlarmPort {
   /** It was not run because our executor ends, and another one runs it. */
   #isForAnother(outcome: Outcome): boolean {
     if (this.#follower?.() !== undefined) return isLeaving(outcome);
-    // Whoever drains does so until its end; what is not ready may be so before another one comes.
+    // A peer that drains does so until its end; one that is not ready may become so before its successor comes.
     return outcome.code === "DRAINING" && this.#port.keepsCalls?.() === true;
   }
 

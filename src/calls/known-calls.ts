@@ -5,6 +5,9 @@
  * remembered: what is above it was never seen. Ids of any other form, and of one source too many, are never called new.
  * Calls of one source that follow each other and end alike, as those do that return nothing, are kept as one run.
  *
+ * Example: the calls 1, 2 and 3 of source A return nothing, and 5 returns "x". Kept are: highest count 5, the run 1 to 3, and the
+ * outcome of 5. Call 6 is new without a look-up. Call 2 comes again and gets the run's outcome; call 4 is looked up, is not found, and runs.
+ *
  * Fast because: hardly an id is looked up, and hardly an outcome put into a table (decision 27).
  */
 import type { Outcome } from "./call.js";

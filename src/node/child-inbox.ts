@@ -117,7 +117,7 @@ export class ChildInbox implements ChildrenPort {
     this.#port.scheduleCounts();
   }
 
-  /** Also after FAILED: whoever finds the node again goes on with it. */
+  /** Also after FAILED: a parent that finds the node again goes on with it. */
   isCoordinating(): boolean {
     return this.#port.core.epoch.length > 0 && this.#port.phase === "running";
   }

@@ -104,7 +104,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     this.#held.add(link);
   }
 
-  /** Whoever was turned away would wait for its next announcement. */
+  /** A member that was turned away would wait for its next announcement. */
   #offerRoom(): void {
     const isFull = this.children.size >= this.pool.options.membersMax;
     if (this.#wasFull && !isFull) this.children.voice.probe();

@@ -5,7 +5,6 @@
  * N2. Nothing that arrives throws into the runtime: what does not fit is counted and dropped.
  * N3. After the end no timer, subscription or unsettled promise of the node is left.
  */
-import type { Epoch } from "../../machines/epoch.js";
 import type { SupervisionDecision } from "../../machines/supervision.js";
 import { type Outcome, refused } from "../calls/call.js";
 import { noteBoots } from "../supervision/boots.js";
@@ -21,6 +20,7 @@ import { RivalRoots } from "./children/rival-roots.js";
 import { Rivalry } from "./children/rivalry.js";
 import { storedEpoch } from "./children/root-epoch.js";
 import { ClientDesk } from "./clients/client-desk.js";
+import { connectionChanged } from "./connection.js";
 import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js";
 import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
@@ -34,7 +34,7 @@ import { Pulse } from "./heartbeat/pulse.js";
 import { Reporter } from "./heartbeat/reporter.js";
 import { missingOf } from "./obstacles.js";
 import { Incidents } from "./operating/incidents.js";
-import { witnessDecision, witnessRootConnection, witnessRootState } from "./operating/witness.js";
+import { witnessDecision, witnessRootState } from "./operating/witness.js";
 import type { ContextCalls } from "./options/commands.js";
 import { DESCRIBE } from "./options/contract.js";
 import type { ResolvedNodeOptions } from "./options/options.js";
@@ -196,7 +196,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.phase = "running";
     transport.locals?.add(this.core.boot);
     this.core.ownedBy(this);
-    this.#connection = transport.onConnection(this.#connectionChanged.bind(this));
+    this.#connection = transport.onConnection(connectionChanged.bind(null, this));
     if (!this.core.isClient) this.children.listen();
     this.clients?.links.listen();
     this.uplink?.listen();
@@ -255,18 +255,6 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.reporter.schedule();
   }
 
-  callChildren(): void {
-    this.children.call();
-  }
-
-  reportUp(): void {
-    this.reporter.announceState();
-  }
-
-  cleanUp(failure: string): Promise<void> | null {
-    return this.ending.failed(failure);
-  }
-
   retry(): void {
     if (this.phase !== "running") return;
     if (this.uplink === null) this.requestCoordination();
@@ -287,37 +275,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.pulse.quicken();
   }
 
-  #connectionChanged(connected: boolean): void {
-    const { log, path, emitter } = this.core;
-    this.core.disconnectedAtMs = connected ? null : (this.core.disconnectedAtMs ?? this.core.now());
-    if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
-    else
-      log.warn({ event: "transport.disconnected", path }, "the transport is disconnected; nobody is judged meanwhile");
-    if (this.isRoot) witnessRootConnection(this, { connected });
-    this.incidents?.tellSoon();
-    emitter.emit("transport.changed", { connected });
-    if (!connected) this.core.probeTransport();
-    this.core.troubled();
-    this.pulse.forgive(this.core.now());
-    this.clients?.connectionChanged(connected);
-    if (!connected || this.phase !== "running") return;
-    this.owned.reconnected();
-    for (const link of this.children.open()) link.channel?.reconnected();
-    // A child that gave us up meanwhile would wait for its next announcement otherwise.
-    if (this.coordinator.isCoordinating) this.children.voice.probe();
-    this.uplink?.reconnected();
-    this.pulse.quicken();
-  }
-
-  // The children that the node starts, and rivals at its path
+  // The children that the node starts
 
   starterFor(id: string, declared: Starter | InnerStarter): Starter {
     return "within" in declared ? declared.within(this, this.children.get(id) as ChildLink) : declared;
-  }
-
-  /** Its significant children have ended. */
-  finished(why: string): void {
-    this.shutDown(this.core.options.shutdownTimeoutMs, why);
   }
 
   decided(link: ChildLink | undefined, decision: SupervisionDecision): void {
@@ -327,23 +288,6 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
 
   exited(link: ChildLink | undefined, boots: readonly string[]): void {
     if (this.uplink !== null) tellExit(this.caller, boots, link?.requestsTaken ?? 0);
-  }
-
-  shutDownChild(link: ChildLink): Promise<void> {
-    return this.ending.departure.shutDown(link);
-  }
-
-  /** What is left for a child to end, milliseconds; Infinity while nobody wants the node's end. */
-  get childMs(): number {
-    return this.#ending?.childMs ?? Infinity;
-  }
-
-  superseded(epoch: Epoch): void {
-    this.ending.fenced(epoch);
-  }
-
-  tellParent(epoch: Epoch): void {
-    this.uplink?.tellNewerParent(epoch);
   }
 
   // The end
@@ -374,10 +318,6 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   refuseRequests(): () => boolean {
     this.phase = "leaving";
     return this.rest.refuseRequests();
-  }
-
-  transportClosed(error: Error): void {
-    this.ending.transportClosed(error);
   }
 
   endCalls(why: string): void {

@@ -33,7 +33,7 @@ export function assertPath(field: string, value: unknown): asserts value is stri
   }
 }
 
-/** The last text that was one: whoever sends many messages sends them to few. */
+/** The last text that was one: a node that sends many messages sends them to few. */
 let lastPath = "";
 
 export function isPath(value: unknown): value is string {

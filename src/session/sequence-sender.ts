@@ -4,6 +4,10 @@
  * Only the oldest is retransmitted, with backoff, and once after a reconnect; then, with each acknowledgement that names a
  * further gap, twice as many as before: the gap may be all of a large frame, and is filled in a few round trips. The backoff
  * is for a peer that is silent: once it is heard, it gets what it lacks within half a second.
+ *
+ * Example: messages 1 to 7 leave in one frame, which is lost. After 200 ms number 1 is sent again. The peer acknowledges 1, so 2
+ * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
+ * 400, 800, … and at last every 5,000 ms.
  */
 import type { Clock } from "../time/clock.js";
 import { isOver, presentTurn } from "../time/turns.js";

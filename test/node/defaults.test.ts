@@ -1,7 +1,7 @@
 /** The documented defaults are those that hold: each `@default` is compared with the table that the program uses. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { CHILD_DEFAULTS, NODE_DEFAULTS, RETRY_DEFAULTS, SUPERVISION_DEFAULTS } from "../../src/index.js";
+import { CHILD_DEFAULTS, NODE_DEFAULTS, POOL_DEFAULTS, RETRY_DEFAULTS, SUPERVISION_DEFAULTS } from "../../src/index.js";
 
 /** What the docstring of an option says behind `@default`, without the separators of numbers. */
 function documented(file: string, holder: string, option: string): string {
@@ -14,6 +14,7 @@ function documented(file: string, holder: string, option: string): string {
 }
 
 function written(value: unknown): string {
+  if (value === Infinity) return "no limit";
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const entries = Object.entries(value).map(([name, each]) => `${name}: ${written(each)}`);
   return `{ ${entries.join(", ")} }`;
@@ -23,6 +24,7 @@ describe.each([
   ["options/options.ts", "NodeOptions", NODE_DEFAULTS],
   ["options/child-options.ts", "ChildTemplate", CHILD_DEFAULTS],
   ["options/child-options.ts", "SupervisionOptions", SUPERVISION_DEFAULTS],
+  ["options/pool-options.ts", "PoolOptions", POOL_DEFAULTS],
 ] as const)("%s: %s", (file, holder, defaults) => {
   it.each(Object.entries(defaults))("%s", (option, value) => {
     const text = documented(file, holder, option);

@@ -143,6 +143,19 @@ describe("a handler", () => {
   });
 });
 
+test("a list whose iterator throws is the affair of the call that was given it", async () => {
+  const world = new World();
+  const fail = (): never => {
+    throw new Error("do not iterate");
+  };
+  const listOf = <Item>(item: Item): Item[] => Object.assign([item], { [Symbol.iterator]: fail });
+  const { shop } = await pair(world, { echo: (input) => input, list: () => listOf(1) });
+  expect(await world.settle(shop.command("a", "echo", listOf(1)))).toEqual([1]);
+  expect(await world.settle(shop.command("a", "list"))).toEqual([1]);
+  expect(() => shop.fanOut(listOf("a"), "echo")).toThrow("do not iterate");
+  await world.settle(shop.stop(), 1_000);
+});
+
 // Node ends the process when a listener at an AbortSignal throws.
 test("an abort listener of a handler harms nobody when it throws, and is forgotten when it is removed", async () => {
   const world = new World();

@@ -96,7 +96,7 @@ class Line {
     if (this.#calls.delete(call) && this.size === 0) this.#end();
   }
 
-  /** Whoever is refused again begins a new line. */
+  /** A call that is refused again begins a new line. */
   release(): void {
     if (this.size === 0) return;
     const calls = [...this.#calls];

@@ -119,7 +119,7 @@ export class Admission {
     rememberLatest(waiting, id, { message, atMs: this.#core.now() }, this.#core.options.childrenMax);
   }
 
-  /** Tells whoever waits at either end why there is no session. */
+  /** Tells the child, and the parent's log, why there is no session. */
   #refuse(id: string, { childBoot }: ReadyAnnounce, refusal: Refusal): void {
     const { dropped, why } = refusal;
     this.#core.drop(id, dropped);

@@ -25,7 +25,7 @@ import { type Clock, NEVER_MS } from "../../time/clock.js";
 import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
 import { toCommandRun } from "./command-run.js";
 import type { Offer } from "./offer.js";
-import type { Speaker } from "./speakers.js";
+import type { Speaker } from "./expected-speakers.js";
 import { Succession } from "./succession.js";
 import type { PoolEntrance } from "./pool-entrance.js";
 

@@ -3,8 +3,8 @@
  *
  * R1. Only a process that uses the session it was offered becomes the child: an announcement alone, perhaps late or
  *     doubled, displaces nobody.
- * R2. A path has one process that gets its calls. Who held it before leaves in order, see handovers.ts, or is told that it was
- *     superseded, once for each interval, and stops.
+ * R2. A path has one process that gets its calls. The process that held it before leaves in order, see handovers.ts, or is told
+ *     that it was superseded, once for each interval, and stops.
  * R3. Memory is bounded by `childrenMax`, whatever arrives.
  */
 import type { LinkState } from "../../../machines/link.js";
@@ -71,7 +71,7 @@ export class Children
     return this.core.path;
   }
 
-  /** Who speaks on a subject. */
+  /** The id of the child that speaks on a subject. */
   idOn(subject: string): string {
     return senderId(subject);
   }
@@ -174,7 +174,7 @@ export class Children
     if (this.#handovers !== null) yield* this.#handovers.all();
   }
 
-  /** Who has a call of a child: an older process of its path may run it. */
+  /** The link that has a call of a child: an older process of its path may run it. */
   withCall(link: ChildLink, commandId: string): ChildLink {
     return this.#handovers?.withCall(link.id, commandId) ?? link;
   }
@@ -350,7 +350,7 @@ export class Children
     if (!this.#port.takesOffers()) return null;
     const { boot, channel } = holder;
     const displaced = channel !== null && boot !== offer.boot;
-    // While we stop, whoever is at work finishes before we take leave of the next process of its path.
+    // While we stop, an older process that is at work finishes before we take leave of the next process of its path.
     if (displaced && holder.state === "alive" && !this.#port.isCoordinating()) return null;
     if (displaced) holder.succession.predecessor = { boot, session: channel.session, contested: false };
     const isHandedOver = displaced && this.#handing.canFinish(holder);

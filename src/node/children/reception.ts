@@ -7,7 +7,7 @@ import type { Admission } from "./admission.js";
 import type { ChildLink } from "./child-link.js";
 import type { Handovers } from "./handovers.js";
 import type { Offer } from "./offer.js";
-import { Speakers } from "./speakers.js";
+import { Speakers } from "./expected-speakers.js";
 import type { Strangers } from "./strangers.js";
 
 export interface ReceptionHost {

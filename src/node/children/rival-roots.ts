@@ -3,7 +3,7 @@
  * probes its children, and now and then.
  *
  * Z1. Of two, the one with the higher epoch stays; with equal epochs, the one with the higher boot id. So one ends, never both.
- * Z2. Who has children leaves it to them, whom the other calls: they may refuse it, where several fight. Not so an
+ * Z2. A root with children leaves the verdict to them: its rival calls them, and they may refuse that one. Not so an
  *     elected root: the election has decided.
  * Z3. A root that has just started raises its epoch once above that of the one that was there: its clock may be behind.
  *
@@ -26,7 +26,7 @@ export interface RivalRootsPort {
   readonly phase: Phase;
   readonly children: Children;
   readonly rivalry: Rivalry;
-  superseded(epoch: Epoch): void;
+  readonly ending: { fenced(epoch: Epoch): void };
 }
 
 /** A probe can be lost, and a divided network be whole again without anybody's notice. */
@@ -93,7 +93,7 @@ export class RivalRoots {
   #outranked(epoch: Epoch): void {
     const { core, rivalry } = this.#port;
     const isStarting = core.now() - this.#startedAtMs < STARTING_MS;
-    if (this.#hasRaised || !isStarting) return this.#port.superseded(epoch);
+    if (this.#hasRaised || !isStarting) return this.#port.ending.fenced(epoch);
     this.#hasRaised = true; // Z3
     rivalry.outrank(epoch);
   }

@@ -28,9 +28,9 @@ export interface RivalryPort {
   readonly core: NodeCore;
   readonly isRoot: boolean;
   readonly children: Children;
-  superseded(epoch: Epoch): void;
+  readonly ending: { fenced(epoch: Epoch): void };
   /** Tells our parent that one with this epoch was seen at its path. */
-  tellParent(epoch: Epoch): void;
+  readonly uplink: { tellNewerParent(epoch: Epoch): void } | null;
 }
 
 /** Rivals that outrank the same epoch must not meet again. */
@@ -61,7 +61,7 @@ export class Rivalry {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
     this.#port.children.voice.probe();
-    this.#port.tellParent(this.#newest.slice(0, -1));
+    this.#port.uplink?.tellNewerParent(this.#newest.slice(0, -1));
     core.wait(() => this.#decide(), core.options.failureDetector.deadMs); // Y4
   }
 
@@ -74,8 +74,8 @@ export class Rivalry {
   }
 
   #giveWay(epoch: Epoch): void {
-    this.#port.tellParent(epoch.slice(0, -1)); // Y5
-    this.#port.superseded(epoch);
+    this.#port.uplink?.tellNewerParent(epoch.slice(0, -1)); // Y5
+    this.#port.ending.fenced(epoch);
   }
 
   /** Returns whether our epoch is above that one now; a store is asked for it. */

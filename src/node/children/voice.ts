@@ -22,7 +22,7 @@ export class Voice {
     this.#core = core;
   }
 
-  /** Asks whoever is there to announce itself, and other roots of our path to give way. */
+  /** Asks all living children to announce themselves, and other roots of our path to give way. */
   probe(): void {
     if (this.#core.isClient) return;
     this.#core.tap?.carried(this.#core.path, allBelow(this.#core.path), [this.#probeMessage()]);

@@ -15,10 +15,10 @@ import { type CoordinationRun, coordinationRun } from "./coordination-run.js";
 type StateEntered = Extract<CoordinationEffect, { type: "state.entered" }>;
 
 export interface CoordinatorPort {
-  callChildren(): void;
-  reportUp(): void;
-  /** Ends what is open; the coordinator schedules the next attempt when that is done: at once, or later. */
-  cleanUp(failure: string): Promise<void> | null;
+  readonly children: { call(): void };
+  readonly reporter: { announceState(): void };
+  /** `failed` ends what is open; the coordinator schedules the next attempt when that is done: at once, or later. */
+  readonly ending: { failed(failure: string): Promise<void> | null };
   retry(): void;
   /** Children that are not there, each with why, for people; empty when there are none. */
   missing(): string;
@@ -117,9 +117,9 @@ export class Coordinator {
       case "state.entered":
         return this.#entered(effect);
       case "effect.callChildren":
-        return this.#port.callChildren();
+        return this.#port.children.call();
       case "effect.reportUp":
-        return this.#port.reportUp();
+        return this.#port.reporter.announceState();
       case "effect.retry":
         return this.#port.retry();
       case "effect.cleanUp":
@@ -159,7 +159,7 @@ export class Coordinator {
 
   #cleanUp(): void {
     if (this.state !== "FAILED") return;
-    const done = this.#port.cleanUp(this.#failure);
+    const done = this.#port.ending.failed(this.#failure);
     if (done === null) return this.#cleanedUp();
     // A later failure has a clean-up of its own.
     const enteredAtMs = this.#enteredAtMs;

@@ -41,8 +41,8 @@ export type Phase = "created" | "running" | "stopping" | "leaving" | "ended";
 
 /** The node whose parts share a core. */
 export interface CoreOwner {
-  /** The transport turned out to be closed, with the error that says so; told once. */
-  transportClosed(error: Error): void;
+  /** Is told once that the transport turned out to be closed, with the error that says so. */
+  readonly ending: { transportClosed(error: Error): void };
 }
 
 /** Hears what a node sends, receives and decides. */
@@ -78,11 +78,11 @@ export class NodeCore {
   localHealth = 0;
   /** The node has ended: nothing waits any more. */
   isOver = false;
-  /** For whoever has calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
+  /** For calls that wait: a child with this id is ready, or the parent is there, whose id is empty. */
   onReady: ((id: string) => void) | null = null;
   /** Since when the transport is disconnected, as far as this node was told; null while it is not. */
   disconnectedAtMs: number | null = null;
-  /** The node leaves: whoever is not there is not waited for any more. */
+  /** The node leaves: a neighbour that is not there is not waited for any more. */
   isLeaving = false;
   #ownCalls: OwnCalls | null = null;
   #dropped: Map<string, number> | null = null;
@@ -191,7 +191,7 @@ export class NodeCore {
   #transportClosed(error: Error): void {
     const owner = this.#owner;
     this.#owner = null;
-    if (owner !== null) this.options.clock.defer(() => owner.transportClosed(error));
+    if (owner !== null) this.options.clock.defer(() => owner.ending.transportClosed(error));
   }
 
   /** Finds out whether a transport that is disconnected is closed for good: it refuses then what it would drop otherwise. */

@@ -3,7 +3,7 @@
  *
  * HK1. One after the other, each awaited: those of the start in the order in which they were given, those of the end in reverse.
  * HK2. Each hook of the end is called once, however the node ends and whatever the others do.
- * HK3. Each has an equal share of the time left. Whoever takes longer is given up, and the next one is called.
+ * HK3. Each has an equal share of the time left. A hook that takes longer is given up, and the next one is called.
  */
 import { NodeNotStartedError, WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callable } from "../../option-checks.js";

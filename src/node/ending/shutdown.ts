@@ -1,7 +1,7 @@
 /**
  * Ordered shutdown: children first in reverse order of their declaration, then this node, within one deadline.
  *
- * SD1. The deadline is absolute for whoever started it; each level below gets what is left, less a reserve for its answer.
+ * SD1. The deadline is absolute for the node that began the shutdown; each level below gets what is left, less a reserve for its answer.
  * SD2. Joined children, which have no order, go first and together; listed ones follow one by one in reverse order. Who
  *     takes more than its share of the time is no longer waited for before the next is asked: a hung child must not
  *     keep its siblings from being shut down.
@@ -19,7 +19,7 @@ const OFFER_ANSWER_MS = 500;
 /** How often an unanswered COORD_SHUTDOWN is repeated. */
 const REPEAT_MS = 250;
 
-/** The time that an ending may take. It can be cut short: whoever waits is woken then, and looks again. */
+/** The time that an ending may take. It can be cut short: each wait is woken then, and looks again. */
 export interface Patience {
   /** Monotonic time by which the work is to be done, milliseconds. */
   deadlineAtMs(): number;

@@ -228,7 +228,7 @@ export class Executor implements AlarmPort {
 
   /** Takes handlers back; calls that they have begun go on. */
   withdraw(handlers: Handlers): void {
-    // Whoever takes them back twice does not take back what is served under their names since.
+    // Taking handlers back a second time leaves alone what is served under their names since.
     this.#handlers = new Map([...this.#handlers].filter(([name, handler]) => handlers.get(name) !== handler));
   }
 

@@ -56,8 +56,8 @@ export interface ChildOperationsPort {
   readonly owned: OwnedChildren;
   /** Whether starting a child means something: the node runs and is not stopping. */
   readonly isRunning: boolean;
-  /** Asks a child that somebody else started to end; resolves when it is gone. */
-  shutDownChild(link: ChildLink): Promise<void>;
+  /** `shutDown` asks a child that somebody else started to end, and resolves when it is gone. */
+  readonly ending: { readonly departure: { shutDown(link: ChildLink): Promise<void> } };
 }
 
 export class ChildOperations {
@@ -88,7 +88,7 @@ export class ChildOperations {
     const link = this.#known(id);
     const { owned } = this.#port;
     if (owned.has(id)) await owned.supervision.terminate(id);
-    else await this.#port.shutDownChild(link);
+    else await this.#port.ending.departure.shutDown(link);
   }
 
   async restart(id: string): Promise<ChildInfo> {

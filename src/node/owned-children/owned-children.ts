@@ -27,13 +27,13 @@ export interface OwnedChildrenPort {
   /** The node can go on no longer: its restarts are used up, or a failure was escalated. */
   fail(reason: string, fault: Fault): void;
   /** The node's work is done: significant children have ended. */
-  finished(reason: string): void;
+  shutDown(timeoutMs: number, why: string): void;
   /** Something was decided about a child; its link, if there is one. */
   decided(link: ChildLink | undefined, decision: SupervisionDecision): void;
   /** The thread or process of a child has exited, in which these nodes lived. */
   exited(link: ChildLink | undefined, boots: readonly string[]): void;
   /** The longest time that a child may take to end, milliseconds: the node's own is limited while it ends. */
-  readonly childMs: number;
+  readonly ending: { readonly childMs: number };
   /** What starts a child that was declared with this starter. */
   starterFor(id: string, declared: Starter): Starter;
 }
@@ -223,8 +223,8 @@ export class OwnedChildren {
           dependencyDown: kind === "dependencyDown",
           ...(code !== undefined && { code, details }),
         }),
-      shutdown: (reason) => this.#port.finished(reason),
-      childMs: () => this.#port.childMs,
+      shutdown: (reason) => this.#port.shutDown(core.options.shutdownTimeoutMs, reason),
+      childMs: () => this.#port.ending.childMs,
     };
     return new Supervision(port, supervision);
   }

@@ -66,7 +66,7 @@ export interface UplinkPort {
   isBusy(): boolean;
 }
 
-/** Who takes the parent's commands. */
+/** The part that takes the parent's commands. */
 export interface CommandTaker {
   receive(message: CommandRun): void;
   /** Commands of this session that it takes in all. */

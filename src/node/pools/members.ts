@@ -19,7 +19,7 @@ import type { PoolMember } from "./pool-status.js";
 export interface MembersPort {
   readonly core: NodeCore;
   readonly children: Children;
-  /** Who may have a call has changed. */
+  /** The members that may have a call have changed. */
   membersChanged(): void;
 }
 
@@ -31,7 +31,7 @@ export class Members {
   /** Null after a change, until somebody asks. */
   #ready: readonly Member[] | null = null;
   #unspared: readonly Member[] = [];
-  /** Who serves a pool of one. */
+  /** The member that serves a pool of one. */
   #one: Member | undefined;
   #turn = 0;
 

@@ -32,7 +32,7 @@ export class CallsHere implements Way {
       absence: "",
       hasHadOthers: false,
       takesUrgent: true,
-      // Whoever calls goes on first, also if that is a handler which is just being started.
+      // The caller goes on first, also if that is a handler which is just being started.
       transmit: (call) => port.core.options.clock.defer(() => this.#run(call)),
       transmitCancel: (id) => this.#cancel(id),
     });

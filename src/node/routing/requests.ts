@@ -60,7 +60,7 @@ interface Relayed {
   readonly id: string;
   readonly to: Destination;
   readonly sink: CallSink;
-  /** Who waits for it: an older process of the child's path, which finishes what it began, and a newer one may give the same key. */
+  /** The links that wait for it: an older and a newer process of the child's path may give the same key. */
   readonly askers: Map<ChildLink, CallSink>;
   /** In which it last arrived. */
   session: string;
@@ -96,7 +96,7 @@ export class Requests implements Way {
     });
   }
 
-  /** Asks upward: whoever serves the name if `target` is empty, else the node at that path from the root. */
+  /** Asks upward: the nearest ancestor that serves the name if `target` is empty, else the node at that path from the root. */
   submit(call: OutgoingCall, target: string): void {
     if (!this.#port.hasUplink) return call.sink.settle(this.#unreachable(call, target), call.id);
     call.target = target;
@@ -292,7 +292,7 @@ function withTimeLeft<Message extends object>(
   };
 }
 
-/** What a child asks for, with the path from the root of whoever made the call. */
+/** What a child asks for, with the caller's path from the root. */
 function asCall(link: ChildLink, message: FromBelow): Call & { readonly deadlineMs: number } {
   const { name, input, meta, deadlineMs, urgent } = message;
   return { name, input, meta, deadlineMs, urgent, origin: originOf(link, message) };

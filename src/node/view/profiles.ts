@@ -15,7 +15,7 @@ export interface ProfilesPort {
 }
 
 interface Search {
-  /** Who has reported the number; the first is asked next. */
+  /** The nodes that have reported the number; the first is asked next. */
   readonly paths: Set<string>;
   readonly questions: Questions;
   readonly done: () => void;

@@ -1,6 +1,6 @@
 /** Who speaks on a subject, found by who followed whom the last time. */
 import { describe, expect, test } from "vitest";
-import { type Speaker, Speakers } from "../../src/node/children/speakers.js";
+import { type Speaker, Speakers } from "../../src/node/children/expected-speakers.js";
 
 class Voice implements Speaker<Voice> {
   heardOn = "";

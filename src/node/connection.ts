@@ -1,0 +1,53 @@
+/** What a node does when its transport is cut off from the server, or is back. */
+import type { Children } from "./children/children.js";
+import type { ClientDesk } from "./clients/client-desk.js";
+import type { Coordinator } from "./coordination/coordinator.js";
+import type { NodeCore, Phase } from "./core/core.js";
+import type { Pulse } from "./heartbeat/pulse.js";
+import type { Incidents } from "./operating/incidents.js";
+import { witnessRootConnection } from "./operating/witness.js";
+import type { OwnedChildren } from "./owned-children/owned-children.js";
+import type { Uplink } from "./parent/uplink.js";
+
+export interface ConnectionPort {
+  readonly core: NodeCore;
+  readonly phase: Phase;
+  readonly uplink: Uplink | null;
+  readonly children: Children;
+  readonly clients: ClientDesk | null;
+  readonly owned: OwnedChildren;
+  readonly coordinator: Coordinator;
+  readonly pulse: Pulse;
+  readonly incidents: Incidents | null;
+  needIncidents(): Incidents;
+}
+
+export function connectionChanged(node: ConnectionPort, connected: boolean): void {
+  const { core } = node;
+  core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
+  tell(node, connected);
+  if (!connected) core.probeTransport();
+  core.troubled();
+  node.pulse.forgive(core.now());
+  node.clients?.connectionChanged(connected);
+  if (connected && node.phase === "running") catchUp(node);
+}
+
+function tell(node: ConnectionPort, connected: boolean): void {
+  const { log, path, emitter } = node.core;
+  if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
+  else log.warn({ event: "transport.disconnected", path }, "the transport is disconnected; nobody is judged meanwhile");
+  if (node.uplink === null) witnessRootConnection(node, { connected });
+  node.incidents?.tellSoon();
+  emitter.emit("transport.changed", { connected });
+}
+
+/** Repeats what may have been lost in the outage. */
+function catchUp({ owned, children, coordinator, uplink, pulse }: ConnectionPort): void {
+  owned.reconnected();
+  for (const link of children.open()) link.channel?.reconnected();
+  // A child that gave us up meanwhile would wait for its next announcement otherwise.
+  if (coordinator.isCoordinating) children.voice.probe();
+  uplink?.reconnected();
+  pulse.quicken();
+}
