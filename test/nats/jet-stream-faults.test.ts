@@ -231,7 +231,7 @@ it("a backup is not shortened by whoever has read more than it has", async () =>
 
 async function streamInfo(transport: Transport, stream: string): Promise<StreamInfo> {
   const { connection } = transport as unknown as { readonly connection: Requests };
-  const answer = await connection.request(`$JS.API.STREAM.INFO.${stream}`, new Uint8Array(0), { timeout: 5_000 });
+  const answer = await connection.request(`$JS.API.STREAM.INFO.${stream}`, new Uint8Array(0), { timeout: PATIENCE_MS });
   return JSON.parse(Buffer.from((answer as { readonly data: Uint8Array }).data).toString()) as StreamInfo;
 }
 
@@ -241,7 +241,7 @@ interface StreamInfo {
 
 async function deleteStream(server: NatsServer, stream: string): Promise<void> {
   const { connection } = (await connect(server.url)) as unknown as { readonly connection: Requests };
-  await connection.request(`$JS.API.STREAM.DELETE.${stream}`, new Uint8Array(0), { timeout: 5_000 });
+  await connection.request(`$JS.API.STREAM.DELETE.${stream}`, new Uint8Array(0), { timeout: PATIENCE_MS });
 }
 
 interface Requests {

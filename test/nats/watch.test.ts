@@ -4,6 +4,7 @@ import { createNode, type Node, type NodeEnd, type Transport, watchNode } from "
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { settled } from "../transport/conformance.js";
 
 const TREE = "watched";
 
@@ -82,8 +83,8 @@ test("an outage of the server ends nobody, and what ends after it is told", asyn
   await server.restart();
   await Promise.all(nodes.map((each) => each.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS })));
   // The watcher's own connection may be the last to be back; what ends before that is not told to it, but found missing.
-  while (!transport.connected) await new Promise((resolve) => setTimeout(resolve, 10));
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  await expect.poll(() => transports.every(({ connected }) => connected)).toBe(true);
+  await settled({ publisher: transport, subscriber: transport });
   expect(ends).toEqual([]);
   await node("shop.a").stop({ reason: "after the outage" });
   await expect(watching.ended).resolves.toMatchObject({ kind: "normal", reason: "after the outage" });

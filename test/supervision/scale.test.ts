@@ -37,7 +37,7 @@ async function massFailure(
   return { started: only(decisions, "started").length, startMs: upAt - startedAt, failureMs: backAt - upAt };
 }
 
-test("a mass failure of two thousand is survived, and takes time in proportion", async () => {
+test("a mass failure of two thousand is survived like one of two hundred", async () => {
   const few = await massFailure(200);
   const many = await massFailure(2_000);
   expect([few.started, many.started]).toEqual([400, 4_000]);
