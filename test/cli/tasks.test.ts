@@ -1,6 +1,8 @@
 /** The demo of tasks as users run it. */
 import { readdirSync } from "node:fs";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { boardLimits } from "../../src/cli/environment.js";
+import { Account } from "../../src/cli/tasks/account.js";
 import { processesOf, runCli } from "./run-cli.js";
 
 const FOLDER = "test/scenarios";
@@ -36,4 +38,19 @@ it("takes the board's limits from the environment, and refuses what is no number
   expect(few.stderr).toContain("as many as may (maxWorkers)");
   const wrong = await runCli(DEMO, { code: 2, env: { FRACTAL_TREE_PUSH_TIMEOUT_MS: "soon" } });
   expect(wrong.stderr).toContain("FRACTAL_TREE_PUSH_TIMEOUT_MS must be an integer");
+});
+
+it("gives each variable to its option of the board", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("FRACTAL_TREE_CLAIM_TIMEOUT_MS", "700").stubEnv("FRACTAL_TREE_PUSH_TIMEOUT_MS", "900");
+  expect(boardLimits("")).toEqual({ claimTimeoutMs: 700, pushTimeoutMs: 900 });
+});
+
+it("counts a task as doubled that two handlers did, although the board completed it once", () => {
+  const account = new Account(() => {});
+  for (const what of ["task.created", "task.completed"])
+    account.take({ number: 1, atMs: 0, by: null, what, task: "a" });
+  account.done("a");
+  account.done("a");
+  expect(account.totals).toMatchObject({ completed: 1, doubled: 1 });
 });

@@ -1,4 +1,4 @@
-/** What became of the tasks, by the board's own trail. */
+/** What became of the tasks, by the board's own trail and by what the workers say they did. */
 import type { TrailEntry } from "../../services.js";
 
 export interface Totals {
@@ -6,7 +6,7 @@ export interface Totals {
   readonly completed: number;
   /** Created, and never completed. */
   readonly lost: number;
-  /** Completed more than once. */
+  /** Done by more than one handler, or completed more than once. */
   readonly doubled: number;
   /** Attempts that ended with their worker, and those that failed. */
   readonly interrupted: number;
@@ -18,6 +18,8 @@ export class Account {
   /** By task. */
   readonly #completions = new Map<string, number>();
   readonly #interrupted: string[] = [];
+  readonly #done = new Set<string>();
+  readonly #doubled = new Set<string>();
   #failed = 0;
 
   constructor(say: (text: string) => void) {
@@ -33,10 +35,15 @@ export class Account {
     if (this.#interrupted.includes(task)) this.#say(`${worker} has completed "${task}" instead.`);
   }
 
+  /** A handler has done the task's work. */
+  done(task: string): void {
+    (this.#done.has(task) ? this.#doubled : this.#done).add(task);
+  }
+
   get totals(): Totals {
     const counts = [...this.#completions.values()];
     const lost = counts.filter((count) => count === 0).length;
-    const doubled = counts.filter((count) => count > 1).length;
+    const doubled = [...this.#completions].filter(([task, count]) => count > 1 || this.#doubled.has(task)).length;
     return {
       tasks: counts.length,
       completed: counts.length - lost,

@@ -33,7 +33,9 @@ await runChild(async (context) => {
 async function work(node: Node, digester: FileDigester): Promise<void> {
   const digest = async ({ id, input }: RunningTask<DigestOrder>): Promise<FileDigest> => {
     if (input.isRisky && (await node.request<boolean>("isToDie", id, { timeoutMs: 60_000 }))) die();
-    return digester.digest(input.path);
+    const digested = await digester.digest(input.path);
+    await node.request("done", id, { timeoutMs: 60_000 });
+    return digested;
   };
   await node.until("SYNCHRONIZED", { timeoutMs: 60_000 });
   await tasks(node).work({ digest, hello: () => (isMainThread ? `process ${process.pid}` : `thread ${threadId}`) });

@@ -31,6 +31,7 @@ const PATIENTLY = { timeoutMs: 60_000 };
 
 export async function playTasks({ description, transport, log, start }: Ground, play: TasksPlay): Promise<TasksResult> {
   const { limits, story, signal } = play;
+  const account = new Account((text) => story.say(text));
   const victims = new Set<string>();
   const isToDie = (task: string, { caller }: { readonly caller: string | null }): boolean => {
     if (victims.has(task)) return false;
@@ -43,21 +44,24 @@ export async function playTasks({ description, transport, log, start }: Ground, 
     path: "digest",
     transport,
     children,
-    requests: { isToDie },
+    requests: { isToDie, done: (task: string) => account.done(task) },
     ...hosting(log, { tasks: limits }),
   });
   signal.throwIfAborted();
   signal.addEventListener("abort", () => void root.stop());
   await root.start();
   story.say(`The root keeps the board ${description}.`);
-  return { ...(await digestFolder(root, play)), killed: victims.size, totalMs: story.elapsedMs };
+  return { ...(await digestFolder(root, account, play)), killed: victims.size, totalMs: story.elapsedMs };
 }
 
-async function digestFolder(root: Node, play: TasksPlay): Promise<Omit<TasksResult, "killed" | "totalMs">> {
+async function digestFolder(
+  root: Node,
+  account: Account,
+  play: TasksPlay,
+): Promise<Omit<TasksResult, "killed" | "totalMs">> {
   const { folder, story, signal } = play;
   const paths = (await listFiles(folder, signal)).map(({ path }) => path);
   await root.until("SYNCHRONIZED", PATIENTLY);
-  const account = new Account((text) => story.say(text));
   const witness = await tasks(root).witness((entries) => entries.forEach((entry) => account.take(entry)));
   for (const id of WORKER_IDS) story.say(await greet(root, id));
   story.say(`${formatCount(paths.length)} files become a task each.`);
