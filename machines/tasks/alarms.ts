@@ -4,7 +4,7 @@ import { admit, fill, placePermitted } from "./claims.js";
 import { endTask, failAttempt, revoke } from "./ends.js";
 import { explain } from "./explaining.js";
 import { forgetInTime } from "./retention.js";
-import type { Task } from "./rows.js";
+import { type Stand, type Task, toLoadRow } from "./rows.js";
 import { shortenInTime } from "./trail.js";
 import { endLease } from "./workers.js";
 
@@ -43,6 +43,18 @@ function expire(board: Board, { id, waitMs }: Task): void {
 /** Its handler is to end; until it has, others with its key wait (TK4). */
 function timeOut(board: Board, task: Task): void {
   const message = `it took longer than ${task.runMs} ms`;
-  revoke(board, board.stand(task.id), message);
+  const stand = board.stand(task.id);
+  revoke(board, stand, message);
+  blame(board, stand);
   failAttempt(board, task, { error: { message }, isFinal: false });
+}
+
+/** Counted now: a handler that hangs may never end. */
+function blame(board: Board, { worker, lease }: Stand): void {
+  if (worker === null || board.worker(worker)?.lease !== lease) return;
+  const load = board.load(worker);
+  board.loads.set(
+    worker,
+    toLoadRow({ ...load, failed: load.failed + 1, failedInRow: load.failedInRow + 1 }, load.place),
+  );
 }

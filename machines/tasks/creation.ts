@@ -23,7 +23,7 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   ]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : board.get("keys", idempotencyKey);
-  if (known !== undefined) return { type: "task.known", id: known as string };
+  if (known !== undefined) return knownTask(board, known as string);
   const obstacle = findObstacle(board, task);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
@@ -35,6 +35,12 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   board.note("task.created", id, task.worker);
   begin(board, task, queueId);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
+}
+
+function knownTask(board: Board, id: string): TaskOutcome {
+  const needsWorker = board.end(id) === undefined && board.stand(id).state !== "running";
+  const obstacle = needsWorker ? findObstacle(board, board.task(id)) : null;
+  return obstacle === null ? { type: "task.known", id } : { type: "task.known", id, obstacle: obstacle.message };
 }
 
 /** The queue in which others like it wait already, if nothing else holds it back: nobody has room for it then (TK3). */

@@ -205,7 +205,7 @@ export type TaskAnswer =
   /** `obstacle`: why no worker in the tree can run it. */
   | { readonly type: "task.created"; readonly obstacle?: string }
   /** There is one with this id or idempotency key. */
-  | { readonly type: "task.known"; readonly id: string }
+  | { readonly type: "task.known"; readonly id: string; readonly obstacle?: string }
   /** `end` is null as long as it has not ended. */
   | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null }
   | { readonly type: "task.described"; readonly task: TaskDescription }

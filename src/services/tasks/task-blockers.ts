@@ -6,7 +6,7 @@ import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import { text } from "../client/request-checks.js";
 import type { BoardLine } from "./board-line.js";
-import { taskName, toWish } from "./task-options.js";
+import { taskName, toNeeds, toWish } from "./task-options.js";
 import { shortText } from "./task-values.js";
 
 /** The type of the tasks that helpers run. */
@@ -32,6 +32,8 @@ export interface Blocker {
   readonly message: string;
   readonly kind: string;
   readonly severity: Severity;
+  /** What helpers must have. */
+  readonly needs: Needs;
   /** The task that is blocked; null if the worker as a whole is. */
   readonly task: string | null;
   readonly worker: string;
@@ -68,10 +70,11 @@ function toRequest(
   options: BlockerOptions,
 ): RequestOf<"task.block" | "worker.block"> {
   known("options", record("options", options), ["message", "kind", "severity", "needs"]);
-  const { kind = "blocked", severity = "medium", needs = {} } = options;
+  const { kind = "blocked", severity = "medium" } = options;
+  const needs = toNeeds("needs", options.needs);
   const message = text("message", options.message);
   const priority = PRIORITIES[oneOf("severity", severity, ["low", "medium", "high", "critical"])];
-  const input: Blocker = { message, kind: taskName("kind", kind), severity, task: claim?.id ?? null, worker };
+  const input: Blocker = { message, kind: taskName("kind", kind), severity, needs, task: claim?.id ?? null, worker };
   const task = { ...toWish({ type: HELP, input, needs, priority }), id: `${HELP}-${name}` };
   const report = { task, message: shortText(`${kind} (${severity}): ${message}`) };
   return claim === null

@@ -14,8 +14,8 @@ import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 
 export interface TrailOptions {
-  /** The number of the last entry that is known. @default 0, the beginning */
-  readonly after?: number;
+  /** The number of the last entry that is known; `"now"` for the latest one when reading begins. @default 0, the beginning */
+  readonly after?: number | "now";
   /** How the operations begin: `task.`, `worker.`, `blocker.reported`. @default all */
   readonly what?: string;
   /** Goes on with what happens from now on, until the loop ends, the signal aborts or the node ends. @default false */
@@ -50,8 +50,9 @@ export class TaskTrail {
     const pageAfter = (last: number): Promise<TrailPage> =>
       patience.for(this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, signal));
     try {
-      const end = isLive ? Infinity : (await pageAfter(Number.MAX_SAFE_INTEGER)).last;
-      for (let last = after; last < end;) {
+      const latest = isLive && after !== "now" ? 0 : await patience.for(this.#latest());
+      const end = isLive ? Infinity : latest;
+      for (let last = after === "now" ? latest : after; last < end;) {
         const page = await pageAfter(last);
         yield page;
         if (!isLive && page.entries.length === 0) return;
@@ -62,6 +63,17 @@ export class TaskTrail {
     } finally {
       patience.close();
     }
+  }
+
+  async #latest(): Promise<number> {
+    const request = {
+      type: "trail.read",
+      after: Number.MAX_SAFE_INTEGER,
+      what: "",
+      limit: 1,
+      isWaiting: false,
+    } as const;
+    return (await this.#board.ask<"trail.entries">(request)).last;
   }
 
   #page(request: TrailRequest, signal: AbortSignal | undefined): Promise<TrailPage> {
@@ -98,7 +110,8 @@ function isNext({ after, entries }: Growth, last: number): boolean {
 export function checkTrail(options: TrailOptions): TrailOptions {
   known("options", record("options", options), ["after", "what", "isLive", "signal"]);
   const { after = 0, what = "", isLive = false, signal } = options;
-  if (!Number.isSafeInteger(after) || after < 0) throw new InvalidOptionError("after", after, "the number of an entry");
+  if (after !== "now" && !(Number.isSafeInteger(after) && after >= 0))
+    throw new InvalidOptionError("after", after, 'the number of an entry, or "now"');
   if (typeof what !== "string") throw new InvalidOptionError("what", what, "how operations begin, as `task.`");
   flag("isLive", isLive);
   if (signal !== undefined) abortSignal("signal", signal);

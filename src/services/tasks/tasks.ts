@@ -289,12 +289,13 @@ class TasksOfNode implements Tasks {
         if (codeOf(error) === "LEASE_LOST") continue;
         throw error;
       }
+      const { obstacle = null } = answer;
       if (answer.type === "task.known") {
         this.#followed.forget(follower);
-        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle: null };
+        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
       }
       this.#followed.confirm(follower, line, 0);
-      return { id: task.id, isNew: true, obstacle: answer.obstacle ?? null, result: follower.result };
+      return { id: task.id, isNew: true, obstacle, result: follower.result };
     }
   }
 

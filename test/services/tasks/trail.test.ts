@@ -1,6 +1,6 @@
 /** What workers ask of each other, and what whoever looks at the board learns, in virtual time. */
 import { expect, test } from "vitest";
-import { type Blocker, type RunningTask, tasks, type TrailEntry } from "../../../src/services.js";
+import { type Blocker, type RunningTask, type Severity, tasks, type TrailEntry } from "../../../src/services.js";
 import { ENGINES } from "../engines.js";
 import { hostedTree } from "../kit.js";
 
@@ -29,7 +29,12 @@ test.for(ENGINES)(
     await world.settle(tasks(b).work({ help }, { capabilities: ["installs"] }));
     const { id, result } = await world.settle(tasks(shop).create({ type: "build" }));
     expect(await world.settle(result)).toBe("installed");
-    const about = { kind: "missing_tool", message: "no compiler", severity: "high" } as const;
+    const about = {
+      kind: "missing_tool",
+      message: "no compiler",
+      severity: "high",
+      needs: { installs: true },
+    } as const;
     expect(asked).toEqual([{ ...about, task: id, worker: "shop.a" } satisfies Blocker]);
     expect(await world.settle(read(tasks(shop).trail({ what: "blocker." })))).toEqual([
       `blocker.reported ${id} missing_tool (high): no compiler`,
@@ -86,3 +91,32 @@ test.for(ENGINES)(
     await world.end(shop);
   },
 );
+
+test("an orchestrator that starts late hears only of new blockers, and the severest is helped first", async () => {
+  const { world, shop, a, b } = await hostedTree();
+  const worker = await world.settle(tasks(a).work({ build }));
+  const report = (severity: Severity) => worker.blocked({ message: "stuck", severity });
+  const resolved = [report("low")];
+  await world.run(100);
+  const heard: string[] = [];
+  void read(tasks(shop).trail({ what: "blocker.reported", after: "now", isLive: true }), heard);
+  await world.run(100);
+  resolved.push(report("critical"));
+  await world.until(() => heard.length > 0);
+  expect(heard).toEqual(["blocker.reported shop.a blocked (critical): stuck"]);
+  const helped: Severity[] = [];
+  await world.settle(tasks(b).work({ help: ({ input }: RunningTask<Blocker>) => void helped.push(input.severity) }));
+  await world.settle(Promise.all(resolved));
+  expect(helped).toEqual(["critical", "low"]);
+});
+
+test("a task has 16 open blockers at most", async () => {
+  const { world, shop, a } = await hostedTree();
+  const stuck = ({ blocked }: RunningTask): Promise<unknown> =>
+    Promise.race(Array.from({ length: 17 }, () => blocked({ message: "stuck" }))).catch(
+      ({ reason }: { reason: string }) => reason,
+    );
+  await world.settle(tasks(a).work({ stuck }));
+  const { result } = await world.settle(tasks(shop).create({ type: "stuck" }));
+  expect(await world.settle(result)).toBe("TOO_MANY_BLOCKERS");
+});
