@@ -9,6 +9,7 @@ import { release } from "./resources.js";
 
 const FRESH_ATTEMPT = {
   isReceiving: false,
+  isInTheWay: false,
   isWatched: false,
   cause: null,
   hasProgressed: false,

@@ -54,6 +54,8 @@ export interface Attempt extends StreamName {
   readonly worker: string | null;
   readonly supply: Supply;
   readonly isReceiving: boolean;
+  /** It holds a lock or a resource that somebody waits for. */
+  readonly isInTheWay: boolean;
   /** The guardian expects progress of it. */
   readonly isWatched: boolean;
   /** Why it is questioned. */

@@ -5,50 +5,53 @@
  */
 import { withdrawTask } from "./chores.js";
 import type { Attempt, Desk, StreamName } from "./desk.js";
+import { expectsProgress } from "./expectations.js";
 import { findDeadlocks, type Wait } from "./holdings.js";
 import type { GuardianQuery } from "./requests.js";
-import { demandsOf, waitingAttempts } from "./resources.js";
+import { demandsOf } from "./resources.js";
 
 /** A sign of life ends a silence; only progress ends being stuck. */
 export function hear(desk: Desk, attempt: Attempt, { hasProgressed }: { readonly hasProgressed: boolean }): void {
   const { protocols, timeoutMs } = desk.settings(attempt.group);
   if (protocols.includes("heartbeat")) desk.wake(`silence ${attempt.token}`, timeoutMs);
-  if (hasProgressed && attempt.isWatched) desk.wake(`stuck ${attempt.token}`, timeoutMs);
-  if (hasProgressed && attempt.cause === "deadlock") desk.changeAttempt(attempt, { hasProgressed });
-  if (attempt.cause === "silence" || (attempt.cause === "stuck" && hasProgressed)) recover(desk, attempt);
+  if (attempt.cause === "silence") recover(desk, attempt);
+  if (!hasProgressed) return;
+  if (attempt.cause === "deadlock") desk.changeAttempt(attempt, { hasProgressed });
+  // One that works while it listens may yet send what the others wait for.
+  const relieved = attempt.isReceiving ? desk.attempts(attempt.group).filter((each) => each.isReceiving) : [attempt];
+  for (const each of relieved.filter(({ isWatched }) => isWatched)) countAnew(desk, each, timeoutMs);
 }
 
-/** Progress is expected of those that others wait for, unless they wait for a resource themselves. */
+/** Keeps an alarm for each attempt of which progress is expected. */
 export function watchProgress(desk: Desk, group: string): void {
-  const { requireProgress, timeoutMs } = desk.settings(group);
-  const isExpected = requireProgress || isAnybodyWaiting(desk, group);
-  const waiting = waitingAttempts(desk);
+  const isExpected = expectsProgress(desk, group);
   for (const attempt of desk.attempts(group)) {
-    const isWatched = isExpected && !waiting.has(attempt.token) && desk.stream(attempt).state !== "paused";
+    const isWatched = isExpected(attempt);
     if (isWatched === attempt.isWatched) continue;
+    if (desk.putsOff(`advance ${group}`)) return;
     desk.changeAttempt(attempt, { isWatched });
-    desk.wake(`stuck ${attempt.token}`, isWatched ? timeoutMs : null);
-    if (attempt.cause === "stuck") recover(desk, attempt);
+    countAnew(desk, attempt, isWatched ? desk.settings(group).timeoutMs : null);
   }
 }
 
-/** A stream whose result others build upon does not wait for them. */
-function isAnybodyWaiting(desk: Desk, group: string): boolean {
-  const { isSequential, isCheckpointDue } = desk.group(group);
-  const streams = desk.streams(group);
-  const needed = new Set(streams.flatMap(({ dependencies }) => dependencies));
-  const isMeeting = isCheckpointDue || desk.settings(group).convergence === "barrier";
-  return streams.some(({ id, state }) =>
-    state === "pending" ? isSequential : isMeeting && (state === "paused" || (state === "arrived" && !needed.has(id))),
-  );
+function countAnew(desk: Desk, attempt: Attempt, timeoutMs: number | null): void {
+  desk.wake(`stuck ${attempt.token}`, timeoutMs);
+  if (attempt.cause === "stuck") recover(desk, attempt);
 }
 
 /** The alarm is set again: the stream may be paused, or questioned for something else, just now. */
 export function timeOut(desk: Desk, attempt: Attempt, cause: "silence" | "stuck"): void {
-  const { timeoutMs, requireProgress } = desk.settings(attempt.group);
-  const stuck = `no progress for ${timeoutMs} ms${requireProgress ? "" : " while others wait for it"}`;
+  const { timeoutMs } = desk.settings(attempt.group);
   desk.wake(`${cause} ${attempt.token}`, timeoutMs);
-  question(desk, attempt, { cause, message: cause === "silence" ? `no heartbeat for ${timeoutMs} ms` : stuck });
+  const message = cause === "silence" ? `no heartbeat for ${timeoutMs} ms` : describeStuck(desk, attempt);
+  question(desk, attempt, { cause, message });
+}
+
+function describeStuck(desk: Desk, { group, isReceiving }: Attempt): string {
+  const { timeoutMs, requireProgress } = desk.settings(group);
+  const stuck = `no progress for ${timeoutMs} ms`;
+  if (isReceiving) return `${stuck} while it waits for a message that no stream can send`;
+  return requireProgress ? stuck : `${stuck} while others wait for it`;
 }
 
 /** Questions one stream of each deadlock, and lets go of those whose deadlock is over. */

@@ -47,6 +47,7 @@ function post(desk: Desk, reader: Stream, slip: Slip): void {
   const attempt = desk.attempt(reader.token);
   if (attempt?.isReceiving !== true) return;
   desk.changeAttempt(attempt, { isReceiving: false });
+  desk.touched.add(attempt.group);
   desk.inform(attempt, { type: "attempt.mailed" });
 }
 
@@ -59,8 +60,10 @@ export function receive(
   dropMail(desk, attempt, ({ number, isDurable }) => number <= read && !isDurable);
   const next = desk.values<Slip>(mailboxOf(attempt)).find(({ number }) => number > read);
   const isReceiving = isWaiting && next === undefined;
-  if (isReceiving || attempt.isReceiving) desk.changeAttempt(attempt, { isReceiving });
-  if (isReceiving) desk.touched.add(attempt.group);
+  if (isReceiving !== attempt.isReceiving) {
+    desk.changeAttempt(attempt, { isReceiving });
+    desk.touched.add(attempt.group);
+  }
   return next === undefined ? null : (desk.get("messages", String(next.number)) as WorkstreamMessage);
 }
 

@@ -15,6 +15,7 @@ import { beat, begin, endAttempt, endTask, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";
 import { type Attempt, clip, Desk, type Group } from "./desk.js";
+import { watchHolders } from "./expectations.js";
 import { endGrace, recover, timeOut, watchDeadlocks } from "./guardian.js";
 import { closeMailboxes, receive, send } from "./mail.js";
 import { refuse, refuseUnknownStream, unknownGroup } from "./refusals.js";
@@ -72,6 +73,7 @@ function settle(desk: Desk): Effects<WorkstreamNotice> {
       desk.haveDemandsChanged = false;
       grantWaiting(desk);
       watchDeadlocks(desk);
+      watchHolders(desk);
     }
     for (const group of Array.from(desk.touched)) {
       advance(desk, group);
@@ -200,7 +202,7 @@ function ring(desk: Desk, key: string): Desk {
   else if (what === "advance") desk.touched.add(id);
   else if (what === "left") leave(desk, key.slice("left ".length));
   else if (what === "chores") handOut(desk);
-  else if (what === "grants") grantWaiting(desk);
+  else if (what === "grants") desk.haveDemandsChanged = true;
   else if (what === "unread") closeMailboxes(desk, []);
   else if (what === "forget") removeGroup(desk, id);
   else if (what === "silence" || what === "stuck") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);

@@ -24,6 +24,7 @@ const TEMPLATE = `coordination:
     max_retries: 2
     timeout: 600
     fallback: "sequential"
+    require_progress: true
 `;
 
 it("reads every field of a template", async () => {
@@ -37,6 +38,7 @@ it("reads every field of a template", async () => {
     retriesMax: 2,
     timeoutMs: 600_000,
     fallback: "sequential",
+    requireProgress: true,
   });
 });
 
@@ -50,6 +52,7 @@ it.each([
   ["300", "5m", "line 10: coordination.state_management.sync_interval must be a number of seconds"],
   ["heartbeat", "pulse", "line 14: coordination.protocols.1 must be one of"],
   [": 2", ": -1", "line 18: coordination.recovery.max_retries must be an integer >= 0"],
+  ["true", "1", "line 21: coordination.recovery.require_progress must be"],
   ["timeout", "max_retries", "line 19: template must be well-formed YAML"],
   ["coordination", "other", "line 1: coordination must be an object"],
 ])("names line and rule of a template with %s as %s", async (good, bad, message) => {

@@ -35,7 +35,7 @@ export class Mailbox {
       return await this.#next(deadline.signal);
     } finally {
       this.#receivers--;
-      // Checkpoints are to wait for it again.
+      // Checkpoints are to wait for it again, and the guardian to expect progress.
       if (deadline.signal.aborted && !this.#port.signal.aborted) this.#look().catch(surfaceUnlessOver);
     }
   };

@@ -11,7 +11,7 @@ import {
 } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, InvalidTemplateError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
-import { known, list, oneOf, record } from "../../option-checks.js";
+import { flag, known, list, oneOf, record } from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import { count } from "./group-options.js";
 
@@ -38,6 +38,7 @@ const COORDINATION = section({
   recovery: section({
     max_retries: (field, value) => ({ retriesMax: count(field, value) }),
     timeout: (field, value) => ({ timeoutMs: secondsToMs(field, value) }),
+    require_progress: (field, value) => ({ requireProgress: flag(field, value) }),
     fallback: (field, value) => ({ fallback: oneOf(field, value, FALLBACKS) }),
   }),
 });

@@ -1,0 +1,58 @@
+/** Of whom the guardian expects progress: of those that others wait for, unless they wait themselves for what may still come. */
+import type { Attempt, Desk, Stream } from "./desk.js";
+import { Holdings } from "./holdings.js";
+import { demandsOf, waitingAttempts } from "./resources.js";
+import { hasResult, isLost } from "./workstream.js";
+
+export function expectsProgress(desk: Desk, group: string): (attempt: Attempt) => boolean {
+  const [streams, waiting] = [desk.streams(group), waitingAttempts(desk)];
+  const ofAll = desk.settings(group).requireProgress || isWaitingForAll(desk, group, streams);
+  const needed = new Set(streams.flatMap(({ state, dependencies }) => (state === "pending" ? dependencies : [])));
+  const receivers = new Set(desk.attempts(group).flatMap(({ id, isReceiving }) => (isReceiving ? [id] : [])));
+  const senders = streams.filter(
+    ({ id, state, token }) => state === "queued" || (token !== null && !receivers.has(id)),
+  );
+  // One that waits for a resource may wait for just what the receiver holds.
+  const isAnySenderFree = senders.some(({ token }) => token === null || !waiting.has(token));
+  return (attempt) => {
+    const { id, token, isReceiving, isInTheWay } = attempt;
+    const mayGetMail = isReceiving && (isInTheWay ? isAnySenderFree : senders.length > 0);
+    if (mayGetMail || waiting.has(token) || desk.stream(attempt).state === "paused") return false;
+    const isOnlySender = receivers.size > Number(isReceiving) && senders.every((sender) => sender.id === id);
+    return ofAll || needed.has(id) || isInTheWay || isOnlySender;
+  };
+}
+
+/** For its turn, at a meeting, or for the end of the group. A stream whose result others build upon does not wait for them. */
+function isWaitingForAll(desk: Desk, group: string, streams: readonly Stream[]): boolean {
+  const { isSequential, isCheckpointDue, isSealed } = desk.group(group);
+  const needed = new Set(streams.flatMap(({ dependencies }) => dependencies));
+  const isMeeting = isCheckpointDue || desk.settings(group).convergence === "barrier";
+  return streams.some((stream) => {
+    if (stream.state === "pending") return isSequential;
+    if (stream.state === "paused") return isMeeting;
+    if (needed.has(stream.id)) return false;
+    return isSealed ? hasResult(stream) || isLost(stream) : isMeeting && stream.state === "arrived";
+  });
+}
+
+/** Marks those that hold what another stream lacks, in whichever group. */
+export function watchHolders(desk: Desk): void {
+  const holders = holdersInTheWay(desk);
+  for (const attempt of desk.values<Attempt>("attempts")) {
+    const isInTheWay = holders.has(attempt.token);
+    if (isInTheWay === attempt.isInTheWay) continue;
+    if (desk.putsOff("grants")) return;
+    desk.changeAttempt(attempt, { isInTheWay });
+    desk.touched.add(attempt.group);
+  }
+}
+
+function holdersInTheWay(desk: Desk): ReadonlySet<number> {
+  const demands = demandsOf(desk);
+  const holdings = new Holdings(demands);
+  const lacked = demands.flatMap((each) => (each.granted === null ? holdings.lacking(each) : []));
+  const keys = new Set(lacked.map(({ key }) => key));
+  const held = demands.filter(({ granted, shares }) => granted !== null && shares.some(({ key }) => keys.has(key)));
+  return new Set(held.map(({ token }) => token));
+}

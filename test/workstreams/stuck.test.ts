@@ -1,0 +1,120 @@
+/** Who is stuck: a stream without progress that somebody waits for, and no stream that waits for one at work. */
+import { expect, it } from "vitest";
+import { type GroupOptions, parseTemplate, type RunningWorkstream, workstreams } from "../../src/services.js";
+import { failureOf, hang, type Handlers, untilEvent } from "./kit.js";
+import { inVirtualTime } from "./virtual-tree.js";
+
+const BRIEF = { timeoutMs: 5_000, graceMs: 2_000 };
+const hangsOnce = (stream: RunningWorkstream) => (stream.attempt > 1 ? null : hang(stream));
+const listens = async ({ receive }: RunningWorkstream) => (await receive()).body;
+
+/** Reports each second, for many times the timeout. */
+async function toil({ report }: RunningWorkstream, pause: (ms: number) => Promise<void>): Promise<void> {
+  for (let second = 0; second < 30; second++) await pause(1_000).then(report);
+}
+
+// Each of these groups waited for ever, while the heartbeats of its hung stream went on.
+it.each<[string, Handlers, GroupOptions]>([
+  [
+    "a dependent",
+    { a: hangsOnce, b: () => 1 },
+    { convergence: "progressive", streams: [{ id: "a" }, { id: "b", dependencies: ["a"] }] },
+  ],
+  ["the end of a progressive group", { a: hangsOnce, b: () => 1 }, { convergence: "progressive" }],
+  [
+    "the end of a group in which another has failed",
+    { a: hangsOnce, b: () => Promise.reject(Object.assign(new Error("no"), { isFinal: true })) },
+    {},
+  ],
+  ["a stream in receive", { a: async (stream) => stream.send("b", await hangsOnce(stream)), b: listens }, {}],
+  ["require_progress", { a: hangsOnce }, {}],
+])("ends a hung stream that is waited for only by %s", (who, handlers, options) =>
+  inVirtualTime(async ({ run, story }) => {
+    const recovery = who === "require_progress" ? "require_progress: true" : "";
+    const template = await parseTemplate(`coordination: { recovery: { ${recovery} } }`);
+    await run(handlers, { ...BRIEF, ...template, ...options }).then((group) =>
+      group.converge({ timeoutMs: 60_000 }).catch(() => {}),
+    );
+    expect(await story("guardian")).toEqual(["5 guardian.soft a", "7 guardian.hard a"]);
+    expect(await story("stream.arrived")).toContain("8 stream.arrived a");
+  }),
+);
+
+it("ends a hung stream whose lock another group waits for, and not once that has given up", () =>
+  inVirtualTime(async ({ run, story, shop, b, pause }) => {
+    const group = await run({ a: (stream) => stream.lockFile("/x").then(() => hangsOnce(stream)) }, BRIEF);
+    await untilEvent(group, "resource.granted", "a");
+    const other = async ({ lockFile }: RunningWorkstream) => {
+      await lockFile("/x", { timeoutMs: 3_000 }).catch(() => pause(17_000));
+      await lockFile("/x");
+    };
+    await workstreams(b).work({ other });
+    await (await workstreams(shop).open("other", { streams: [{ id: "other" }] })).converge({ timeoutMs: 60_000 });
+    expect(await story("guardian")).toEqual(["25 guardian.soft a", "27 guardian.hard a"]);
+  }));
+
+it("leaves alone a dependency that reports, and a quiet stream that nobody waits for", () =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    const streams = [{ id: "a" }, { id: "b", dependencies: ["a"] }, { id: "quiet" }];
+    const handlers: Handlers = { a: (stream) => toil(stream, pause), b: () => 1, quiet: () => pause(30_000) };
+    await (await run(handlers, { ...BRIEF, streams })).converge();
+    expect(await story("guardian")).toEqual([]);
+  }));
+
+it("leaves alone a quiet stream of a progressive group that is open for more", () =>
+  inVirtualTime(async ({ shop, a, story, pause }) => {
+    await workstreams(a).work({ quick: () => 1, quiet: hang });
+    const group = await workstreams(shop).open("g", { ...BRIEF, convergence: "progressive" });
+    await group.register({ id: "quick" }, { id: "quiet" });
+    expect(await pause(30_000).then(() => story("guardian"))).toEqual([]);
+  }));
+
+// It was ended after each timeout, though its sender reported progress all the time.
+it.each(["only works", "listens meanwhile"])("leaves alone a stream in receive whose sender %s", (how) =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    const c = async (stream: RunningWorkstream) => {
+      if (how === "listens meanwhile") stream.receive().catch(() => {});
+      await toil(stream, pause).then(() => stream.send("b", "done"));
+    };
+    expect(await (await run({ a: () => 1, b: listens, c }, BRIEF)).converge()).toMatchObject({ b: "done" });
+    expect(await story("guardian")).toEqual([]);
+  }),
+);
+
+it("leaves alone a single stream that waits for a message from outside", () =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    const group = await run({ a: listens }, BRIEF);
+    await pause(30_000).then(() => group.send("a", 1));
+    expect([await group.converge(), await story("guardian")]).toEqual([{ a: 1 }, []]);
+  }));
+
+it("counts the time of a stream that hangs after its message from that message on", () =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    const b = (stream: RunningWorkstream) => (stream.attempt > 1 ? null : listens(stream).then(() => hang(stream)));
+    const c = async (stream: RunningWorkstream) => {
+      await toil(stream, pause).then(() => stream.send("b", 1));
+      await toil(stream, pause);
+    };
+    await (await run({ a: () => 1, b, c }, BRIEF)).converge();
+    expect(await story("guardian")).toEqual(["35 guardian.soft b", "37 guardian.hard b"]);
+  }));
+
+it.each<[string, Handlers]>([
+  ["waits for a message, too", { a: listens, b: listens }],
+  ["has returned", { a: listens, b: () => 1 }],
+  [
+    "waits for its lock",
+    {
+      a: (stream) => stream.lockFile("/x").then(() => stream.send("b", 1).then(() => listens(stream))),
+      b: (stream) => listens(stream).then(() => stream.lockFile("/x").then(() => 1)),
+    },
+  ],
+])("ends a stream in receive whose only sender %s, and says so", (_, handlers) =>
+  inVirtualTime(async ({ run, pause }) => {
+    const group = await run(handlers, { ...BRIEF, retriesMax: 0, fallback: "fail" });
+    expect(await pause(30_000).then(() => group.activeStreams())).toEqual([]);
+    expect((await failureOf(group)).message).toContain(
+      "a failed: the guardian ended it: no progress for 5000 ms while it waits for a message that no stream can send",
+    );
+  }),
+);
