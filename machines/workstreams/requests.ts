@@ -26,7 +26,7 @@ export interface GroupSettings {
   readonly checkpointIntervalMs: number;
   /** The directory that the streams change; all their workers must see it at this path. @default null: no files */
   readonly target: string | null;
-  /** Names of files and directories, at any depth, that are neither copied nor merged. @default [".git", "node_modules"] */
+  /** Names of files and directories, at any depth, that are neither copied nor merged, besides `.git` and `node_modules`. @default [] */
   readonly ignore: readonly string[];
   /** Whether each stream works in a copy of the target, or all in the target itself. @default "isolated" */
   readonly workspace: (typeof WORKSPACE_TYPES)[number];
@@ -96,10 +96,12 @@ export type Chore =
   /** The group is forgotten: its shared state is to go, too, and whatever is left on disk. */
   | { readonly kind: "sweep"; readonly group: string; readonly settings: GroupSettings };
 
-/** Resources of a machine or a worker; streams at workers with the same `name` share them. */
+/** Resources of a machine; streams at workers with the same `name` share them. */
 export interface Supply {
   readonly name: string;
   readonly amounts: Amounts;
+  /** Those that the worker has for itself, under its own name. They go before the machine's. */
+  readonly own?: Omit<Supply, "own">;
 }
 
 export type Wanted =

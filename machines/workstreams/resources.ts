@@ -49,8 +49,9 @@ function sharesOf(desk: Desk, { group, supply }: Attempt, wanted: Wanted): reado
   }
   return Object.entries(wanted.amounts).map(([name, amount]) => {
     const ofGroup = amountOf(desk.settings(group).resources, name);
-    const key = ofGroup === undefined ? `supply ${supply.name}\n${name}` : `group ${group} ${name}`;
-    const capacity = ofGroup ?? amountOf(supply.amounts, name) ?? 0;
+    const source = supply.own !== undefined && Object.hasOwn(supply.own.amounts, name) ? supply.own : supply;
+    const key = ofGroup === undefined ? `supply ${source.name}\n${name}` : `group ${group} ${name}`;
+    const capacity = ofGroup ?? amountOf(source.amounts, name) ?? 0;
     return { key, name, capacity, wanted: amount, least: amountOf(wanted.atLeast, name) ?? amount, mode: null };
   });
 }
@@ -62,7 +63,9 @@ function amountOf(amounts: Amounts, name: string): number | undefined {
 function refuseShares(desk: Desk, { group, supply }: Attempt, shares: readonly Share[]): Refused | null {
   const over = shares.find(({ least, capacity }) => least > capacity);
   if (over?.capacity === 0) {
-    const names = Object.keys({ ...supply.amounts, ...desk.settings(group).resources }).join(", ");
+    const names = Object.keys({ ...supply.amounts, ...supply.own?.amounts, ...desk.settings(group).resources }).join(
+      ", ",
+    );
     return refuse(
       "UNKNOWN_RESOURCE",
       `neither the group nor the worker has a resource ${over.name}; they have ${names}`,

@@ -71,6 +71,10 @@ export async function untilEvent(group: WorkstreamGroup, what: string, stream: s
   return expect.fail(`the group ended without ${what} of ${stream}`);
 }
 
+export async function untilCheckpoint(stream: RunningWorkstream, partial: unknown): Promise<void> {
+  while (!(await stream.checkpoint(partial))) await stream.heartbeat();
+}
+
 export async function folderWith(files: Readonly<Record<string, string>> = {}): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "workstreams-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));

@@ -38,6 +38,7 @@ export interface GroupOptions extends Partial<GroupSettings> {
 }
 
 const NAME_LENGTH_MAX = 128;
+const ALWAYS_IGNORED = [".git", "node_modules"];
 
 /** @throws InvalidOptionError, like all below */
 export function resolveGroupOptions(options: GroupOptions): GroupSettings {
@@ -58,14 +59,14 @@ export function resolveGroupOptions(options: GroupOptions): GroupSettings {
   return settings;
 }
 
-function resolveIsolation({ target = null, ignore = [".git", "node_modules"], ...options }: GroupOptions) {
+function resolveIsolation({ target = null, ignore = [], ...options }: GroupOptions) {
   for (const [place, each] of list("ignore", ignore).entries()) {
     const option = `ignore[${place}]`;
     if (/[/*]/.test(text(option, each))) throw new InvalidOptionError(option, each, "a name, not a path or a pattern");
   }
   return {
     target: target === null ? null : resolve(text("target", target)),
-    ignore,
+    ignore: [...new Set([...ALWAYS_IGNORED, ...ignore])],
     workspace: oneOf("workspace", options.workspace ?? "isolated", WORKSPACE_TYPES),
     fileAccess: oneOf("fileAccess", options.fileAccess ?? "exclusive_write", FILE_ACCESSES),
   };

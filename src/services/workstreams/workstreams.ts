@@ -20,7 +20,7 @@ export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" 
   readonly slots?: number;
   /**
    * What its streams may request, besides or instead of the detected `cpu_cores` and `memory_mb`. All workers with the same host name share
-   * what is detected; a worker that names resources has all of its own. @default those that are detected
+   * what is detected; what a worker names here is its own. @default those that are detected
    */
   readonly resources?: Amounts;
 }
@@ -149,6 +149,6 @@ class WorkstreamsOfNode implements Workstreams {
 function supplyOf(worker: string, resources: Amounts | undefined): Supply {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   const detected = { cpu_cores: availableParallelism(), memory_mb: Math.floor(memoryBytes / 2 ** 20) };
-  if (resources === undefined) return { name: hostname(), amounts: detected };
-  return { name: worker, amounts: { ...detected, ...amounts("resources", resources) } };
+  const own = resources === undefined ? {} : { own: { name: worker, amounts: amounts("resources", resources) } };
+  return { name: hostname(), amounts: detected, ...own };
 }

@@ -1,15 +1,11 @@
 /** Workspaces and their merges, on any log and a real file system. */
-import { chmod, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parseTemplate, type RunningWorkstream } from "../../../src/services.js";
-import { failureOf, filesIn, folderWith, pair, type Run, untilEvent } from "../kit.js";
+import { failureOf, filesIn, folderWith, pair, type Run, untilCheckpoint, untilEvent } from "../kit.js";
 
 const isolation = (fields: string) => parseTemplate(`coordination: { isolation: { ${fields} } }`);
-
-async function untilCheckpoint(stream: RunningWorkstream, partial: unknown): Promise<void> {
-  while (!(await stream.checkpoint(partial))) await stream.heartbeat();
-}
 
 export function filesConformance(run: Run): void {
   it("isolates each stream, and moves all changes in at the barrier", async () => {
@@ -167,6 +163,20 @@ export function filesConformance(run: Run): void {
     for (const path of ["../x", join(target, "x"), "out/x", ".", "lib/node_modules/x"]) {
       await expect(a.writeFile(path, ""), path).rejects.toMatchObject({ code: "INVALID_OPTION", option: "path" });
     }
+  });
+
+  // It replaced them: Git's own files were copied, and merged back.
+  it("ignore adds to .git and node_modules", async () => {
+    const ignored = { ".git/HEAD": "1", "node_modules/x": "2", "lib/dist/x": "3" };
+    const target = await folderWith({ ...ignored, kept: "4" });
+    const a = async ({ workspace }: RunningWorkstream) => {
+      const found = await filesIn(workspace);
+      for (const name of [".git", "dist", "new"]) await mkdir(join(workspace, name), { recursive: true });
+      for (const path of [".git/HEAD", "dist/x", "new/x"]) await writeFile(join(workspace, path), "a");
+      return found;
+    };
+    expect(await (await run({ a }, { target, ignore: ["dist"] })).converge()).toEqual({ a: { kept: "4" } });
+    expect(await filesIn(target)).toEqual({ ...ignored, kept: "4", "new/x": "a" });
   });
 
   it("fails with the path of a target that is not there", async () => {

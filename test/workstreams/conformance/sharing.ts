@@ -46,6 +46,17 @@ export function sharingConformance(run: Run): void {
     expect([a.state.snapshot, b.state.snapshot]).toEqual([{ list: [1] }, { list: [1, 2] }]);
   });
 
+  it("reads the snapshot anew every sync_interval", async () => {
+    const { a, b } = await pair(
+      run,
+      await parseTemplate("coordination: { state_management: { sync_interval: 0.01 } }"),
+    );
+    for (const x of [1, 2]) {
+      await a.state.set("x", x);
+      await expect.poll(() => b.state.snapshot, { interval: 5 }).toEqual({ x });
+    }
+  });
+
   it("grants, counter-offers, queues and releases resources", async () => {
     const { a, b, group, finishB } = await pair(run, { resources: { seats: 3 } });
     const first = await a.request({ seats: 2 });
@@ -80,6 +91,15 @@ export function sharingConformance(run: Run): void {
   it("keeps apart the resources that workers name", async () => {
     const { a, b } = await pair(run, {}, { slots: 1, resources: { gpu: 1 } });
     expect(await Promise.all([a.request({ gpu: 1 }), b.request({ gpu: 1 })])).toHaveLength(2);
+  });
+
+  // A worker that named a resource had all cores and all memory for itself.
+  it("shares what is detected also among workers that name other resources", async () => {
+    const { a, b } = await pair(run, { protocols: [] }, { slots: 1, resources: { gpu: 1, memory_mb: 64 } });
+    await a.request({ cpu_cores: availableParallelism(), memory_mb: 64, gpu: 1 });
+    await b.request({ memory_mb: 64, gpu: 1 });
+    await expect(b.request({ cpu_cores: 1 })).rejects.toMatchObject({ reason: "RESOURCE_BUSY" });
+    await expect(b.request({ tpu: 1 })).rejects.toThrow("they have cpu_cores, memory_mb, gpu");
   });
 
   it("lets readers share a file, and a writer wait for them", async () => {
