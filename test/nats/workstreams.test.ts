@@ -7,6 +7,7 @@ import { startMembers } from "../raft/real-members.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { convergenceConformance } from "../workstreams/conformance/convergence.js";
 import { filesConformance } from "../workstreams/conformance/files.js";
+import { recoveryConformance } from "../workstreams/conformance/recovery.js";
 import { sharingConformance } from "../workstreams/conformance/sharing.js";
 import { filesIn, folderWith, puppet, type Run, streamsOf } from "../workstreams/kit.js";
 
@@ -62,6 +63,7 @@ describe.each(["memory", "jetstream", "raft"])("on %s", (tree) => {
   };
 
   convergenceConformance(run);
+  recoveryConformance(run);
   sharingConformance(run);
   filesConformance(run);
 });
