@@ -168,3 +168,17 @@ it("spreads what happens to many streams at once over several decisions", () => 
   host.cancel();
   expect([states(), host.status.state, host.tables.size("messages")]).toEqual([["cancelled"], "cancelled", 0]);
 });
+
+it("watches all the readers that a writer waits for, over several decisions", () => {
+  const streams = Array.from({ length: 256 }, (_, place) => ({ id: `stream-${place}` }));
+  const host = new GroupHost({ streams });
+  const watched = () => host.alarms.filter((key) => key.startsWith("stuck")).length;
+  host.pass(0);
+  for (const { id } of streams) {
+    host.begin(id);
+    host.act(id, "attempt.demand", { id: 1, wanted: { file: "/x", mode: id === "stream-255" ? "write" : "read" } });
+  }
+  expect(watched()).toBeLessThan(255);
+  host.pass(0);
+  expect(watched()).toBe(255);
+});
