@@ -8,6 +8,8 @@ export interface AttemptPort {
   readonly settings: GroupSettings;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** As that of `signal`, and right also after a stall, before any timer has run. */
+  readonly throwIfAborted: () => void;
   /** Proposes with the attempt's token, under its lease. */
   readonly say: <Type extends Extract<RequestType, `attempt.${string}`>>(
     type: Type,

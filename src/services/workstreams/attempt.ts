@@ -63,11 +63,12 @@ export class Attempt {
     const [{ settings }, { signal }, { node }] = [briefing, this.#abort, line];
     const say: AttemptPort["say"] = (type, fields) => propose(lease, type, { ...fields, token } as never);
     this.#options = options;
-    this.#port = { id, settings, signal, say, clock: node.clock };
+    this.#port = { id, settings, signal, say, clock: node.clock, throwIfAborted: () => this.#throwIfAborted() };
     this.#heart = new Heart(this.#port);
     this.#mailbox = new Mailbox(this.#port);
     this.#grants = new Grants(this.#port);
-    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, signal });
+    const attempt = { lease, signal };
+    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, attempt });
     const target = hasWorkspaces(settings) ? new Target({ locks: locks(node), group, settings, signal }) : null;
     this.#workspace = target === null ? null : new Workspace(target, options, briefing);
     this.#isCheckpointDue = briefing.isCheckpointDue;
@@ -93,6 +94,8 @@ export class Attempt {
     this.#hasEnded = true;
     this.abort(new StreamAbortedError(this.#port.id, "its handler has ended"));
     await this.#workspace?.close();
+    // Proposals keep no order: one of its writes could otherwise follow those of the next attempt.
+    await this.#state.flush();
     await this.#port.say("attempt.end", { end, status: this.#heart.status }).catch((error: unknown) => {
       if (isOver(error)) throw error;
       // A result that is too large, or no plain data, would be so again.
@@ -127,15 +130,21 @@ export class Attempt {
   }
 
   /** To look at the lease ends it if its time is up: after a stall no timer has told yet. */
+  #signal(): AbortSignal {
+    const { signal } = this.#options.lease;
+    if (signal.aborted) this.abort(signal.reason);
+    return this.#port.signal;
+  }
+
   #throwIfAborted(): void {
-    this.#options.lease.signal.throwIfAborted();
-    this.#port.signal.throwIfAborted();
+    this.#signal().throwIfAborted();
   }
 
   #handle(dependencies: RunningWorkstream["dependencies"]): RunningWorkstream {
     const { id, token, briefing } = this.#options;
     const { name: group, input, partial, attempt, settings } = briefing;
     const files = new FileAccess(this.#port, this.#grants, this.#workspace?.folder ?? settings.target);
+    const signal = (): AbortSignal => this.#signal();
     const stream: RunningWorkstream = {
       id,
       group,
@@ -144,7 +153,9 @@ export class Attempt {
       partial,
       attempt,
       token,
-      signal: this.#port.signal,
+      get signal() {
+        return signal();
+      },
       state: this.#state,
       get workspace() {
         return files.folder;

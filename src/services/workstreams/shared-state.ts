@@ -4,8 +4,11 @@ import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { GroupSettings } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { callable, known, positiveInteger, record } from "../../option-checks.js";
+import { answerOf } from "../client/answers.js";
 import { text } from "../client/request-checks.js";
-import type { Store, StoreHistory } from "../store/store.js";
+import type { UsedLease } from "../client/used-lease.js";
+import { STORE } from "../host/store-pushes.js";
+import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store.js";
 import { copyOf } from "./copy.js";
 
 /** One version of a key. */
@@ -42,8 +45,8 @@ interface StatePort {
   readonly group: string;
   readonly type: GroupSettings["state"];
   readonly stream: string | null;
-  /** Aborts when its user may write no more. */
-  readonly signal?: AbortSignal;
+  /** Of a stream: it writes under the lease of its attempt, until the signal aborts. */
+  readonly attempt?: { readonly lease: UsedLease; readonly signal: AbortSignal };
 }
 
 type Signed = Pick<StateChange, "value" | "stream">;
@@ -56,6 +59,7 @@ export class StateInStore implements SharedState {
   readonly #port: StatePort;
   readonly #prefix: string;
   readonly #known = new Map<string, Pick<StateChange, "value" | "revision">>();
+  readonly #underWay = new Set<Promise<unknown>>();
   #snapshot: SharedState["snapshot"] | null = null;
 
   constructor(port: StatePort) {
@@ -104,6 +108,11 @@ export class StateInStore implements SharedState {
     return latest(versions.flat()).map((version) => this.#toChange(version));
   }
 
+  /** Resolves when all that a stream has written so far is decided, or its lease is lost. */
+  async flush(): Promise<void> {
+    await Promise.allSettled(this.#underWay);
+  }
+
   /** This version of a key and those before it, at most `limit`. */
   async #versions(last: StoreVersion, limit: number): Promise<readonly StoreVersion[]> {
     const versions = [last];
@@ -123,16 +132,26 @@ export class StateInStore implements SharedState {
 
   /** Only if the key is at the revision `expected`, unless that is null. */
   async #write(name: string, given: unknown, expected: number | null): Promise<boolean> {
-    const { store, stream, signal } = this.#port;
+    const { stream } = this.#port;
     const value = copyOf("value", given);
     if (value === undefined) throw new InvalidOptionError("value", value, "plain data");
-    signal?.throwIfAborted();
     const key = this.#prefix + text("key", name);
     const compare = expected === null ? [] : [{ key, revision: expected }];
     const success = [{ type: "put", key, value: { value, stream } satisfies Signed }] as const;
-    const { succeeded, revision } = await store.transaction({ compare, success });
+    const { succeeded, revision } = await this.#transact({ compare, success });
     if (succeeded) this.#learn({ key: name, value: this.#guard(value), revision });
     return succeeded;
+  }
+
+  /** The store would take any lease of the node, also a new one. Under the attempt's the host refuses what comes too late (WG1). */
+  async #transact(transaction: StoreTransaction): Promise<StoreDecided> {
+    const { store, attempt } = this.#port;
+    if (attempt === undefined) return store.transaction(transaction);
+    attempt.signal.throwIfAborted();
+    const request = { type: "store.transaction", failure: [], ...transaction };
+    const writing = attempt.lease.propose({ service: STORE, request });
+    this.#underWay.add(writing);
+    return answerOf(await writing.finally(() => this.#underWay.delete(writing))) as StoreDecided;
   }
 
   #learn({ key, value, revision }: Pick<StateChange, "key" | "value" | "revision">): void {

@@ -52,7 +52,7 @@ export class FileAccess {
     // What is ignored would be lost without a word.
     const file = this.#inside(path, workspace === "isolated" ? [...ignore, OWN_FOLDER] : [OWN_FOLDER]);
     await using _ = await this.#lockIfShared(file, "write");
-    this.#port.signal.throwIfAborted();
+    this.#port.throwIfAborted();
     await mkdir(dirname(file), { recursive: true });
     await writeAtomically(file, data);
   };
