@@ -97,6 +97,20 @@ const BUGS = [
     replace: "resolve(STOPPED), 0)",
   },
   {
+    name: "unwatched-dependency",
+    bug: "a hung stream that only its dependents wait for wakes nobody",
+    file: machine("expectations"),
+    find: "ofAll || needed.has(id)",
+    replace: "ofAll",
+  },
+  {
+    name: "stale-state",
+    bug: "an attempt that has lost its lease writes shared state under a new one",
+    file: client("shared-state"),
+    find: "if (attempt === undefined) return",
+    replace: "if (attempt?.signal.aborted !== true) return",
+  },
+  {
     name: "deaf-after-lease",
     bug: "a worker that has lost its lease takes no chores again",
     file: client("chores"),

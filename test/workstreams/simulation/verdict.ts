@@ -1,12 +1,13 @@
 /** What must be true of a group that has ended. */
 import { isSameData } from "../../../machines/plain-data.js";
-import type { GroupEvent, GroupStatus } from "../../../src/services.js";
+import type { GroupEvent, GroupStatus, StateChange } from "../../../src/services.js";
 import type { Outcome, Role, Workload } from "./workload.js";
 
 export interface Evidence {
   readonly workload: Workload;
   readonly status: GroupStatus;
   readonly events: readonly GroupEvent[];
+  readonly changes: readonly StateChange[];
   readonly results: Readonly<Record<string, unknown>>;
   /** There were no faults but the handlers' own. */
   readonly isCalm: boolean;
@@ -22,6 +23,17 @@ export function* faultsIn(evidence: Evidence): Iterable<string> {
     yield "a barrier opened without all its streams";
   for (const role of workload.roles) for (const fault of faultsOf(role, evidence)) yield `${role.id} ${fault}`;
   yield* faultsOfOrder(events);
+  yield* faultsOfState(evidence);
+}
+
+/** Each attempt writes its token under its stream's id. */
+function* faultsOfState({ changes, results }: Evidence): Iterable<string> {
+  const latest = new Map<string, number>();
+  for (const { key, value } of changes) {
+    if (Number(value) < (latest.get(key) ?? 0)) yield `a superseded attempt of ${key} has overwritten shared state`;
+    latest.set(key, Number(value));
+  }
+  for (const id of Object.keys(results)) if (!latest.has(id)) yield `the shared state of ${id} is lost`;
 }
 
 function* faultsOf(

@@ -63,8 +63,8 @@ export class Workload {
       convergence: pick(random, ...CONVERGENCE_TYPES),
       retriesMax: pick(random, 0, 1, 2),
       fallback: pick(random, "sequential", "sequential", "fail"),
-      // Nobody may be waiting for one that blocks.
-      requireProgress: this.roles.some(({ flaw }) => flaw === "blocks"),
+      // If all that have no dependents block, nobody waits for them.
+      requireProgress: this.roles.every((role) => role.flaw === "blocks" || this.#isNeeded(role)),
       resources: { seats: SEATS },
       checkpointIntervalMs: 1_000,
       timeoutMs: 4_000,
@@ -122,8 +122,11 @@ export class Workload {
       if (!(await stream.checkpoint(step))) await stream.save(step);
       role.saved = Math.max(role.saved, step);
     }
-    if (this.roles.some(({ dependencies }) => dependencies.includes(role.id)))
-      await stream.broadcast("done", { isDurable: true });
+    if (this.#isNeeded(role)) await stream.broadcast("done", { isDurable: true });
+  }
+
+  #isNeeded({ id }: Role): boolean {
+    return this.roles.some(({ dependencies }) => dependencies.includes(id));
   }
 
   async #step(actor: Actor, takes: number): Promise<void> {
@@ -134,9 +137,18 @@ export class Workload {
       grants.push(await (what === "seats" ? this.#takeSeats(actor) : this.#takeFile(actor)));
       this.#check();
       await unlessAborted(actor.leaf.pause(random() * 1_500), actor.stream.signal);
+      await this.#sign(actor);
     }
     [actor.seats, actor.file] = [0, null];
     await Promise.all(grants.map((grant) => grant.release()));
+  }
+
+  /** Writes the attempt's token under the stream's id, as the first thing after a pause, in which its process may have stood still. */
+  async #sign({ stream, isSure }: Actor): Promise<void> {
+    // In this order: to ask the lease would abort the signal.
+    const [writing, wasSure] = [stream.state.set(stream.id, stream.token), isSure()];
+    await writing;
+    if (!wasSure) this.#stage.breaks(`${stream.id} has written shared state after it lost its lease`);
   }
 
   async #takeSeats(actor: Actor) {

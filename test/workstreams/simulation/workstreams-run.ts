@@ -141,7 +141,8 @@ export class WorkstreamsRun implements Stage {
     for await (const event of group.events()) events.push(event);
     for (const { what, stream, message } of events) this.note(`it was: ${what} ${stream ?? ""} ${message}`);
     this.#interruptions = events.filter(({ what }) => what === "stream.interrupted").length;
-    const evidence = { workload: this.#workload, status: await group.status(), events, results, isCalm: this.#isCalm };
+    const [status, changes] = [await group.status(), await group.state.changeLog()];
+    const evidence = { workload: this.#workload, status, events, changes, results, isCalm: this.#isCalm };
     for (const fault of faultsIn(evidence)) this.breaks(fault);
   }
 }
