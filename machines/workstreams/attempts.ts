@@ -9,6 +9,7 @@ import { release } from "./resources.js";
 
 const FRESH_ATTEMPT = {
   isReceiving: false,
+  isPolling: false,
   isInTheWay: false,
   isWatched: false,
   cause: null,

@@ -54,6 +54,8 @@ export interface Attempt extends StreamName {
   readonly worker: string | null;
   readonly supply: Supply;
   readonly isReceiving: boolean;
+  /** It has given up a wait for a message, and has had neither one nor progress since: it may be about to wait again. */
+  readonly isPolling: boolean;
   /** It holds a lock or a resource that somebody waits for. */
   readonly isInTheWay: boolean;
   /** The guardian expects progress of it. */

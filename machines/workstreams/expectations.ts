@@ -8,7 +8,9 @@ export function expectsProgress(desk: Desk, group: string): (attempt: Attempt) =
   const [streams, waiting] = [desk.streams(group), waitingAttempts(desk)];
   const ofAll = desk.settings(group).requireProgress || isWaitingForAll(desk, group, streams);
   const needed = new Set(streams.flatMap(({ state, dependencies }) => (state === "pending" ? dependencies : [])));
-  const receivers = new Set(desk.attempts(group).flatMap(({ id, isReceiving }) => (isReceiving ? [id] : [])));
+  const receivers = new Set(
+    desk.attempts(group).flatMap((each) => (each.isReceiving || each.isPolling ? [each.id] : [])),
+  );
   const senders = streams.filter(
     ({ id, state, token }) => state === "queued" || (token !== null && !receivers.has(id)),
   );
@@ -18,7 +20,7 @@ export function expectsProgress(desk: Desk, group: string): (attempt: Attempt) =
     const { id, token, isReceiving, isInTheWay } = attempt;
     const mayGetMail = isReceiving && (isInTheWay ? isAnySenderFree : senders.length > 0);
     if (mayGetMail || waiting.has(token) || desk.stream(attempt).state === "paused") return false;
-    const isOnlySender = receivers.size > Number(isReceiving) && senders.every((sender) => sender.id === id);
+    const isOnlySender = receivers.size > Number(receivers.has(id)) && senders.every((sender) => sender.id === id);
     return ofAll || needed.has(id) || isInTheWay || isOnlySender;
   };
 }

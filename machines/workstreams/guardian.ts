@@ -17,6 +17,10 @@ export function hear(desk: Desk, attempt: Attempt, { hasProgressed }: { readonly
   if (attempt.cause === "silence") recover(desk, attempt);
   if (!hasProgressed) return;
   if (attempt.cause === "deadlock") desk.changeAttempt(attempt, { hasProgressed });
+  if (attempt.isPolling) {
+    desk.changeAttempt(attempt, { isPolling: false });
+    desk.touched.add(attempt.group);
+  }
   // One that works while it listens may yet send what the others wait for.
   const relieved = attempt.isReceiving ? desk.attempts(attempt.group).filter((each) => each.isReceiving) : [attempt];
   for (const each of relieved.filter(({ isWatched }) => isWatched)) countAnew(desk, each, timeoutMs);

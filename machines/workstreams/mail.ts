@@ -60,8 +60,9 @@ export function receive(
   dropMail(desk, attempt, ({ number, isDurable }) => number <= read && !isDurable);
   const next = desk.values<Slip>(mailboxOf(attempt)).find(({ number }) => number > read);
   const isReceiving = isWaiting && next === undefined;
-  if (isReceiving !== attempt.isReceiving) {
-    desk.changeAttempt(attempt, { isReceiving });
+  const isPolling = next === undefined && (attempt.isPolling || (attempt.isReceiving && !isWaiting));
+  if (isReceiving !== attempt.isReceiving || isPolling !== attempt.isPolling) {
+    desk.changeAttempt(attempt, { isReceiving, isPolling });
     desk.touched.add(attempt.group);
   }
   return next === undefined ? null : (desk.get("messages", String(next.number)) as WorkstreamMessage);

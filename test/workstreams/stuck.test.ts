@@ -8,6 +8,10 @@ const BRIEF = { timeoutMs: 5_000, graceMs: 2_000 };
 const hangsOnce = (stream: RunningWorkstream) => (stream.attempt > 1 ? null : hang(stream));
 const listens = async ({ receive }: RunningWorkstream) => (await receive()).body;
 
+async function polls({ receive, signal }: RunningWorkstream): Promise<void> {
+  while (!signal.aborted) await receive({ timeoutMs: 700 }).catch(() => {});
+}
+
 /** Reports each second, for many times the timeout. */
 async function toil({ report }: RunningWorkstream, pause: (ms: number) => Promise<void>): Promise<void> {
   for (let second = 0; second < 30; second++) await pause(1_000).then(report);
@@ -101,6 +105,8 @@ it("counts the time of a stream that hangs after its message from that message o
 
 it.each<[string, Handlers]>([
   ["waits for a message, too", { a: listens, b: listens }],
+  // Each timeout made a sender of one for a moment, and the other's time began anew.
+  ["polls for a message, too", { a: polls, b: polls }],
   ["has returned", { a: listens, b: () => 1 }],
   [
     "waits for its lock",
