@@ -1,12 +1,11 @@
 /** Runs readings and actions: checks their parameters, bounds their time, and discloses payloads. It does nothing while nobody asks. */
-import { WaitTimeoutError, WrongStateError } from "../errors.js";
-import type { Client } from "../node/client.js";
+import { WrongStateError } from "../errors.js";
 import type { Endpoint } from "../node/node.js";
 import { LABEL_LENGTH_MAX } from "../node/operating/record.js";
 import { delay, oneOf } from "../option-checks.js";
 import { rootOf } from "../protocol/path.js";
-import { Patience } from "../services/client/patience.js";
 import type { Workflows } from "../workflows/api.js";
+import { inTime, whyLate } from "./in-time.js";
 import { Memo } from "./memo.js";
 import {
   type ActionName,
@@ -68,10 +67,10 @@ export class Observer {
     const reading = entryOf("reading", READINGS, name) as Reading;
     const params = checkParams(reading.params, given);
     const answer = this.#shared(JSON.stringify([this.#acted, name, params]), () => reading.read(this.source, params));
-    return disclose(await this.#inTime("an answer", answer), payloads) as Read<Name>;
+    return disclose(await inTime(this.source, "an answer", answer), payloads) as Read<Name>;
   }
 
-  /** Resolves to the effect, or rejects with the reason why there is none. Throws as `read` does. */
+  /** Resolves to the effect, or rejects with the reason why there is none, or why none is known. Throws as `read` does. */
   async act<Name extends ActionName>(
     name: Name,
     given: ActionParams<Name>,
@@ -82,36 +81,22 @@ export class Observer {
     this.source.within.signal.throwIfAborted();
     // The record would refuse any other name, and only after the action.
     const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
-    const done = await this.#inTime(
-      `${name}, which may still take effect,`,
-      runRecorded(this.source, action, { name, params, who: by }),
-    );
-    this.#acted += 1;
-    this.source.memo.clear();
-    return disclose(done, payloads) as Done<Name>;
+    try {
+      return disclose(await runRecorded(this.source, action, { name, params, who: by }), payloads) as Done<Name>;
+    } finally {
+      this.#acted += 1;
+      this.source.memo.clear();
+    }
   }
 
   #shared(key: string, read: () => Promise<unknown>): Promise<unknown> {
     const open = this.#open.get(key);
     if (open !== undefined) return open;
-    if (this.#open.size >= OPEN_MAX) throw new WrongStateError(`${OPEN_MAX} readings wait already: ${this.#why()}`);
+    if (this.#open.size >= OPEN_MAX)
+      throw new WrongStateError(`${OPEN_MAX} readings wait already: ${whyLate(this.source)}`);
     const answer = read().finally(() => this.#open.delete(key));
     this.#open.set(key, answer);
     return answer;
-  }
-
-  /** Services wait for their host without end; people do not. */
-  #inTime<Value>(what: string, answer: Promise<Value>): Promise<Value> {
-    const { endpoint, within } = this.source;
-    const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, this.#why());
-    const patience = new Patience({ clock: endpoint.clock, ...within, timedOut });
-    return patience.for(answer).finally(() => patience.close());
-  }
-
-  #why(): string {
-    const { endpoint, root } = this.source;
-    const isCutOff = (endpoint as Partial<Client>).connected === false;
-    return isCutOff ? `the root ${root} cannot be reached` : `does the root ${root} run, and reach its log?`;
   }
 }
 

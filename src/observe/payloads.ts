@@ -1,4 +1,6 @@
 /** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
+import { propertyOf } from "../mishaps.js";
+import { declaredId } from "./words.js";
 
 export type Payload =
   | { readonly kind: "shown"; readonly value: unknown }
@@ -11,6 +13,7 @@ export type PayloadPolicy = boolean | { readonly hide: readonly string[] };
 
 /** Characters of JSON. */
 const SHOWN_MAX = 16_384;
+const HIDDEN = "[hidden]";
 
 class Marked {
   readonly kind = "shown";
@@ -35,10 +38,20 @@ export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
 
 function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
   if (policy === false) return { kind: "withheld" };
-  const hidden = new Set(policy === true ? [] : policy.hide.map((name) => name.toLowerCase()));
-  const text = jsonOf(value, (key, each) => (hidden.has((key || field).toLowerCase()) ? "[hidden]" : each));
+  const hidden = new Set(policy === true ? [] : policy.hide.filter(Boolean).map((name) => name.toLowerCase()));
+  const hides = (name: string): boolean => hidden.has(name.toLowerCase());
+  const text = jsonOf(value, (key, each) => {
+    if (hides(key || field)) return HIDDEN;
+    return hides(stepOf(each)) && "result" in (each as object) ? { ...(each as object), result: HIDDEN } : each;
+  });
   if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
   return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };
+}
+
+/** The step of a workflow that a part of a handoff is about: its `metadata`, or one of its `previousResults`. Empty for anything else. */
+export function stepOf(part: unknown): string {
+  const id = propertyOf(part, "stepId");
+  return typeof id === "string" ? declaredId(id) : "";
 }
 
 function jsonOf(value: unknown, replace: (key: string, value: unknown) => unknown): string {

@@ -58,10 +58,17 @@ function isLookingBy(reader: string, { from, to, name = "" }: RecordedEvent): bo
   return (from === reader || to === reader) && /^ft-.*\.ask$/.test(name);
 }
 
+/**
+ * The services carry users' values as bytes, in which no field can be hidden, and the answer of `serveSteps` does not say of which
+ * step it is the result.
+ */
+function isBeyondHiding({ kind, name = "" }: RecordedEvent): boolean {
+  return isLibraryCall(name) || (name === "steps@1.run" && (kind === "complete.command" || kind === "command.reply"));
+}
+
 /** A node passes on bytes without reading them, so they may be garbled. */
 function payloadOf(event: RecordedEvent): Payload | null {
-  // The services carry users' values as bytes, in which no field can be hidden.
-  if (isLibraryCall(event.name ?? "")) return null;
+  if (isBeyondHiding(event)) return null;
   try {
     return payload(event.payload && decodePayload(event.payload, "payload"));
   } catch {

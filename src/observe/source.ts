@@ -32,6 +32,8 @@ export interface Action<Of extends Params = Params, Done extends Effect = Effect
   readonly params: Of;
   /** The node that answers records it; the root records all other actions. */
   readonly isRecordedByNode?: boolean;
+  /** Reads what it acts on, and may throw why it would have no effect. Unless this ends in time, it is not run. */
+  check?(source: Source, params: Checked<Of>): Promise<unknown>;
   /** An action that has no effect throws the reason. */
   run(source: Source, params: Checked<Of>, who: string): Promise<Done>;
 }
@@ -45,4 +47,12 @@ export function action<Of extends Params, Done extends Effect>(
   run: Action<Of, Done>["run"],
 ): Action<Of, Done> {
   return { params, run };
+}
+
+/** An action on a service, which would wait for its host without end. */
+export function serviceAction<Of extends Params>(
+  params: Of,
+  steps: Required<Pick<Action<Of>, "check" | "run">>,
+): Action<Of> {
+  return { params, ...steps };
 }

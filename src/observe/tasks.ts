@@ -3,11 +3,12 @@ import type { TasksStats, TaskSummary } from "../../machines/tasks/descriptions.
 import { describeNeed, type Needs } from "../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../machines/tasks/task.js";
 import { WrongStateError } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
 import { tasks } from "../services/tasks/tasks.js";
 import { mapped, type Range, readWindow } from "./lists.js";
 import { param, WINDOW } from "./params.js";
-import { payload } from "./payloads.js";
-import { action, reading, type Source } from "./source.js";
+import { payload, stepOf } from "./payloads.js";
+import { reading, serviceAction, type Source } from "./source.js";
 import { signature } from "./words.js";
 
 const FILTER = {
@@ -52,27 +53,38 @@ export const TASK_READINGS = {
 
   task: reading({ id: param.text }, async (source, { id }) => {
     const [task, { input, result }] = await Promise.all([describeTask(source, id), tasks(source.endpoint).values(id)]);
-    return { ...withActions(task), needs: labelsOf(task.needs), input: payload(input), result: payload(result) };
+    const payloads = { input: payload(input), result: payload(result, stepOf(propertyOf(input, "metadata"))) };
+    return { ...withActions(task), needs: labelsOf(task.needs), ...payloads };
   }),
 };
+
+const TARGET = { id: param.text, reason: param.optional(param.text) };
 
 export const TASK_ACTIONS = {
-  "task.retry": action({ id: param.text, reason: param.optional(param.text) }, async ({ endpoint }, { id }) => {
-    await tasks(endpoint).redrive(id);
-    return { effect: `task ${id} is tried anew, with all its attempts` };
+  "task.retry": serviceAction(TARGET, {
+    check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
+    async run({ endpoint }, { id }) {
+      await tasks(endpoint).redrive(id);
+      return { effect: `task ${id} is tried anew, with all its attempts` };
+    },
   }),
 
-  "task.cancel": action(
-    { id: param.text, reason: param.optional(param.text) },
-    async ({ endpoint }, { id, reason }, who) => {
-      const before = (await tasks(endpoint).explain(id)).state;
+  "task.cancel": serviceAction(TARGET, {
+    async check({ endpoint }, { id }) {
+      const { state } = await tasks(endpoint).explain(id);
+      if (state === "cancelled") throw cannotCancel(id, state);
+    },
+    async run({ endpoint }, { id, reason }, who) {
       const state = await tasks(endpoint).cancel(id, signature(who, reason));
-      if (state !== "cancelled" || state === before)
-        throw new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
+      if (state !== "cancelled") throw cannotCancel(id, state);
       return { effect: `task ${id} is cancelled` };
     },
-  ),
+  }),
 };
+
+function cannotCancel(id: string, state: string): Error {
+  return new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
+}
 
 export async function describeTask({ endpoint }: Source, id: string) {
   const task = await tasks(endpoint).explain(id);

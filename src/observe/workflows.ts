@@ -5,7 +5,7 @@ import type { RunQuery } from "../workflows/state/state-manager.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, WINDOW } from "./params.js";
 import { loadPicture, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
-import { action, reading } from "./source.js";
+import { reading, serviceAction, type Source } from "./source.js";
 
 const RUN_STATUSES = Object.keys(runTable) as readonly RunStatus[];
 
@@ -86,28 +86,46 @@ const TARGET = { id: param.text, step: param.optional(param.text), reason: param
 type Target = Checked<typeof TARGET>;
 
 export const RUN_ACTIONS = {
-  "run.hold": action(TARGET, async ({ runs }, target, who) => {
-    await (await runs()).pause(target.id, signed(target, "step", who));
-    return { effect: `${nameOf(target)} is held` };
+  "run.hold": serviceAction(TARGET, {
+    check: statusOf,
+    async run({ runs }, target, who) {
+      await (await runs()).pause(target.id, signed(target, "step", who));
+      return { effect: `${nameOf(target)} is held` };
+    },
   }),
 
-  "run.release": action(TARGET, async ({ runs }, target, who) => {
-    await (await runs()).resume(target.id, signed(target, "step", who));
-    return { effect: `${nameOf(target)} is released` };
+  "run.release": serviceAction(TARGET, {
+    check: statusOf,
+    async run({ runs }, target, who) {
+      await (await runs()).resume(target.id, signed(target, "step", who));
+      return { effect: `${nameOf(target)} is released` };
+    },
   }),
 
-  "run.retry": action(TARGET, async ({ runs }, target, who) => {
-    const { reset, kept } = await (await runs()).rerun(target.id, signed(target, "from", who));
-    return { effect: `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})` };
+  "run.retry": serviceAction(TARGET, {
+    check: statusOf,
+    async run({ runs }, target, who) {
+      const { reset, kept } = await (await runs()).rerun(target.id, signed(target, "from", who));
+      return { effect: `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})` };
+    },
   }),
 
-  "run.cancel": action(TARGET, async ({ runs }, target, who) => {
-    const [run] = await (await runs()).list({ ids: [target.id] });
-    if (run?.status === "cancelled") throw new WrongStateError(`cannot cancel run ${run.id}: it is cancelled already`);
-    await (await runs()).cancel(target.id, signed(target, "branch", who));
-    return { effect: `${nameOf(target)} is cancelled; attempts under way may finish` };
+  "run.cancel": serviceAction(TARGET, {
+    async check(source, target) {
+      if ((await statusOf(source, target)) === "cancelled")
+        throw new WrongStateError(`cannot cancel run ${target.id}: it is cancelled already`);
+    },
+    async run({ runs }, target, who) {
+      await (await runs()).cancel(target.id, signed(target, "branch", who));
+      return { effect: `${nameOf(target)} is cancelled; attempts under way may finish` };
+    },
   }),
 };
+
+async function statusOf({ runs }: Source, { id }: Target): Promise<RunStatus | undefined> {
+  const [run] = await (await runs()).list({ ids: [id] });
+  return run?.status;
+}
 
 function signed({ step, reason }: Target, stepAs: "step" | "from" | "branch", by: string) {
   return { by, ...(step !== undefined && { [stepAs]: step }), ...(reason !== undefined && { reason }) };

@@ -6,7 +6,7 @@ import { workstreams } from "../services/workstreams/workstreams.js";
 import { described, mapped, tally, windowOf } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { payload } from "./payloads.js";
-import { action, reading, type Source } from "./source.js";
+import { reading, serviceAction, type Source } from "./source.js";
 import { signature } from "./words.js";
 
 const GROUP_STATES = ["running", "converged", "failed", "cancelled"] as const;
@@ -68,20 +68,23 @@ export const GROUP_READINGS = {
   }),
 };
 
+const TARGET = { id: param.text, reason: param.optional(param.text) };
+
 export const GROUP_ACTIONS = {
-  "group.cancel": action(
-    { id: param.text, reason: param.optional(param.text) },
-    async ({ endpoint }, { id, reason }, who) => {
-      const group = await workstreams(endpoint).get(id);
-      const before = (await group.status()).state;
-      if (before === "running") await group.cancel(signature(who, reason));
-      const { state } = await group.status();
-      if (state !== "cancelled" || state === before)
-        throw new WrongStateError(`cannot cancel group ${id}: it is ${state} already`);
+  "group.cancel": serviceAction(TARGET, {
+    check: (source, { id }) => refuseCancelUnless("running", source, id),
+    async run(source, { id, reason }, who) {
+      await (await workstreams(source.endpoint).get(id)).cancel(signature(who, reason));
+      await refuseCancelUnless("cancelled", source, id);
       return { effect: `group ${id} is cancelled; what has converged stays` };
     },
-  ),
+  }),
 };
+
+async function refuseCancelUnless(wanted: GroupSummary["state"], { endpoint }: Source, id: string): Promise<void> {
+  const { state } = await (await workstreams(endpoint).get(id)).status();
+  if (state !== wanted) throw new WrongStateError(`cannot cancel group ${id}: it is ${state} already`);
+}
 
 export async function describeGroup({ endpoint, memo }: Source, name: string) {
   const load = async () => (await workstreams(endpoint).get(name)).status();

@@ -14,7 +14,7 @@ import {
   tasks,
   workstreams,
 } from "../../src/services.js";
-import { workflows, workSteps } from "../../src/workflows.js";
+import { serveSteps, workflows, workSteps } from "../../src/workflows.js";
 import { forever, World } from "../node/kit.js";
 import { hostedTree } from "../services/kit.js";
 
@@ -193,4 +193,34 @@ test("the latest of a change log are the end of the whole", async () => {
   for (const n of upTo(110)) await world.settle(state.set(n % 36 === 0 ? `rare${n}` : "busy", n));
   const values = async (options = {}) => (await world.settle(state.changeLog(options))).map(({ value }) => value);
   expect([await values(), await values({ limit: 3 })]).toEqual([upTo(110), [107, 108, 109]]);
+});
+
+test("the result of a hidden step was shown by its task, by that of the next step, and among the messages", async () => {
+  const world = new World();
+  const shop = world.node({ path: "shop", revealPayloads: true, ...hosting(memoryLog({ clock: world.clock })) });
+  const a = world.node({ path: "shop.a" });
+  await world.settle(shop.start());
+  await world.up(shop, a);
+  const observer = new Observer(shop);
+  const executors = { secret: () => "hunter2", use: () => "used" };
+  await world.settle(workSteps(a, executors));
+  serveSteps(a, executors);
+  await world.settle(observer.read("sequence", { path: "shop" }));
+  for (const where of [{ needs: [] }, { node: "shop.a" }]) {
+    const token = { id: "token", type: "secret", ...where };
+    const steps = [token, { id: "use", dependencies: ["token"], ...where }];
+    await world.settle(workflows(shop).run(steps));
+    await world.settle(workflows(shop).run([{ ...token, map: { over: [1] } }]));
+  }
+  const { items } = await world.settle(observer.read("tasks", {}));
+  expect(items).toHaveLength(3);
+  for (const [name, params] of [
+    ...items.map(({ id }) => ["task", { id }] as const),
+    ["sequence", { path: "shop" }] as const,
+  ]) {
+    const shown = async (payloads: PayloadPolicy) =>
+      JSON.stringify(await world.settle(observer.read(name, params, { payloads })));
+    expect(await shown({ hide: ["other"] })).toContain("hunter2");
+    expect(await shown({ hide: ["token"] })).not.toContain("hunter2");
+  }
 });

@@ -75,6 +75,6 @@ export function act(
   const who = toActionInput(input);
   const why = whyNot(node)[action];
   const result = { done: why === "", text: why || EFFECTS[action](node, who) };
-  recordAction(node, { action, target: path, ...who, ...result }, { path, caller });
+  recordAction(node, { action, target: path, path, ...who, ...result }, caller);
   return result;
 }

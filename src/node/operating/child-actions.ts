@@ -35,7 +35,7 @@ export async function restart(node: OperatedNode, input: unknown, context: Built
   const { id, path } = child;
   const why = whyNoRestart(node, id);
   const result = { done: why === "", text: why || "its supervisor restarts it" };
-  recordAction(node, { action: "restart", target: path, ...who, ...result }, { path, caller });
+  recordAction(node, { action: "restart", target: path, path, ...who, ...result }, caller);
   if (!result.done) return result;
   const started = nextStart(node, id, signal);
   node.owned.supervision.renew(id, `asked for by ${who.by}`);

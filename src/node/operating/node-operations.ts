@@ -80,11 +80,17 @@ export interface NodeActionResult {
 }
 
 /** An action that was carried out by other means, such as the retry of a task. */
-export interface ActionRecord extends NodeActionInput, NodeActionResult {
+export interface ActionRecord extends NodeActionInput {
   /** What was done: `retry`. */
   readonly action: string;
   /** To what: `task 17`. */
   readonly target: string;
+  /** The node among whose incidents it stands, if that is in the subtree of the one that records. @default the one that records */
+  readonly path?: string;
+  /** Null if nobody knows, as after a timeout. */
+  readonly done: boolean | null;
+  /** Its effect, or why it had none or none is known, for people. */
+  readonly text: string;
 }
 
 function builtIn<Input, Output>(name: string): Operation<Input, Output> {

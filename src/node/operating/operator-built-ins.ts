@@ -27,7 +27,7 @@ export const OPERATOR_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   [GIVE_BACK]: giveBack,
   // Every node may use the services, and so it may say that it did.
   [nodeOperations.record.command]: (node, input, { caller }) =>
-    recordAction(node, toActionRecord(input), { path: node.core.path, caller }),
+    recordAction(node, toActionRecord(input, node.core.path), caller),
 };
 
 function incidentsOf({ core, incidents }: OperatedNode, input: unknown): readonly Incident[] {

@@ -1,6 +1,7 @@
 /** The record of who did what: a line in the node's log, and an incident. */
 import { InvalidOptionError } from "../../errors.js";
 import { flag, record } from "../../option-checks.js";
+import { assertPath, pathBelow } from "../../protocol/path.js";
 import type { ActionRecord, NodeActionInput } from "./node-operations.js";
 import type { WitnessPort } from "./witness.js";
 
@@ -13,24 +14,27 @@ export function toActionInput(input: unknown): Required<NodeActionInput> {
   return { by: bounded("by", by, 1, LABEL_LENGTH_MAX), reason: bounded("reason", reason, 0, NOTE_LENGTH_MAX) };
 }
 
-/** @throws InvalidOptionError */
-export function toActionRecord(input: unknown): Required<ActionRecord> {
-  const { action, target, done, text } = record("input", input as ActionRecord);
+/** `top` is the node that records. @throws InvalidOptionError, InvalidPathError */
+export function toActionRecord(input: unknown, top: string): Required<ActionRecord> {
+  const { action, target, path = top, done, text } = record("input", input as ActionRecord);
+  assertPath("path", path);
   return {
     ...toActionInput(input),
+    path: pathBelow(top, path) === null ? top : path,
     action: bounded("action", action, 1, LABEL_LENGTH_MAX),
     target: bounded("target", target, 0, NOTE_LENGTH_MAX),
-    done: flag("done", done),
+    done: done === null ? null : flag("done", done),
     text: bounded("text", text, 0, NOTE_LENGTH_MAX),
   };
 }
 
 export function recordAction(
   node: WitnessPort,
-  { action, target, by, reason, done, text }: Required<ActionRecord>,
-  { path, caller }: { readonly path: string; readonly caller: string | null },
+  { action, target, path, by, reason, done, text }: Required<ActionRecord>,
+  caller: string | null,
 ): void {
-  const told = `${action} ${target}${reason && ` (${reason})`}${done ? "" : " did not succeed"}: ${text}`;
+  const outcome = done === null ? " may have taken effect" : done ? "" : " did not succeed";
+  const told = `${action} ${target}${reason && ` (${reason})`}${outcome}: ${text}`;
   node.core.log.warn({ event: "operator.acted", path, action, target, by, caller, reason, done }, `${by}: ${told}`);
   node.needIncidents().note("action", path, told, { by, caller: caller ?? "" });
 }

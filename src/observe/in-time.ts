@@ -1,0 +1,18 @@
+/** Services wait for their host without end; people do not. */
+import { WaitTimeoutError } from "../errors.js";
+import type { Client } from "../node/client.js";
+import { Patience } from "../services/client/patience.js";
+import type { Source } from "./source.js";
+
+/** Ends the wait, not the work. @throws WaitTimeoutError, the signal's reason */
+export function inTime<Value>(source: Source, what: string, answer: Promise<Value>): Promise<Value> {
+  const { endpoint, within } = source;
+  const timedOut = (): Error => new WaitTimeoutError(what, within.timeoutMs, whyLate(source));
+  const patience = new Patience({ clock: endpoint.clock, ...within, timedOut });
+  return patience.for(answer).finally(() => patience.close());
+}
+
+export function whyLate({ endpoint, root }: Source): string {
+  const isCutOff = (endpoint as Partial<Client>).connected === false;
+  return isCutOff ? `the root ${root} cannot be reached` : `does the root ${root} run, and reach its log?`;
+}
