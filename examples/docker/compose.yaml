@@ -1,5 +1,5 @@
 # Two roots, of which one leads, on three NATS servers and PostgreSQL:
-#   NATS_PASSWORD=… POSTGRES_PASSWORD=… docker compose -f examples/docker/compose.yaml up --build
+#   NATS_PASSWORD=… ROUTE_PASSWORD=… POSTGRES_PASSWORD=… DASHBOARD_TOKEN=… docker compose -f examples/docker/compose.yaml up --build
 name: fractal-tree
 
 x-nats: &nats
@@ -12,7 +12,13 @@ x-nats: &nats
     retries: 30
 
 # nats-server parses a variable as it does its file: the inner quotes keep a password that begins with a digit a text.
-x-password: &password '"${NATS_PASSWORD:?choose a password}"'
+x-nats-environment: &nats-environment
+  NATS_PASSWORD: '"${NATS_PASSWORD:?choose a password}"'
+  ROUTE_PASSWORD: '"${ROUTE_PASSWORD:?choose a password of letters and digits}"'
+  ROUTES: >-
+    ["nats://route:${ROUTE_PASSWORD}@nats-1:6222",
+    "nats://route:${ROUTE_PASSWORD}@nats-2:6222",
+    "nats://route:${ROUTE_PASSWORD}@nats-3:6222"]
 
 x-root: &root
   build: { context: ../.., dockerfile: examples/docker/Dockerfile }
@@ -20,9 +26,10 @@ x-root: &root
   stop_grace_period: 20s
   read_only: true
   volumes: ["./fractal-tree.yaml:/etc/fractal-tree.yaml:ro"]
-  environment:
+  environment: &root-environment
     FRACTAL_TREE_NAME: shop
     FRACTAL_TREE_CONFIG: /etc/fractal-tree.yaml
+    FRACTAL_TREE_DASHBOARD_TOKEN: ${DASHBOARD_TOKEN:?choose a token of 16 or more characters}
     FRACTAL_TREE_POSTGRES_URL: postgresql://shop@postgres/shop
     PGPASSWORD: ${POSTGRES_PASSWORD:?choose a password}
     NATS_URL: nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
@@ -37,17 +44,17 @@ x-root: &root
 services:
   nats-1:
     <<: *nats
-    environment: { SERVER_NAME: nats-1, NATS_PASSWORD: *password }
+    environment: { <<: *nats-environment, SERVER_NAME: nats-1 }
     volumes: ["./nats.conf:/etc/nats/cluster.conf:ro", "nats-1:/data"]
     ports: ["127.0.0.1:4222:4222"]
   nats-2:
     <<: *nats
-    environment: { SERVER_NAME: nats-2, NATS_PASSWORD: *password }
+    environment: { <<: *nats-environment, SERVER_NAME: nats-2 }
     volumes: ["./nats.conf:/etc/nats/cluster.conf:ro", "nats-2:/data"]
     ports: ["127.0.0.1:4223:4222"]
   nats-3:
     <<: *nats
-    environment: { SERVER_NAME: nats-3, NATS_PASSWORD: *password }
+    environment: { <<: *nats-environment, SERVER_NAME: nats-3 }
     volumes: ["./nats.conf:/etc/nats/cluster.conf:ro", "nats-3:/data"]
     ports: ["127.0.0.1:4224:4222"]
   postgres:
@@ -67,6 +74,7 @@ services:
     ports: ["127.0.0.1:9464:9464"]
   root-2:
     <<: *root
-    ports: ["127.0.0.1:9465:9464"]
+    environment: { <<: *root-environment, FRACTAL_TREE_HTTP_PORT: "9465" }
+    ports: ["127.0.0.1:9465:9465"]
 
 volumes: { nats-1: {}, nats-2: {}, nats-3: {}, postgres: {} }

@@ -18,11 +18,14 @@ interface Service {
 }
 
 /** It begins with a digit, which nats-server takes for a number unless it is quoted. */
-const PASSWORD = "1k5e";
+export const PASSWORD = "1k5e0123456789abcdef";
 
-export const compose = parse(readFileSync(docker("compose.yaml"), "utf8").replaceAll(/\$\{\w+:\?.*?\}/g, PASSWORD), {
-  merge: true,
-}) as {
+export const compose = parse(
+  readFileSync(docker("compose.yaml"), "utf8").replaceAll(/\$\{\w+(?::\?.*?)?\}/g, PASSWORD),
+  {
+    merge: true,
+  },
+) as {
   readonly services: { readonly "root-1": Service } & Record<string, Service>;
   readonly volumes: object;
 };
@@ -47,16 +50,18 @@ export async function startDependencies() {
   };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
-  return { servers, env };
+  return { servers, env, routePorts };
 }
 
 async function startServer(place: number, routePorts: readonly number[]): Promise<NatsServer> {
   const data = mkdtempSync(join(tmpdir(), "fractal-tree-compose-"));
   onTestFinished(() => rmSync(data, { recursive: true }));
-  const config = onLoopback(readFileSync(docker("nats.conf"), "utf8"), routePorts)
+  const config = readFileSync(docker("nats.conf"), "utf8")
     .replace("port: 6222", `listen: "127.0.0.1:${routePorts[place]}"`)
     .replace("/data", JSON.stringify(data));
-  const server = await startNatsServer({ config, env: compose.services[`nats-${place + 1}`]?.environment ?? {} });
+  const variables = Object.entries(compose.services[`nats-${place + 1}`]?.environment ?? {});
+  const env = Object.fromEntries(variables.map(([name, value]) => [name, onLoopback(value, routePorts)]));
+  const server = await startNatsServer({ config, env });
   onTestFinished(() => server.stop());
   return server;
 }
