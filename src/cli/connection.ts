@@ -40,6 +40,24 @@ export const CONNECTION_HELP = [
   ),
 ].join("\n");
 
+/** To spread into the options of a command that is a client of the tree. */
+export const CLIENT_OPTIONS = {
+  root: { type: "string" },
+  as: { type: "string" },
+  "tree-id": { type: "string" },
+} as const;
+
+export type ClientFlags = { readonly [Name in keyof typeof CLIENT_OPTIONS]?: string | undefined };
+
+/** As whom a command joins which root. `tree` is the name of the connection's tree. */
+export function identityOf(flags: ClientFlags, tree: string) {
+  return {
+    root: flags.root ?? environment("FRACTAL_TREE_ROOT") ?? tree,
+    name: flags.as ?? environment("FRACTAL_TREE_CLIENT") ?? "cli",
+    treeId: flags["tree-id"] ?? tree,
+  };
+}
+
 /** Connects; disposing closes the transport. @throws UsageError, TransportUnavailableError */
 export async function openTransport(
   flags: ConnectionFlags,

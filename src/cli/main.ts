@@ -2,6 +2,7 @@
 /** The `fractal-tree` command. Exit codes: 0 done, 1 failed, 2 bad arguments, 128 + n ended by signal n. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { codeOf, textOf } from "../mishaps.js";
 import { SECTIONS } from "./commands.js";
 import { parseOptions, UsageError } from "./usage.js";
 
@@ -38,11 +39,14 @@ function ownVersion(): string {
 }
 
 function failed(error: unknown): number {
+  // The arguments may be the very ones that could not be parsed.
+  if (process.argv.includes("--json"))
+    console.log(JSON.stringify({ error: { code: codeOf(error), message: textOf(error) } }));
   if (error instanceof UsageError) {
     console.error(`fractal-tree: ${error.message}\n${error.usage}`);
     return 2;
   }
-  console.error(`fractal-tree: ${error instanceof Error ? error.message : String(error)}`);
+  console.error(`fractal-tree: ${textOf(error)}`);
   return 1;
 }
 

@@ -3,6 +3,7 @@ import { parseArgs, type ParseArgsConfig } from "node:util";
 
 export class UsageError extends Error {
   override readonly name = "UsageError";
+  readonly code = "BAD_ARGUMENTS";
   readonly usage: string;
 
   constructor(message: string, usage: string) {

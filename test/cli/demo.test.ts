@@ -160,7 +160,7 @@ describe("fractal-tree demo", () => {
     writeFileSync(join(locked, "secret"), "");
     chmodSync(join(locked, "secret"), 0);
     const run = await runCli(["demo", "--dir", locked, "--json"], { code: 1 });
-    expect(run.stdout).toBe("");
+    expect(JSON.parse(run.stdout)).toHaveProperty("error.message", expect.stringContaining("cannot read secret"));
     expect(run.stderr).toContain("cannot read secret: EACCES");
   });
 });
@@ -202,7 +202,7 @@ describe("fractal-tree demo --processes", () => {
   it("says what is wrong with the server", async () => {
     const env = { NATS_SERVER: join(scratch, "nowhere") };
     const run = await runCli(["demo", "--dir", folder, "--json", "--processes"], { code: 1, env });
-    expect(run.stdout).toBe("");
+    expect(JSON.parse(run.stdout)).toHaveProperty("error.message", expect.stringContaining("NATS_SERVER is"));
     expect(run.stderr).toContain(`NATS_SERVER is ${env.NATS_SERVER}, which is not an executable file`);
   });
 });

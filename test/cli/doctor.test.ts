@@ -64,6 +64,13 @@ describe("the server of the guide", () => {
     expect((await shell(`${command}\n${checks}`)).match(/^ok +permissions|: TLS and credentials/gm)).toHaveLength(4);
   });
 
+  test("passes the check that troubleshooting.md gives for the root's credentials", async () => {
+    const troubles = readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8");
+    const [, flags = ""] = /## No root leads.*?`fractal-tree doctor(.*?)`/s.exec(troubles) ?? [];
+    const root = { ...as("root"), NATS_INBOX_PREFIX: "" };
+    expect(await examined(root, ...flags.split(" ").filter(Boolean))).toMatch(/^exit 0.*permissions ok/s);
+  });
+
   test("a user without a node's permissions is told the subjects", async () => {
     expect(await examined(as("orders"), "--node", "shop.search")).toMatch(
       /^exit 1.*permissions fail 1 of .* publish ft.shop.up.shop.search,.* subscribe ft.shop.up.shop.search.\*/s,
@@ -94,6 +101,16 @@ describe("the server of the guide", () => {
     await tasks(member).create({ type: "nobody's" });
     await expect.poll(() => examined(as("cli"))).toMatch(/tree ok 3 of 3.*\nservices warn .* 1 unrunnable/);
   });
+});
+
+test("it connects as the other commands do: it ignored FRACTAL_TREE_CLIENT, and had no --tree-id", async () => {
+  await using server = await startNatsServer();
+  await using transport = await openTransport({ servers: server.url, tree: "shop" }, "");
+  await using root = createNode({ path: "shop", transport, treeId: "blue" });
+  await root.start();
+  expect(await examined({ NATS_URL: server.url, FRACTAL_TREE_CLIENT: "ops" }, "--tree-id", "blue")).toMatch(
+    /^exit 0.*of the client ops .*tree ok 1 of 1/s,
+  );
 });
 
 test("no probe of a permission is delivered, and a stream with a limit fails", async () => {

@@ -21,5 +21,5 @@ export async function startServe(env: NodeJS.ProcessEnv) {
     const response = await fetch(`${url}${path}`, { headers: { connection: "close" } });
     return `${response.status} ${await response.text()}`;
   };
-  return { child, ended, logged, get };
+  return { child, ended, logged, get, url };
 }

@@ -1,5 +1,7 @@
 /** `fractal-tree serve` on a real server, its settings, and the files that run it in Docker. */
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { get, type IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DockerfileParser } from "dockerfile-ast";
@@ -7,12 +9,16 @@ import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { openTransport } from "../../src/cli/connection.js";
 import { serve } from "../../src/cli/serve/command.js";
 import { readConfig } from "../../src/cli/serve/config.js";
-import { createClient, createNode } from "../../src/index.js";
+import { RootDashboard } from "../../src/cli/serve/dashboard.js";
+import { route } from "../../src/cli/serve/http.js";
+import { listen } from "../../src/dashboard/listen.js";
+import { createClient, createNode, healthHandler } from "../../src/index.js";
 import { stores, tasks } from "../../src/services.js";
 import { serveSteps, workflows } from "../../src/workflows.js";
 import { explainedAt } from "../dashboard/link.js";
 import { startNatsServer } from "../support/nats-server.js";
-import { compose, docker } from "./compose.js";
+import { compose, docker, PASSWORD } from "./compose.js";
+import { runCli } from "./run-cli.js";
 import { startServe } from "./run-serve.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-serve-"));
@@ -22,6 +28,11 @@ afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 function configFile(text: string): string {
   writeFileSync(join(folder, "config.yaml"), text);
   return join(folder, "config.yaml");
+}
+
+async function statusAs(host: string, url: string): Promise<number | undefined> {
+  const [response] = (await once(get(url, { headers: { host }, agent: false }), "response")) as [IncomingMessage];
+  return response.resume().statusCode;
 }
 
 test("a standby takes over from a leader that stands still, which stands by again and leads after a SIGTERM", async () => {
@@ -48,6 +59,7 @@ test("a standby takes over from a leader that stands still, which stands by agai
   await expect.poll(() => first.get("/metrics")).toContain('fractal_tree_host_up{node="shop"} 1');
   expect(await explainedAt(url, "shop")).toContain("shop is SYNCHRONIZED");
   expect(await first.get("/dashboard?read=incidents")).toMatch(/^401 /);
+  expect(await statusAs("rebound.example.com", `${first.url}/metrics`)).toBe(403);
   await client.stop();
   await server.kill();
   await expect.poll(() => first.get("/readyz")).toMatch(/^503 /);
@@ -68,6 +80,28 @@ test("from a file, on Raft: it drives workflows, and a variable overrides the bo
   await expect(tasks(node).work({ b: () => {} })).rejects.toMatchObject({ reason: "TOO_MANY_WORKERS" });
   serveSteps(node, { who: ({ handoff }) => handoff.source.agentId });
   expect((await workflows(node, { runsMax: 0 }).run([{ id: "who", node: "shop.a" }])).output).toEqual({ who: "shop" });
+});
+
+test.for([
+  ["127.0.0.1", "rebound.example.com:9464", 403],
+  ["localhost", "rebound.example.com", 403],
+  ["::1", "rebound.example.com", 403],
+  ["127.0.0.1", "localhost:9464", 200],
+  ["127.0.0.1", "ops.example.com", 200],
+  ["0.0.0.0", "root.shop.svc:9464", 200],
+  ["10.0.0.7", "root.shop.svc:9464", 200],
+] as const)("listening on %s, it answers the host %s with %i", async ([host, name, status]) => {
+  const dashboard = new RootDashboard({ enabled: false, origins: ["https://ops.example.com"] });
+  const health = healthHandler({ health: { live: true, ready: true, why: "" } });
+  await using http = await listen(route(host, { health, metrics: (_, response) => response.end(), dashboard }));
+  for (const path of ["/metrics", "/readyz"]) expect(await statusAs(name, http.url + path)).toBe(status);
+});
+
+test("--check answers in JSON, also when the settings are bad", async () => {
+  const check = async (root: string, code: number): Promise<unknown> =>
+    JSON.parse((await runCli(["serve", "--check", "--json", "--tree", "t", "--root", root], { code })).stdout);
+  expect(await check("shop", 0)).toEqual({ ok: true, root: "shop" });
+  expect(await check("a.b", 2)).toMatchObject({ error: { code: "BAD_ARGUMENTS" } });
 });
 
 test.for([
@@ -113,4 +147,13 @@ test("the Compose file and the Dockerfile fit each other, and serve takes their 
   // Without a shell between, SIGTERM reaches it.
   const words = [...image.getENTRYPOINTs(), ...image.getCMDs()].flatMap((line) => line.getJSONStrings());
   expect(words.map((word) => word.getJSONValue())).toEqual(["fractal-tree", "serve"]);
+});
+
+test("the roots of the Compose file share a token, and each is published at the port that it logs", () => {
+  const roots = Object.entries(compose.services).flatMap(([name, root]) => (name.startsWith("root") ? [root] : []));
+  expect(roots).toHaveLength(2);
+  for (const { environment, ports } of roots) {
+    const { FRACTAL_TREE_HTTP_PORT: port = "9464", FRACTAL_TREE_DASHBOARD_TOKEN: token } = environment;
+    expect([ports, token]).toEqual([[`127.0.0.1:${port}:${port}`], PASSWORD]);
+  }
 });

@@ -149,6 +149,14 @@ test.each([
   await expect(command(line.split(" "))).rejects.toThrow(message);
 });
 
+test.each([
+  ["tree a..b", 2, "BAD_ARGUMENTS", "PATH must be"],
+  ["tree --dance", 2, "BAD_ARGUMENTS", "Unknown option"],
+  ["raft status --servers 127.0.0.1:1", 1, "TRANSPORT_UNAVAILABLE", "cannot reach NATS"],
+])("%s fails in JSON with --json", async (line, exitCode, code, message) => {
+  expect(await json(line, exitCode)).toEqual({ error: { code, message: expect.stringContaining(message) as string } });
+});
+
 test("what tmux shows of top equals the model, through keys, changes and a new size", async () => {
   const folder = await mkdtemp(join(tmpdir(), "top-"));
   const own = ["-u", "-f", "/dev/null", "-S", join(folder, "socket")];

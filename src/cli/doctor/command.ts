@@ -1,7 +1,7 @@
 /** `fractal-tree doctor`: checks what a tree depends on, and says what to mend. */
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
-import { CONNECTION_HELP, CONNECTION_OPTIONS, natsOptionsOf } from "../connection.js";
-import { environment, present, visitedDatabase } from "../environment.js";
+import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, natsOptionsOf } from "../connection.js";
+import { present, visitedDatabase } from "../environment.js";
 import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { type Examination, examine } from "./examination.js";
@@ -16,9 +16,10 @@ services, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing
 permission as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
-  --as NAME            the credentials are those of this client. Default: cli
+  --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
   --node PATH          they are those of this node instead; the tree is then not looked at. As for natsPermissions():
   --subtree, --members, --pool ID, --log NAME, --raft-member NAME
+  --tree-id ID         the nodes' option treeId, if they have one
   --monitor URL        a server's monitoring port: for its clock, connections and slow consumers
   --timeout-ms N       for each check. Default: 5000
   --json               one line of JSON: { ok, findings: [{ check, status, found, cure }] }
@@ -32,8 +33,7 @@ const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-m
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
   ...OF_NODE,
-  root: TEXT,
-  as: TEXT,
+  ...CLIENT_OPTIONS,
   node: TEXT,
   monitor: TEXT,
   "timeout-ms": TEXT,
@@ -66,28 +66,29 @@ function planOf(flags: Flags): Examination {
     throw new UsageError(`--timeout-ms must be an integer >= 1, got '${timeout}'`, USAGE);
   const timeoutMs = Number(timeout);
   const nats = { ...natsOptionsOf(flags, USAGE), connectTimeoutMs: timeoutMs };
-  const root = flags.root ?? flags.node?.split(".")[0] ?? environment("FRACTAL_TREE_ROOT") ?? nats.tree;
+  const identity = identityOf({ ...flags, root: flags.root ?? flags.node?.split(".")[0] }, nats.tree);
   return {
     nats,
-    root,
+    root: identity.root,
     monitor,
     timeoutMs,
     postgres: visitedDatabase(),
-    ...userOf(flags, { nats, root }),
+    ...userOf(flags, nats, identity),
   };
 }
 
 function userOf(
   flags: Flags,
-  { nats, root }: Pick<Examination, "nats" | "root">,
+  nats: Examination["nats"],
+  { root, name, treeId }: ReturnType<typeof identityOf>,
 ): Pick<Examination, "who" | "needed" | "client"> {
-  const { node, as: name = "cli", subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
+  const { node, subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
   const stray = (node === undefined ? Object.keys(OF_NODE) : ["as"]).find((flag) => flag in flags);
   if (stray !== undefined)
     throw new UsageError(`--${stray} ${node === undefined ? "needs" : "excludes"} --node`, USAGE);
   const names = { tree: nats.tree, ...present({ namespace: nats.namespace }) };
   if (node === undefined)
-    return { who: `the client ${name}`, client: name, needed: clientPermissions({ ...names, root, name }) };
+    return { who: `the client ${name}`, client: { name, treeId }, needed: clientPermissions({ ...names, root, name }) };
   const more = present({ subtree, members, pools, logs, raftMember, inboxPrefix: nats.inboxPrefix });
   return { who: `the node ${node}`, client: null, needed: natsPermissions(node, { ...names, ...more }) };
 }

@@ -18,8 +18,8 @@ export interface Examination {
   /** Whose credentials these are, and what they need. */
   readonly who: string;
   readonly needed: NatsPermissions;
-  /** The name under which to look at the tree; null with the credentials of a node. */
-  readonly client: string | null;
+  /** As whom to look at the tree; null with the credentials of a node. */
+  readonly client: { readonly name: string; readonly treeId: string } | null;
   readonly monitor: string | undefined;
   readonly postgres: PostgresStateOptions | undefined;
   readonly timeoutMs: number;
@@ -28,7 +28,7 @@ export interface Examination {
 const CURES = {
   server: "check the address, the credentials and the certificates: see docs/troubleshooting.md",
   monitor: "give the address of the server's http_port",
-  tree: "start the root, and check --tree, --namespace and --root",
+  tree: "start the root, and check --tree, --namespace, --root and --tree-id",
   postgres:
     "check FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA; the first start of an orchestrator makes the tables",
 };
@@ -69,7 +69,7 @@ async function* examineTree({
   const permissions = await checkPermissions(nats, who, needed);
   yield permissions;
   if (client !== null && permissions.status === "ok")
-    yield* await attempt("tree", () => checkTree({ root, name: client, transport }, timeoutMs));
+    yield* await attempt("tree", () => checkTree({ root, ...client, transport }, timeoutMs));
 }
 
 async function attempt(

@@ -1,12 +1,12 @@
 /** Checks of this process and of the NATS servers, by what they say of themselves. */
 import type { NatsConnection, ServerInfo } from "@nats-io/transport-node";
 import { formatBytes, formatCount } from "../format.js";
+import { isLoopback } from "../loopback.js";
 import { type Finding, isOlder, judged } from "./finding.js";
 
 const PAYLOAD_MIN_BYTES = 1_048_576;
 const ROUND_TRIP_MAX_MS = 100;
 const SKEW_MAX_MS = 1_000;
-const LOOPBACK = /^(?:127\.[\d.]+|localhost|\[?::1\]?):\d+$/;
 
 export function checkNode(version = process.versions.node): Finding {
   return judged("node", `Node.js ${version}`, [isOlder(version, "20.19"), "fail", "install Node.js 20.19 or newer"]);
@@ -39,7 +39,7 @@ export function checkSecurity(address: string, info: Pick<ServerInfo, "tls_requi
   const { tls_required: hasTls = false, auth_required: hasUsers = false } = info;
   const found = `${address}: ${hasTls ? "TLS" : "no TLS"} and ${hasUsers ? "credentials" : "no credentials"} required`;
   return judged("security", found, [
-    !(hasTls && hasUsers) && !LOOPBACK.test(address),
+    !(hasTls && hasUsers) && !isLoopback(address.replace(/:\d+$/, "")),
     "warn",
     "require both: see docs/credentials.md",
   ]);

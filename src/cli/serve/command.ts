@@ -30,6 +30,7 @@ the leader shows /dashboard.
   --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/operating.md. Variables override it
   --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name
   --check                                      checks the settings, but for the engine's, and connects to nothing
+  --json                                       the answer of --check, and any failure, as JSON
 
   FRACTAL_TREE_ENGINE            where the log is kept: jetstream (default), raft, or memory for one process
   FRACTAL_TREE_REPLICAS          jetstream: servers that keep each record. Default: 1
@@ -53,7 +54,14 @@ ${CONNECTION_HELP}
 Exit codes: 0 stopped in order by a signal, 1 failed, 2 bad settings.`;
 
 const [TEXT, FLAG] = [{ type: "string" }, { type: "boolean" }] as const;
-const OPTIONS = { ...CONNECTION_OPTIONS, config: TEXT, root: TEXT, check: FLAG, help: { ...FLAG, short: "h" } };
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  config: TEXT,
+  root: TEXT,
+  check: FLAG,
+  json: FLAG,
+  help: { ...FLAG, short: "h" },
+};
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function serve(args: readonly string[]): Promise<number> {
@@ -61,7 +69,7 @@ export async function serve(args: readonly string[]): Promise<number> {
   const { signal, end } = interruptible();
   try {
     if (flags.help === true) console.log(HELP);
-    else if (flags.check === true) console.log(`the settings of the root ${prepare(flags).path} are valid`);
+    else if (flags.check === true) console.log(verdictOn(prepare(flags).path, flags));
     else await run(prepare(flags), signal);
     return 0;
   } catch (error) {
@@ -70,6 +78,10 @@ export async function serve(args: readonly string[]): Promise<number> {
   } finally {
     end();
   }
+}
+
+function verdictOn(root: string, { json }: { readonly json?: boolean }): string {
+  return json === true ? JSON.stringify({ ok: true, root }) : `the settings of the root ${root} are valid`;
 }
 
 /** All that needs no connection. */

@@ -15,7 +15,7 @@ import { boardLimits, environment, integerVariable, postgresVariables, present }
 import { UsageError } from "../usage.js";
 import { type Level, LEVELS } from "./json-logger.js";
 
-export const USAGE = "usage: fractal-tree serve [--config FILE] [--root NAME] [--check] [connection options]";
+export const USAGE = "usage: fractal-tree serve [--config FILE] [--root NAME] [--check] [--json] [connection options]";
 
 const ENGINES = ["jetstream", "raft", "memory"] as const;
 

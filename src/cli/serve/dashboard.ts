@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { dashboard, type Dashboard, type DashboardOptions } from "../../dashboard.js";
 import { Admission } from "../../dashboard/admission.js";
-import { Refusal } from "../../dashboard/guard.js";
+import { type Guard, Refusal } from "../../dashboard/guard.js";
 import { sendError } from "../../dashboard/http.js";
 import type { Node } from "../../index.js";
 import { flag } from "../../option-checks.js";
@@ -21,6 +21,10 @@ export class RootDashboard {
     this.#admission = new Admission(options);
   }
 
+  get guard(): Guard {
+    return this.#admission.guard;
+  }
+
   /** A token that was configured stays out of the log. */
   link(url: string): string {
     return this.#options.token === undefined ? this.#admission.link(url) : url;
@@ -28,7 +32,7 @@ export class RootDashboard {
 
   /** Until the root ends. */
   async show(root: Node): Promise<void> {
-    using board = dashboard(root, { ...this.#options, token: this.#admission.guard.token });
+    using board = dashboard(root, { ...this.#options, token: this.guard.token });
     this.#board = board;
     await root.ended;
     this.#board = null;

@@ -12,7 +12,15 @@ import { codeOf, textOf } from "../../mishaps.js";
 import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
 import type { Workflows } from "../../workflows.js";
-import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, openTransport } from "../connection.js";
+import {
+  CLIENT_OPTIONS,
+  type ClientFlags,
+  CONNECTION_HELP,
+  CONNECTION_OPTIONS,
+  type ConnectionFlags,
+  identityOf,
+  openTransport,
+} from "../connection.js";
 import { environment, visitedDatabase } from "../environment.js";
 import { interruptible } from "../interruption.js";
 import { UsageError } from "../usage.js";
@@ -20,9 +28,7 @@ import { printable, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
   ...CONNECTION_OPTIONS,
-  root: { type: "string" },
-  as: { type: "string" },
-  "tree-id": { type: "string" },
+  ...CLIENT_OPTIONS,
   "timeout-ms": { type: "string" },
   json: { type: "boolean" },
   help: { type: "boolean", short: "h" },
@@ -36,9 +42,11 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
 
 Runs of workflows are read from the tree's store, or from FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.`;
 
-type Flags = ConnectionFlags & { readonly [Name in "root" | "as" | "tree-id" | "timeout-ms"]?: string | undefined } & {
-  readonly json?: boolean | undefined;
-};
+type Flags = ConnectionFlags &
+  ClientFlags & {
+    readonly "timeout-ms"?: string | undefined;
+    readonly json?: boolean | undefined;
+  };
 
 export interface Visit {
   readonly client: Client;
@@ -88,9 +96,10 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"] ?? "10000", usage);
   if (path !== undefined) assertPath("PATH", path);
   await using transport = await openTransport(flags, usage);
-  const root = path === undefined ? (flags.root ?? (process.env["FRACTAL_TREE_ROOT"] || transport.tree)) : rootOf(path);
-  const name = flags.as ?? (process.env["FRACTAL_TREE_CLIENT"] || "cli");
-  const treeId = flags["tree-id"] ?? transport.tree;
+  const { root, name, treeId } = identityOf(
+    path === undefined ? flags : { ...flags, root: rootOf(path) },
+    transport.tree,
+  );
   await using client = createClient({
     root,
     name,
