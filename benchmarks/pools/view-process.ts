@@ -19,14 +19,17 @@ async function viewMs(): Promise<number> {
   return ms;
 }
 
-/** CPU for a frame of 50 lines, after news and a key that changes them all. */
-function frameMs(frames = 150): number {
+/** CPU for a frame of 50 lines, after news of 50 nodes and a key that changes all lines. */
+function frameMs(filter = "", frames = 150): number {
   const page = new TreePage(view, () => ({}));
   const top = new Top({ pages: {}, allowsActions: false, changed() {}, quit() {} }, page);
   const screen = new Screen({ colors: true });
-  const times = Array.from({ length: frames }, () => {
+  for (const key of ["/", ...filter.split(""), "return"]) top.press(key);
+  const rows = view.list();
+  const times = Array.from({ length: frames }, (_, frame) => {
+    const changed = rows.slice(50 * frame, 50 * (frame + 1));
     const startedAtMs = performance.now();
-    page.take({ changed: [], removed: [] });
+    page.take({ changed, removed: [] });
     top.press("ctrl-f");
     screen.update(top.frame({ columns: 160, rows: 50 }));
     return performance.now() - startedAtMs;
@@ -45,4 +48,5 @@ reportToParent([
   { case: "CPU while nobody looks", unit: "% of a core", value: idle },
   { case: "more CPU while it is followed", unit: "% of a core", value: following - idle },
   { case: "a frame of top", unit: "ms", value: frameMs() },
+  { case: "a frame of top with a filter", unit: "ms", value: frameMs("sync") },
 ] satisfies Reading[]);

@@ -12,6 +12,7 @@ export const VIEW_GOALS: Readonly<Record<string, Goal>> = Object.fromEntries(
     [`${variant}, first whole view`, { of: "value", is: "<=", limit: 250 }],
     [`${variant}, more CPU while it is followed`, { of: "value", is: "<=", limit: 2 }],
     [`${variant}, a frame of top`, { of: "value", is: "<=", limit: 1 }],
+    [`${variant}, a frame of top with a filter`, { of: "value", is: "<=", limit: 1 }],
   ]),
 );
 

@@ -74,3 +74,8 @@ export function payloadText(payload: Payload | null): string {
   if (payload.kind === "withheld") return "withheld";
   return payload.kind === "cut" ? `${payload.text}…` : JSON.stringify(payload.value);
 }
+
+/** Without the zeros that make epochs comparable as texts. */
+export function epochText(dotted: string): string {
+  return dotted.replaceAll(/\b0+(?=\d)/g, "");
+}

@@ -1,5 +1,5 @@
 /** The model of `top`, on a tree with services in virtual time. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { incidentsPage, nodeWays } from "../../src/cli/terminal/node-pages.js";
 import { Screen } from "../../src/cli/terminal/screen.js";
 import { servicePages } from "../../src/cli/terminal/service-pages.js";
@@ -7,6 +7,7 @@ import { toJson } from "../../src/cli/terminal/text.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { Observer } from "../../src/observe/observer.js";
+import { epochText } from "../../src/observe/words.js";
 import { barriers, elections, locks, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { forever } from "../node/kit.js";
@@ -31,7 +32,7 @@ async function stage({ allowsActions = true, rows = 10 } = {}) {
     },
     page,
   );
-  const frame = () => top.frame({ columns: 200, rows });
+  const frame = (columns = 200) => top.frame({ columns, rows });
   /** Keys with spaces between them; returns the screen. */
   const press = async (keys: string): Promise<string> => {
     for (const key of keys.split(" ")) top.press(key);
@@ -45,7 +46,7 @@ async function stage({ allowsActions = true, rows = 10 } = {}) {
       .find(({ tone }) => tone === "selected")
       ?.text.trim()
       .split(" ")[0];
-  return { ...tree, visit, top, frame, press, selected };
+  return { ...tree, visit, page, top, frame, press, selected };
 }
 
 test("keys move and scroll, and the selection stays with its node", async () => {
@@ -65,6 +66,47 @@ test("filters: a pattern, its inverse, and what is no pattern", async () => {
   expect(await press("/ ! \\ . b return")).toContain("[2]");
   expect(await press("/ ( return return e j")).toContain("[0]");
   expect(await press("escape : x return")).toMatch(/\[3\].*there is no view :x/s);
+});
+
+test("a filter follows changes, and looks only at the nodes that changed: it made all items anew for each", async () => {
+  const { world, visit, page, press } = await stage();
+  expect(await press("/ h e l d return")).toContain("[0]");
+  const item = vi.spyOn(page, "item");
+  const act = (name: "node.hold" | "node.release") => world.settle(visit.observer.act(name, { path: "shop.b" }, visit));
+  await act("node.hold");
+  expect(await press("g")).toMatch(/\[1\].*\n.*\nshop\.b /);
+  expect(item.mock.calls.map(([id]) => id)).not.toContain("shop.a");
+  await world.up(world.node({ path: "shop.a.held" }));
+  expect(await press("g")).toMatch(/\[2\].*\n.*\nshop\.a\.held .*\nshop\.b /);
+  await act("node.release");
+  expect(await press("g")).toContain("[1]");
+});
+
+test("the epoch is shown where there is room", async () => {
+  const { shop, frame, press } = await stage();
+  const epoch = epochText(shop.epoch);
+  expect(await press("g")).toMatch(new RegExp(`STATE +EPOCH .*\\nshop +SYNCHRONIZED +${epoch} `));
+  expect(frame(119)[1]?.text).toMatch(/STATE +RESTARTS/);
+  expect(frame(119)[2]?.text).toMatch(/^shop +SYNCHRONIZED +0 +0 +0 +\d+ +- /);
+});
+
+test("calls a command with the JSON that is typed, and shows its result", async () => {
+  const { world, press } = await stage({ rows: 20 });
+  await world.up(world.node({ path: "shop.c", commands: { twice: (input) => [input, input] } }));
+  for (const keys of ["g", "G return", "/ s e r v e s return"]) await press(keys);
+  expect(await press("x [ 7 return")).toContain("the input must be JSON");
+  expect(await press("8 backspace ]")).toContain("call twice at shop.c, with JSON: [7]_");
+  expect(await press("return")).toContain("call twice at shop.c? y/n");
+  expect(await press("y")).toMatch(/result of twice.*\n {4}7\n.*\n {4}7\n.*shop.c has completed twice/s);
+  expect(await press("escape x 1 escape y")).toContain("x call");
+  expect(await press(": i return")).toMatch(/\[2\].*action +shop\.c +ada: node.command shop.c twice/s);
+});
+
+test("recovers a root that has failed", async () => {
+  const { world, shop, press } = await stage();
+  shop.fail("broken");
+  await world.until(() => shop.state === "DISCONNECTED", "its backoff", 1_000);
+  expect(await press("c y")).toMatch(/shop +SYNCHRONIZED.*recover shop: done. shop: it tries again now/s);
 });
 
 test("writes only lines that changed, and no control character of a node's", async () => {

@@ -1,5 +1,6 @@
 /** The pages of `top` for one node and for the incidents, and the keys that act on nodes. */
-import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail } from "../../index.js";
+import type { CallUnderWay, ChildDetail, IncidentKind, LoggedEvent, NodeDetail, ServedOperation } from "../../index.js";
+import { shapeOf } from "../../observe/schemas.js";
 import { holdOf, stateOf } from "../../observe/words.js";
 import { timeOf } from "./list-page.js";
 import type { Item, Page } from "./page.js";
@@ -57,18 +58,37 @@ async function nodeItems(visit: Visit, path: string): Promise<Items> {
   const own = { id: path, ...nodeWays(visit, path), open: factsPage(visit, "all", detail ?? unseen) };
   if (detail === null) return [{ ...own, cells: ["node", path, unseen], tone: "bad" }];
   const { children, calls, operations, events } = detail;
-  const rest: readonly Item[] = [
+  const rest: readonly (Item & { readonly id?: string })[] = [
     { cells: ["locks", "", "held and awaited: press enter"], open: () => locks(visit, path) },
     ...calls.map((call) => ({ cells: callCells(call) })),
-    ...operations.map((each) => ({ cells: ["serves", each.command, ""], open: factsPage(visit, each.command, each) })),
+    ...operations.map((each) => operationItem(visit, path, each)),
     ...events.toReversed().map((event) => ({ cells: eventCells(event), tone: TONES[event.level] })),
   ];
   return [
     { ...own, cells: ["node", path, conditionOf(detail)] },
     ...factsOf(detail).map((cells) => ({ id: ` ${cells[0]}`, cells })),
     ...children.map((child) => ({ id: child.path, cells: childCells(child), ...nodeWays(visit, child.path) })),
-    ...rest.map((item, at) => ({ ...item, id: ` ${at}` })),
+    ...rest.map((item, at) => ({ id: ` ${at}`, ...item })),
   ];
+}
+
+function operationItem(visit: Visit, path: string, operation: ServedOperation): Items[number] {
+  const { command: name, input: schema } = operation;
+  const run = async (input: unknown) => {
+    const { effect, result } = await visit.observer.act(
+      "node.command",
+      { path, name, input },
+      { who: visit.who, payloads: true },
+    );
+    const shown = result?.kind === "shown" ? result.value : result;
+    return { effect, ...(result !== null && { page: factsPage(visit, `result of ${name}`, shown)() }) };
+  };
+  return {
+    id: `${name} at ${path}`,
+    cells: ["serves", name, schema === null ? "" : shapeOf(schema)],
+    open: factsPage(visit, name, operation),
+    actions: [{ key: "x", name: "call", takesInput: true, run }],
+  };
 }
 
 function conditionOf(detail: NodeDetail): string {

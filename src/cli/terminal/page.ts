@@ -1,13 +1,17 @@
 /** What `top` shows at one time: a table, and the user's place in it. */
 import { formatTable } from "../format.js";
+import { Matches } from "./matches.js";
 import type { Line, Tone } from "./screen.js";
-import { printable } from "./text.js";
+import { fitted, printable } from "./text.js";
 
 export interface Action {
   /** As `Top.press` gets it. */
   readonly key: string;
   readonly name: string;
-  run(): Promise<{ readonly effect: string }>;
+  /** It asks for JSON first, and is run with that. */
+  readonly takesInput?: boolean;
+  /** `page` shows more than the effect. */
+  run(input: unknown): Promise<{ readonly effect: string; readonly page?: Page }>;
 }
 
 export interface Item {
@@ -23,8 +27,12 @@ export interface Item {
 export interface Page {
   readonly title: string;
   readonly head: readonly string[];
-  /** Of all items, in order; the same array as long as no item has changed. */
+  /** The place of a column that only wide terminals show, and that no filter sees. */
+  readonly spare?: number;
+  /** Of all items, in order; the same array as long as no item has changed, but for those in `changed`. */
   readonly ids: readonly string[];
+  /** The ids of the items that are new or have changed since the filter has emptied this. */
+  readonly changed?: Set<string>;
   /** Why what it shows is missing or old; empty while it is not. */
   readonly problem: string;
   /** Asked only for those that are seen, unless a filter is set. */
@@ -36,7 +44,7 @@ export interface Page {
 export class Place {
   readonly page: Page;
   filter = "";
-  #matched = { of: [] as readonly string[], by: "", ids: [] as readonly string[] };
+  #matches: Matches | null = null;
   #index = 0;
   #id: string | undefined;
   #first = 0;
@@ -47,13 +55,9 @@ export class Place {
 
   /** Those that pass the filter. */
   get ids(): readonly string[] {
-    const { ids } = this.page;
-    if (this.filter === "") return ids;
-    if (this.#matched.of !== ids || this.#matched.by !== this.filter) {
-      const passes = matcherOf(this.filter);
-      this.#matched = { of: ids, by: this.filter, ids: ids.filter((id) => passes(this.#item(id).cells.join(" "))) };
-    }
-    return this.#matched.ids;
+    if (this.filter === "") return this.page.ids;
+    if (this.#matches?.filter !== this.filter) this.#matches = new Matches(this.page, this.filter);
+    return this.#matches.ids;
   }
 
   get selected(): (Item & { readonly id: string }) | undefined {
@@ -70,32 +74,20 @@ export class Place {
   }
 
   /** The head, and up to so many items around the selected one. */
-  lines(count: number): readonly Line[] {
+  lines(count: number, columns: number): readonly Line[] {
     this.move(0);
     const { ids } = this;
     this.#first = Math.max(0, this.#index - count + 1, Math.min(this.#first, this.#index, ids.length - count));
     const items = ids.slice(this.#first, this.#first + count).map((id) => this.#item(id));
-    const [head = "", ...texts] = formatTable([
-      this.page.head,
-      ...items.map(({ cells }) => cells.map(printable)),
-    ]).split("\n");
+    const table = [this.page.head, ...items.map(({ cells }) => cells.map(printable))];
+    const [head = "", ...texts] = formatTable(table.map((cells) => fitted(cells, this.page.spare, columns))).split(
+      "\n",
+    );
     const toneAt = (at: number): Tone => (this.#first + at === this.#index ? "selected" : (items[at]?.tone ?? "plain"));
     return [{ text: head, tone: "strong" }, ...texts.map((text, at) => ({ text, tone: toneAt(at) }))];
   }
 
   #item(id: string): Item {
     return this.page.item(id, { isFiltered: this.filter !== "" });
-  }
-}
-
-/** A regular expression, or plain text while it is none; `!` in front turns it round. */
-function matcherOf(filter: string): (text: string) => boolean {
-  const isInverse = filter.startsWith("!") && filter !== "!";
-  const wanted = filter.replace(/^!/, "");
-  try {
-    const pattern = new RegExp(wanted, "i");
-    return (text) => pattern.test(text) !== isInverse;
-  } catch {
-    return (text) => text.includes(wanted) !== isInverse;
   }
 }

@@ -1,7 +1,7 @@
 /** Texts for a terminal. What nodes and their users named is never a control sequence. */
 import type { TreeRow } from "../../index.js";
 import { plain } from "../../observe/payloads.js";
-import { isOfApplication, stateOf } from "../../observe/words.js";
+import { epochText, isOfApplication, stateOf } from "../../observe/words.js";
 
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
@@ -21,14 +21,43 @@ export function toJson(value: unknown, indent = 0): string {
   );
 }
 
-export const TREE_HEAD = ["NODE", "STATE", "RESTARTS", "RUN", "QUEUE", "DONE", "LAG", "VERSION", "SERVES OR PROBLEM"];
+export const TREE_HEAD = [
+  "NODE",
+  "STATE",
+  "EPOCH",
+  "RESTARTS",
+  "RUN",
+  "QUEUE",
+  "DONE",
+  "LAG",
+  "VERSION",
+  "SERVES OR PROBLEM",
+];
+
+/** The column of a tree that a narrow terminal goes without. */
+export const EPOCH_COLUMN = TREE_HEAD.indexOf("EPOCH");
+
+const WIDE_COLUMNS = 120;
+
+/** Without the spare one, unless the terminal is wide. */
+export function fitted(cells: readonly string[], spare: number | undefined, columns: number): readonly string[] {
+  return spare === undefined || columns >= WIDE_COLUMNS ? cells : cells.toSpliced(spare, 1);
+}
 
 /** `name` is what stands for the node. */
 export function treeCells(row: TreeRow, name: string): readonly string[] {
   const counts = [row.restarts, row.running, row.queued, row.handled].map(String);
   const lag = row.lagMs === 0 ? "-" : `${(row.lagMs / 1_000).toFixed(1)}s`;
   const note = row.problem || row.unseen || row.serves.filter(isOfApplication).join(" ");
-  return [name, stateOf(row), ...counts, lag, printable(row.version || "-"), printable(note)];
+  return [
+    name,
+    stateOf(row),
+    epochText(row.epoch) || "-",
+    ...counts,
+    lag,
+    printable(row.version || "-"),
+    printable(note),
+  ];
 }
 
 /** The topmost by its path, the others by their ids, indented. */

@@ -50,6 +50,16 @@ const PAGE_STEPS: Readonly<Record<string, number>> = { "ctrl-f": 1, pagedown: 1,
 /** Lines that are no items: title, head, and the last one. */
 const FRAME_LINES = 3;
 
+interface Question {
+  readonly action: Action;
+  readonly input?: unknown;
+}
+
+interface Draft {
+  readonly action: Action;
+  readonly text: string;
+}
+
 export class Top {
   readonly #port: TopPort;
   /** Where Escape leads back to. */
@@ -58,7 +68,9 @@ export class Top {
   /** What is being typed, with its `:` or `/`. */
   #typed = "";
   /** What waits for a yes. It stays with the item that was selected when it was asked for. */
-  #asked: Action | null = null;
+  #asked: Question | null = null;
+  /** The JSON that is being typed for an action, which is asked about afterwards. */
+  #draft: Draft | null = null;
   /** Until the next key. */
   #notice: Line | null = null;
   #height = 1;
@@ -78,6 +90,7 @@ export class Top {
     this.#notice = null;
     if (key === "ctrl-c") this.#port.quit();
     else if (this.#asked !== null) void this.#answer(this.#asked, key);
+    else if (this.#draft !== null) this.#write(this.#draft, key);
     else if (this.#typed === "") this.#browse(key);
     else this.#type(key);
     this.#port.changed();
@@ -85,9 +98,9 @@ export class Top {
 
   frame({ columns, rows }: Size): readonly Line[] {
     this.#height = Math.max(1, rows - FRAME_LINES);
-    const table = this.#place.lines(this.#height);
+    const table = this.#place.lines(this.#height, columns);
     const empty = Array.from({ length: this.#height + 1 - table.length }, (): Line => ({ text: "", tone: "plain" }));
-    const lines = [this.#title(), ...table, ...empty, this.#lastLine()].slice(0, rows);
+    const lines = [this.#title(), ...table, ...empty, this.#lastLine(columns)].slice(0, rows);
     return lines.map(({ text, tone }) => ({ text: printable(text.slice(0, columns)), tone }));
   }
 
@@ -98,8 +111,15 @@ export class Top {
     return { text: parts.filter(Boolean).join("  "), tone: page.problem === "" ? "strong" : "bad" };
   }
 
-  #lastLine(): Line {
-    if (this.#asked !== null) return { text: `${this.#asked.name}? y/n`, tone: "warning" };
+  #lastLine(columns: number): Line {
+    if (this.#asked !== null) return { text: `${this.#asked.action.name}? y/n`, tone: "warning" };
+    if (this.#draft !== null)
+      return (
+        this.#notice ?? {
+          text: `${this.#draft.action.name}, with JSON: ${this.#draft.text}_`.slice(-columns),
+          tone: "plain",
+        }
+      );
     if (this.#typed.startsWith(":"))
       return { text: `${this.#typed}_  ${this.#views(this.#typed).join(" ")}`, tone: "plain" };
     if (this.#typed !== "") return { text: `${this.#typed}_`, tone: "plain" };
@@ -122,9 +142,7 @@ export class Top {
 
   #type(key: string): void {
     const typed = this.#typed;
-    if (key === "return" || key === "escape") this.#typed = "";
-    else if (key === "backspace") this.#typed = typed.slice(0, -1);
-    else if (key.length === 1) this.#typed += key;
+    this.#typed = key === "return" || key === "escape" ? "" : edited(typed, key);
     if (typed.startsWith("/")) this.#place.filter = (key === "return" ? typed : this.#typed).slice(1);
     else if (key === "return") this.#go(typed);
   }
@@ -158,16 +176,33 @@ export class Top {
     const { selected } = this.#place;
     const action = selected?.actions?.find((each) => each.key === key);
     if (selected === undefined || action === undefined) return;
-    if (this.#port.allowsActions) this.#asked = { ...action, name: `${action.name} ${selected.id}` };
-    else this.#tell(`read-only: start with --allow-actions to ${action.name}`, "warning");
+    if (!this.#port.allowsActions)
+      return this.#tell(`read-only: start with --allow-actions to ${action.name}`, "warning");
+    const named = { ...action, name: `${action.name} ${selected.id}` };
+    if (action.takesInput === true) this.#draft = { action: named, text: "" };
+    else this.#asked = { action: named };
   }
 
-  async #answer(action: Action, key: string): Promise<void> {
+  /** What is no JSON stays, to be mended. */
+  #write({ action, text }: Draft, key: string): void {
+    this.#draft = key === "escape" ? null : { action, text: edited(text, key) };
+    if (key !== "return") return;
+    try {
+      this.#asked = { action, input: text === "" ? undefined : JSON.parse(text) };
+      this.#draft = null;
+    } catch (error) {
+      this.#tell(`the input must be JSON: ${textOf(error)}`, "bad");
+    }
+  }
+
+  async #answer({ action, input }: Question, key: string): Promise<void> {
     this.#asked = null;
     if (key !== "y") return;
     this.#tell(`${action.name}: under way`, "plain");
+    const place = this.#place;
     try {
-      const { effect } = await action.run();
+      const { effect, page } = await action.run(input);
+      if (this.#place === place) this.#enter(page);
       this.#tell(`${action.name}: done. ${effect}`, "plain");
     } catch (error) {
       this.#tell(`${action.name}: ${textOf(error)}`, "bad");
@@ -179,4 +214,9 @@ export class Top {
     this.#notice = { text, tone };
     this.#port.changed();
   }
+}
+
+function edited(text: string, key: string): string {
+  if (key === "backspace") return text.replace(/.$/u, "");
+  return /^.$/u.test(key) ? text + key : text;
 }

@@ -2,7 +2,7 @@
 import type { TreeChange, TreeView } from "../../index.js";
 import { toneOfNode } from "../../observe/words.js";
 import type { Item, Page } from "./page.js";
-import { indented, TREE_HEAD, treeCells } from "./text.js";
+import { EPOCH_COLUMN, indented, TREE_HEAD, treeCells } from "./text.js";
 
 /** Where keys lead from a node. */
 type Ways = (path: string) => Omit<Item, "cells" | "tone">;
@@ -10,6 +10,8 @@ type Ways = (path: string) => Omit<Item, "cells" | "tone">;
 export class TreePage implements Page {
   readonly title: string;
   readonly head = TREE_HEAD;
+  readonly spare = EPOCH_COLUMN;
+  readonly changed = new Set<string>();
   ids: readonly string[];
   readonly #view: TreeView;
   readonly #ways: Ways;
@@ -26,9 +28,11 @@ export class TreePage implements Page {
   }
 
   /** Sorts only when nodes came or went. */
-  take({ removed }: TreeChange): void {
+  take({ changed, removed }: TreeChange): void {
+    for (const { path } of changed) this.changed.add(path);
+    for (const path of removed) this.changed.delete(path);
     const isSame = removed.length === 0 && this.ids.length === this.#view.rows.size;
-    this.ids = isSame ? this.ids.slice() : this.#view.list().map(({ path }) => path);
+    if (!isSame) this.ids = this.#view.list().map(({ path }) => path);
   }
 
   item(path: string, { isFiltered }: { readonly isFiltered: boolean }): Item {

@@ -3,7 +3,7 @@ import type { TreeRow, TreeView } from "../../index.js";
 import { stateOf } from "../../observe/words.js";
 import { formatTable } from "../format.js";
 import { parseArguments } from "../usage.js";
-import { indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
+import { EPOCH_COLUMN, fitted, indented, printLines, toJson, TREE_HEAD, treeCells } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS, wholeNumber } from "./visit.js";
 
 const TREE_USAGE = "usage: fractal-tree tree [PATH] [--depth N] [--json]";
@@ -23,8 +23,14 @@ export async function tree(args: readonly string[]): Promise<number> {
   return visit({ flags, usage: TREE_USAGE, path: words[0] }, async ({ client, path, within }) => {
     const rows = await client.tree(path, { depth, ...within });
     if (flags.json === true) console.log(toJson(rows));
-    else console.log(formatTable([TREE_HEAD, ...rows.map((row) => treeCells(row, indented(row.path, path)))]));
+    else console.log(tableOf(rows, path));
   });
+}
+
+function tableOf(rows: readonly TreeRow[], top: string): string {
+  const columns = process.stdout.isTTY ? process.stdout.columns : Infinity;
+  const table = [TREE_HEAD, ...rows.map((row) => treeCells(row, indented(row.path, top)))];
+  return formatTable(table.map((cells) => fitted(cells, EPOCH_COLUMN, columns)));
 }
 
 export async function watch(args: readonly string[]): Promise<number> {

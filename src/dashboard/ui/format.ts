@@ -22,8 +22,3 @@ export function time(atMs: number): string {
 export function withLocalTimes(text: string): string {
   return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]{12}Z/g, (iso) => time(Date.parse(iso)));
 }
-
-/** Without the zeros that make epochs comparable as texts. */
-export function epoch(dotted: string): string {
-  return dotted.replaceAll(/\b0+(?=\d)/g, "");
-}

@@ -2,9 +2,9 @@
 import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../node/operating/node-operations.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
-import { isOfApplication } from "../../../observe/words.js";
+import { epochText, isOfApplication } from "../../../observe/words.js";
 import { useReading } from "../api.js";
-import { duration, epoch } from "../format.js";
+import { duration } from "../format.js";
 import { ActionButton, Field } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
@@ -118,7 +118,7 @@ function Load({ row }: { row: TreeRow }) {
         ["Running", row.running],
         ["Queued", row.queued, "warning"],
         ["Handled", row.handled],
-        ["Lag", row.lagMs && duration(row.lagMs), "warning"],
+        row.lagMs === 0 ? ["Lag", duration(0)] : ["Lag", duration(row.lagMs), "warning"],
       ]}
     />
   );
@@ -129,7 +129,7 @@ function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
     <Facts
       of={{
         "In this state for": detail && duration(detail.atMs - detail.enteredAtMs),
-        Epoch: epoch(row.epoch),
+        Epoch: epochText(row.epoch),
         Version: row.version,
         Serves: row.serves.filter(isOfApplication).join(", "),
         Concurrency: detail?.concurrency,

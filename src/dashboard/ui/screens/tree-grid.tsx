@@ -1,7 +1,7 @@
 /** A list of any number of nodes. Only the rows in sight exist in the document. */
 import { useState } from "preact/hooks";
-import { isOfApplication, toneOfNode } from "../../../observe/words.js";
-import { count, duration, epoch } from "../format.js";
+import { epochText, isOfApplication, toneOfNode } from "../../../observe/words.js";
+import { count, duration } from "../format.js";
 import { Icon } from "../parts/layout.js";
 import { StateBadge, troubleOf } from "../parts/node-state.js";
 import { useSize } from "../parts/size.js";
@@ -186,7 +186,7 @@ function Row({
         <StateBadge row={row} />
       </span>
       <span role="gridcell" class="muted" title={row.epoch}>
-        {epoch(row.epoch).replace(/^\d+(?=\d{3})/, "…")}
+        {epochText(row.epoch).replace(/^\d+(?=\d{3})/, "…")}
       </span>
       {Object.values(SORTS).map((field) => (
         <span key={field} role="gridcell" class={row[field] === 0 ? "number muted" : "number"}>
