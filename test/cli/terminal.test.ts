@@ -12,7 +12,7 @@ import { hold } from "../../src/cli/terminal/hold.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { tree as list } from "../../src/cli/terminal/tree.js";
-import { contract, HandlerError, memoryLog, operation } from "../../src/index.js";
+import { contract, HandlerError, memoryLog, nodeOperations, operation } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
@@ -138,6 +138,12 @@ test("hold of a node", async () => {
   const echo = tree.node("shop").command("a.x", "echo", 1, { timeoutMs: PATIENCE_MS });
   expect(await run("hold node shop.a.x --release")).toContain("1 had waited");
   expect(await echo).toBe(1);
+});
+
+test("a failed action is recorded, although its command ends at once", async () => {
+  await printed(hold, "node shop.nobody");
+  const told = () => tree.node("shop").call("shop", nodeOperations.incidents, { path: "shop.nobody" });
+  await expect.poll(told).toMatchObject([{ text: expect.stringContaining("did not succeed") as string }]);
 });
 
 test.each([

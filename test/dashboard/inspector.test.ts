@@ -105,20 +105,23 @@ test("its events need the token and its own origin, and only its page may have a
 });
 
 test("a node's screen draws its messages without internet", async () => {
+  const card = "Messages of shop.orders";
   await stage.page.bringToFront();
   await stage.open("node/shop.orders");
-  await stage.sees(/Nothing yet|\d\.\d{3}/, "Messages");
+  await stage.sees(/Nothing yet|\d\.\d{3}/, card);
   await stage.client.call("shop.orders.eu-1", "echo", 1);
   await expect(stage.client.call("shop.orders.us-1", "refund", 1)).rejects.toThrow("refund");
   stage.node("shop.orders.eu-2").fail("the database is gone");
-  await stage.sees(
-    /command\.run echo for eu-1.*error\.node the database is gone.*DEGRADED → SYNCHRONIZED/s,
-    "Messages",
-  );
+  await stage.sees(/command\.run echo for eu-1.*error\.node the database is gone.*DEGRADED → SYNCHRONIZED/s, card);
   const arrow = stage.page.getByLabel("complete.command echo, from shop.orders.eu-1 to shop.orders").first();
   expect(await arrow.getAttribute("class")).toContain("up");
-  await stage.page.locator(".sequence").scrollIntoViewIfNeeded();
-  await stage.look("messages");
+  const label = stage.page.getByText("error.command refund UNKNOWN_COMMAND").last();
+  expect(
+    await label.evaluate<boolean, never>(
+      (span: Record<"scrollWidth" | "clientWidth", number>) => span.scrollWidth > span.clientWidth,
+    ),
+  ).toBe(false);
+  await stage.look("messages", "dark", card);
   await arrow.click();
   await stage.sees("callId");
 });

@@ -77,10 +77,13 @@ test("a node shows its state, children, calls and events, and why commands wait"
   await stage.sees("the database refuses connections", "Last events");
   expect(await litState()).toBe("Synchronized");
   await stage.sees(/Version\s+2.4.1\s+Serves\s+echo, export, orders@1/, "Explanation");
+  await stage.sees(/Lag\s+[\d.]+ m?s/);
   await stage.look("node", "light");
   work.abort();
   await stage.open("node/shop.billing");
   await expect.poll(litState).toBe("Degraded");
+  await button("Recover").click();
+  expect(await stage.confirm()).toBe("shop.billing: it has called its missing children again");
 });
 
 test("a command's form is made of its contract; the node's refusal is shown, and a hidden field is not", async () => {
@@ -160,7 +163,10 @@ test("with a trailing slash, too, it says when its server is gone, asks for a ne
   await stage.sees("Synchronized");
   stage.mount().close();
   await stage.sees(/Stale since \d/);
+  await stage.checkAccessibility();
   stage.mount({ token: `another-${TOKEN}`, allowActions: false });
+  await stage.sees("No access");
+  await stage.checkAccessibility();
   await page.getByLabel("paste the token").fill(`another-${TOKEN}`);
   await stage.sees(/^shop\.orders\n.*Last events/s);
   expect(await button("Drain").count()).toBe(0);
@@ -171,6 +177,14 @@ test("the theme is switched by a key, and kept", async () => {
   await stage.page.reload();
   await stage.sees("Healthy");
   expect(await stage.page.evaluate("getComputedStyle(document.body).colorScheme")).toBe("light");
+});
+
+test("? lists the keys", async () => {
+  await press("?");
+  await stage.sees("Go to a screen");
+  await stage.checkAccessibility();
+  await press("Escape");
+  await stage.page.locator("dialog").waitFor({ state: "detached" });
 });
 
 test("the tree is marked as stale while NATS is down, and is live again after it", async () => {

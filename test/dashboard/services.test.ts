@@ -4,10 +4,11 @@ import { setTimeout } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { dashboard } from "../../src/dashboard.js";
 import { listen } from "../../src/dashboard/listen.js";
-import { createNode } from "../../src/index.js";
+import { createClient, createNode, memoryLog } from "../../src/index.js";
 import {
   barriers,
   elections,
+  hosting,
   hostStatus,
   locks,
   type RunningWorkstream,
@@ -219,6 +220,15 @@ test("workflows: graph, timeline and events of a run that is held, loses its orc
   await stage.sees(/run completed.*run rerun by ada.*run paused by ada/s, "Events");
 });
 
+test("a run is cancelled, with who did it", async () => {
+  const flows = workflows(at("orders"));
+  await flows.start([{ id: "approve", signal: "approval" }], { id: "order-4712" });
+  await stage.open("run/order-4712");
+  expect(await act("> header", "Cancel")).toContain("run order-4712 is cancelled");
+  await stage.sees(/run cancelled.*by ada/s, "Events");
+  expect((await flows.get("order-4712")).status).toBe("cancelled");
+});
+
 test("hostile names are text, and their links lead to them", async () => {
   const node = at("orders.us-2");
   await hold("orders.us-2", HOSTILE);
@@ -240,6 +250,29 @@ test("hostile names are text, and their links lead to them", async () => {
   }
   await choose(".dag a", HOSTILE);
   await stage.sees("constructor is pending", "Selected step");
+});
+
+test("agreement follows a takeover of the root, to the next holder and term", async () => {
+  const [alike, log] = [{ ...PATIENT, transport: stage.transport }, memoryLog()];
+  await using first = createNode({ ...alike, path: "duo", ...hosting(log) });
+  await using second = createNode({ ...alike, path: "duo", ...hosting(log) });
+  await using client = createClient({ ...alike, root: "duo", name: "dashboard" });
+  using board = dashboard(client);
+  await using http = await listen(board);
+  const shown = async () => {
+    const { holder, term } = await hostStatus(client);
+    await stage.sees(new RegExp(`Holder\\s+${holder}\\s+Term\\s+${term}\\s`));
+    return { holder, term };
+  };
+  await first.start();
+  const standing = second.start();
+  await stage.page.goto(board.link(http.url));
+  await stage.page.goto(`${http.url}/#/agreement`);
+  const before = await shown();
+  await Promise.all([first.stop(), standing]);
+  const after = await shown();
+  expect(after.holder).not.toBe(before.holder);
+  expect(after.term).toBeGreaterThan(before.term);
 });
 
 test("a tree without services says how to get them", async () => {

@@ -69,12 +69,18 @@ export class Stage {
     return answer;
   }
 
-  /** Checks the accessibility of what is on the screen, and takes its picture where that is asked for. */
-  async look(name: string, colorScheme: "dark" | "light" = "dark"): Promise<void> {
+  /** Checks the accessibility of what is on the screen, and takes its picture, or that of one card, where that is asked for. */
+  async look(name: string, colorScheme: "dark" | "light" = "dark", card?: string): Promise<void> {
     const { page } = this;
     await page.emulateMedia({ colorScheme });
     await page.locator("[aria-busy]").first().waitFor({ state: "detached" });
-    if (SCREENSHOTS) await page.screenshot({ path: `${SCREENSHOTS}/${name}.png`, caret: "initial" });
+    const part = card === undefined ? page : page.locator(`section[aria-label="${card}"]`);
+    if (SCREENSHOTS) await part.screenshot({ path: `${SCREENSHOTS}/${name}.png`, caret: "initial" });
+    await this.checkAccessibility();
+  }
+
+  async checkAccessibility(): Promise<void> {
+    const { page } = this;
     if (await page.evaluate("typeof axe === 'undefined'")) await page.evaluate(axe.source);
     const run = "axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations)";
     const violations = await page.evaluate<axe.Result[]>(run);

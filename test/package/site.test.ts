@@ -2,10 +2,13 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Guides } from "../../docs/site/guides.js";
 import { writeSite } from "../../docs/site/site.js";
 import * as main from "../../src/index.js";
+import { startChromium } from "../support/chromium.js";
+import { PATIENCE_MS } from "../support/patience.js";
 
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-site-"));
 const read = (path: string): string => readFileSync(join(folder, path), "utf8");
@@ -22,6 +25,19 @@ test("the reference has every export, and the search every option that createNod
   const options = /the options (.*), got/.exec(refusal)?.[1]?.split(", ") ?? [];
   expect(options.length).toBeGreaterThan(30);
   expect(options.filter((name) => !new RegExp(`#Node(Options|Extension)\\.${name}"`).test(sections))).toEqual([]);
+});
+
+test("the search works in a browser, from files and without a network", async () => {
+  await using browser = await startChromium();
+  const page = await browser.newPage({ offline: true });
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.goto(pathToFileURL(join(folder, "docs/operating.html")).href);
+  await page.keyboard.press("/");
+  await page.keyboard.insertText("outboxmax");
+  await expect.poll(() => page.locator("#site-results a").first().innerText()).toContain("outboxMax");
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/^file:.*\/api\/nats\.html#\w+\.outboxMax$/);
+  expect(await page.locator(":target").innerText()).toContain("outboxMax");
 });
 
 test("an option that is inherited is listed, with its default", () => {

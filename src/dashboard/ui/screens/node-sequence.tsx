@@ -23,7 +23,7 @@ export function NodeSequence({ path }: { path: string }) {
     </>
   );
   return (
-    <Card title="Messages" tools={tools}>
+    <Card title={`Messages of ${path}`} tools={tools}>
       <Loaded live={paused ?? live}>{(sequence) => <Diagram path={path} {...sequence} />}</Loaded>
     </Card>
   );
