@@ -1,6 +1,6 @@
 /** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
 import { propertyOf } from "../mishaps.js";
-import { declaredId } from "./words.js";
+import { declaredId } from "./step-id.js";
 
 export type Payload =
   | { readonly kind: "shown"; readonly value: unknown }

@@ -7,7 +7,7 @@ import type { Workflows } from "../workflows/api.js";
 import { tally } from "./lists.js";
 import { payload } from "./payloads.js";
 import { type RunEntry, RunHistory } from "./run-history.js";
-import { declaredId } from "./words.js";
+import { declaredId } from "./step-id.js";
 
 /** In the order in which a bar of progress shows them. */
 export const STEP_STATUSES: readonly StepStatus[] = [

@@ -57,12 +57,6 @@ export function countsText(counts: Readonly<Record<string, number>>): string {
     .join(", ");
 }
 
-/** The step of a workflow's definition: `resize` for the element `resize[7]`. */
-export function declaredId(step: string): string {
-  const end = step.indexOf("[");
-  return end === -1 ? step : step.slice(0, end);
-}
-
 /** In a span with this status no attempt of its step runs. */
 export function isWait(status: string): boolean {
   return ["waiting", "retrying", "unrunnable"].includes(status);

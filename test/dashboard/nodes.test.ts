@@ -181,7 +181,7 @@ test("the theme is switched by a key, and kept", async () => {
 
 test("? lists the keys", async () => {
   await press("?");
-  await stage.sees("Go to a screen");
+  expect(await stage.page.locator("dialog").innerText()).toContain("Go to a screen");
   await stage.checkAccessibility();
   await press("Escape");
   await stage.page.locator("dialog").waitFor({ state: "detached" });

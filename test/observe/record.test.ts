@@ -88,11 +88,11 @@ async function stallingTree() {
     web,
     observer,
     stall: log.stall,
-    async resume() {
+    resume: async () => {
       log.resume();
       await world.run(5_000);
     },
-    async recorded() {
+    recorded: async () => {
       await world.run(100);
       const incidents = await world.settle(observer.read("incidents", {}));
       return incidents.filter(({ by }) => by === "ada").map(({ text }) => text);

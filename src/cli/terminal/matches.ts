@@ -1,17 +1,27 @@
 /** The items of a page that pass a filter. Where the page tells which have changed, only those are looked at again. */
-import type { Page } from "./page.js";
 import { fitted } from "./text.js";
+
+/** What a filter needs of a page. */
+export interface Filterable {
+  /** The place of a column that only wide terminals show, and that no filter sees. */
+  readonly spare?: number;
+  /** Of all items, in order; the same array as long as no item has changed, but for those in `changed`. */
+  readonly ids: readonly string[];
+  /** The ids of the items that are new or have changed since the filter has emptied this. */
+  readonly changed?: Set<string>;
+  item(id: string, options: { readonly isFiltered: boolean }): { readonly cells: readonly string[] };
+}
 
 export class Matches {
   readonly filter: string;
-  readonly #page: Page;
+  readonly #page: Filterable;
   readonly #matches: (text: string) => boolean;
   /** The page's ids, as they were last seen. */
   #all: readonly string[] = [];
   #verdicts = new Map<string, boolean>();
   #ids: readonly string[] = [];
 
-  constructor(page: Page, filter: string) {
+  constructor(page: Filterable, filter: string) {
     this.filter = filter;
     this.#page = page;
     this.#matches = matcherOf(filter);

@@ -1,6 +1,6 @@
 /** What `top` shows at one time: a table, and the user's place in it. */
 import { formatTable } from "../format.js";
-import { Matches } from "./matches.js";
+import { type Filterable, Matches } from "./matches.js";
 import type { Line, Tone } from "./screen.js";
 import { fitted, printable } from "./text.js";
 
@@ -24,15 +24,9 @@ export interface Item {
   readonly actions?: readonly Action[];
 }
 
-export interface Page {
+export interface Page extends Filterable {
   readonly title: string;
   readonly head: readonly string[];
-  /** The place of a column that only wide terminals show, and that no filter sees. */
-  readonly spare?: number;
-  /** Of all items, in order; the same array as long as no item has changed, but for those in `changed`. */
-  readonly ids: readonly string[];
-  /** The ids of the items that are new or have changed since the filter has emptied this. */
-  readonly changed?: Set<string>;
   /** Why what it shows is missing or old; empty while it is not. */
   readonly problem: string;
   /** Asked only for those that are seen, unless a filter is set. */

@@ -1,7 +1,8 @@
 /** The steps of a run and what they depend on, from top to bottom. A mapped step is one box, however many elements it has. */
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Read } from "../../../observe/model.js";
-import { declaredId, toneOfState } from "../../../observe/words.js";
+import { declaredId } from "../../../observe/step-id.js";
+import { toneOfState } from "../../../observe/words.js";
 import type { Live } from "../api.js";
 import { count } from "../format.js";
 import type * as Layout from "../graph-layout.js";
