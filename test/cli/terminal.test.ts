@@ -12,7 +12,7 @@ import { hold } from "../../src/cli/terminal/hold.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { tree as list } from "../../src/cli/terminal/tree.js";
-import { contract, HandlerError, memoryLog, operation } from "../../src/index.js";
+import { contract, HandlerError, memoryLog, nodeOperations, operation } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
@@ -66,7 +66,9 @@ async function printed(command: typeof call, line: string, more: NodeJS.ProcessE
 }
 
 test("tree", async () => {
-  expect(await run("tree")).toMatch(/^NODE .*\nshop .* -\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/);
+  expect(await run("tree")).toMatch(
+    /^NODE +STATE +EPOCH .*\nshop .* -\n {2}a .*\n {4}x +SYNCHRONIZED .* 1\.2 +echo\n$/,
+  );
   expect(await json("tree shop.a --depth 0")).toMatchObject([{ path: "shop.a" }]);
 });
 
@@ -138,6 +140,12 @@ test("hold of a node", async () => {
   expect(await echo).toBe(1);
 });
 
+test("a failed action is recorded, although its command ends at once", async () => {
+  await printed(hold, "node shop.nobody");
+  const told = () => tree.node("shop").call("shop", nodeOperations.incidents, { path: "shop.nobody" });
+  await expect.poll(told).toMatchObject([{ text: expect.stringContaining("did not succeed") as string }]);
+});
+
 test.each([
   [list, "--depth x", "--depth must be a whole number"],
   [list, "a b", "Unexpected argument 'b'"],
@@ -147,6 +155,14 @@ test.each([
   [hold, "run", "ID is missing"],
 ])("bad arguments: %#", async (command, line, message) => {
   await expect(command(line.split(" "))).rejects.toThrow(message);
+});
+
+test.each([
+  ["tree a..b", 2, "BAD_ARGUMENTS", "PATH must be"],
+  ["tree --dance", 2, "BAD_ARGUMENTS", "Unknown option"],
+  ["raft status --servers 127.0.0.1:1", 1, "TRANSPORT_UNAVAILABLE", "cannot reach NATS"],
+])("%s fails in JSON with --json", async (line, exitCode, code, message) => {
+  expect(await json(line, exitCode)).toEqual({ error: { code, message: expect.stringContaining(message) as string } });
 });
 
 test("what tmux shows of top equals the model, through keys, changes and a new size", async () => {
