@@ -1,10 +1,10 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
 import type { Board } from "./board.js";
 import { admit, fill, placePermitted } from "./claims.js";
-import { endTask, failAttempt, revoke } from "./ends.js";
+import { endTask } from "./ends.js";
 import { explain } from "./explaining.js";
 import { forgetInTime } from "./retention.js";
-import { type Stand, type Task, toLoadRow } from "./rows.js";
+import type { Task } from "./rows.js";
 import { shortenInTime } from "./trail.js";
 import { endLease } from "./workers.js";
 
@@ -18,7 +18,7 @@ const RINGS: Readonly<Record<string, Ring>> = {
   permit: placePermitted,
   due: ofTask(admit),
   wait: ofTask(expire),
-  run: ofTask(timeOut),
+  run: ofTask(askOverdue),
 };
 
 export function ring(board: Board, key: string): void {
@@ -40,21 +40,8 @@ function expire(board: Board, { id, waitMs }: Task): void {
   endTask(board, id, { state: "expired", message: `it waited for ${waitMs} ms: ${explain(board, id)}` });
 }
 
-/** Its handler is to end; until it has, others with its key wait (TK4). */
-function timeOut(board: Board, task: Task): void {
-  const message = `it took longer than ${task.runMs} ms`;
-  const stand = board.stand(task.id);
-  revoke(board, stand, message);
-  blame(board, stand);
-  failAttempt(board, task, { error: { message }, isFinal: false });
-}
-
-/** Counted now: a handler that hangs may never end. */
-function blame(board: Board, { worker, lease }: Stand): void {
-  if (worker === null || board.worker(worker)?.lease !== lease) return;
-  const load = board.load(worker);
-  board.loads.set(
-    worker,
-    toLoadRow({ ...load, failed: load.failed + 1, failedInRow: load.failedInRow + 1 }, load.place),
-  );
+/** The attempt fails when its worker answers: a dead one does not, and is to cost no attempt (TK5). */
+function askOverdue(board: Board, { id }: Task): void {
+  const { lease, token } = board.stand(id);
+  if (lease !== null && token !== null) board.notify(lease, { type: "task.overdue", token });
 }

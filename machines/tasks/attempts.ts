@@ -1,10 +1,10 @@
 /** What workers say about their claims. */
 import type { Board, Worker } from "./board.js";
 import { assign, closeClaim } from "./claims.js";
-import { endTask, failAttempt, releaseClaim } from "./ends.js";
+import { endTask, failAttempt, releaseClaim, revoke } from "./ends.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
-import type { Claim } from "./rows.js";
+import { type Claim, toLoadRow } from "./rows.js";
 import { NOTED } from "./short-forms.js";
 
 const VOID: TaskAnswer = { type: "claim.void" };
@@ -53,13 +53,14 @@ function complete(board: Board, claim: Claim, result: unknown): TaskOutcome {
   return NOTED;
 }
 
-/** The handler begins, or gets on. */
-export function report(board: Board, request: RequestOf<"task.begin" | "task.progress">): TaskOutcome {
+/** The handler begins, gets on, or is still at work when its time is over. */
+export function report(board: Board, request: RequestOf<"task.begin" | "task.progress" | "task.overdue">): TaskOutcome {
   const claim = ownClaim(board, request);
   if (claim === undefined) return { refusal: staleToken(request.token) };
   if (claim.isVoid) return VOID;
   if (request.type === "task.progress") return progress(board, claim, request.progress);
-  board.setClaim({ ...claim, isOffer: false });
+  if (request.type === "task.overdue") timeOut(board, claim);
+  else board.setClaim({ ...claim, isOffer: false });
   return NOTED;
 }
 
@@ -69,4 +70,21 @@ function progress(board: Board, { task, worker }: Claim, value: unknown): TaskOu
   board.set("progress", task, value);
   board.note("task.progressed", task, worker);
   return NOTED;
+}
+
+/** Its handler is to end; until it has, others with its key wait (TK4). */
+function timeOut(board: Board, claim: Claim): void {
+  const task = board.task(claim.task);
+  const message = `it took longer than ${task.runMs} ms`;
+  revoke(board, board.stand(task.id), message);
+  blame(board, claim.worker);
+  failAttempt(board, task, { error: { message }, isFinal: false });
+}
+
+/** Counted now: a handler that hangs may never end. */
+function blame(board: Board, worker: string): void {
+  if (ownWorker(board, worker) === null) return;
+  const load = board.load(worker);
+  const blamed = { ...load, failed: load.failed + 1, failedInRow: load.failedInRow + 1 };
+  board.loads.set(worker, toLoadRow(blamed, load.place));
 }

@@ -40,12 +40,17 @@ export function explain(board: Board, id: string): string {
     case "waiting":
       return findObstacle(board, task)?.message ?? explainWait(board, task, stand);
     case "running":
-      return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainBlocker(board, id)}`;
+      return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainOverdue(task, forMs)}${explainBlocker(board, id)}`;
     default: {
       const message = board.end(id)?.message ?? "";
       return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}`;
     }
   }
+}
+
+function explainOverdue({ runMs }: Task, forMs: number): string {
+  if (runMs === null || forMs <= runMs) return "";
+  return `; its ${runMs} ms are over, but the worker does not answer: it goes on elsewhere when that one's lease ends`;
 }
 
 function explainBlocker(board: Board, id: string): string {

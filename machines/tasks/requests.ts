@@ -121,6 +121,8 @@ export type TaskRequest =
   | { readonly type: "task.claim"; readonly worker: string; readonly id: string }
   /** Takes up an offer. */
   | ({ readonly type: "task.begin" } & ClaimName)
+  /** The answer to the notice of this name. */
+  | ({ readonly type: "task.overdue" } & ClaimName)
   | ({ readonly type: "task.complete"; readonly result?: unknown } & ClaimName)
   | ({ readonly type: "task.fail"; readonly error: TaskError; readonly isFinal: boolean } & ClaimName)
   /** Gives it back: this attempt does not count. What is declined goes to another worker, if there is one. */
@@ -183,6 +185,8 @@ export interface TaskEnd {
 export type TaskNotice =
   | { readonly type: "task.assigned"; readonly assignment: Assignment }
   /** The claim is void: the handler is to end, and to say so. */
+  /** Its `runMs` are over: a worker that lives says the same back, and the attempt has failed then. */
+  | ({ readonly type: "task.overdue" } & ClaimName)
   | ({ readonly type: "task.revoked"; readonly message: string } & ClaimName)
   | TaskEnd
   /** Another process at the same path has registered by this id. */

@@ -88,6 +88,7 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return settle(board, request);
     case "task.begin":
     case "task.progress":
+    case "task.overdue":
       return report(board, request);
     case "task.block":
       return reportBlocker(board, request);

@@ -41,6 +41,7 @@ export const happening = fc.oneof(
   { weight: 8, arbitrary: fc.record({ what: fc.constant("create" as const), wish }) },
   { weight: 6, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constant("fail" as const), which }) },
+  { weight: 2, arbitrary: fc.record({ what: fc.constant("overdue" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("release" as const), which }) },
   {
     weight: 2,
@@ -68,7 +69,7 @@ export class RandomRun {
     const before = this.#attempts();
     this.#take(happened);
     // Only a handler that fails, or takes too long, costs an attempt.
-    if (!["fail", "pass", "redrive"].includes(happened.what))
+    if (!["fail", "overdue", "redrive"].includes(happened.what))
       for (const [id, count] of before) this.#hasTried(id, count);
     this.board.pass(0);
     judge(this.board);
@@ -99,6 +100,8 @@ export class RandomRun {
         return this.#ofTask(happened.what, happened.which);
       case "block":
         return this.#block(happened.which, happened.needs);
+      case "overdue":
+        return this.#confirmOverdue(happened.which);
       case "complete":
       case "fail":
       case "release":
@@ -127,6 +130,11 @@ export class RandomRun {
   #block(place: number, needed: Needs): void {
     const found = this.#pick(this.board.claims, place);
     if (found !== undefined) this.board.block(found.worker, found.token, `h${(this.#created += 1)}`, { needs: needed });
+  }
+
+  #confirmOverdue(place: number): void {
+    const found = this.#pick(this.board.claims, place);
+    if (found !== undefined) this.board.ask(found.lease, { type: "task.overdue", token: found.token });
   }
 
   #close(what: "complete" | "fail" | "release", place: number): void {

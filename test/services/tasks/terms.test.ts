@@ -71,3 +71,16 @@ test("a task that exists says why nobody can run it, as long as it needs a worke
   await world.settle(tasks(shop).cancel("one"));
   expect(await create()).toMatchObject({ isNew: false, obstacle: null });
 });
+
+// The time ran out before the lease did, and the task was dead.
+test("a worker that dies costs no attempt, also of a task with runMs", async () => {
+  const { world, shop, a, b } = await hostedTree();
+  await world.settle(tasks(a).work({ t: () => (world.kill(a), forever()) }));
+  const { id, result } = await world.settle(tasks(shop).create({ type: "t", runMs: 1_000, attempts: 1 }));
+  await world.settle(tasks(b).work({ t: () => "done" }));
+  await world.run(2_000);
+  const { explanation } = await world.settle(tasks(shop).explain(id));
+  expect(explanation).toContain("its 1000 ms are over, but the worker does not answer");
+  expect(await world.settle(result)).toBe("done");
+  expect(await world.settle(tasks(shop).explain(id))).toMatchObject({ attempts: 0, interruptions: 1 });
+});
