@@ -25,7 +25,10 @@ const EXPLAIN = {
   async task(source: Source, id: string): Promise<Explanation> {
     const facts = await describeTask(source, id);
     const failures = facts.failures.map(({ worker, message }) => `failed at ${worker}: ${message}`);
-    return { facts, lines: [facts.explanation, ...failures] };
+    const { attempts, interruptions } = facts;
+    const counts =
+      attempts + interruptions === 0 ? [] : [`failed attempts: ${attempts}, interruptions: ${interruptions}`];
+    return { facts, lines: [facts.explanation, ...counts, ...failures] };
   },
 
   async lock({ endpoint, within }: Source, name: string): Promise<Explanation> {

@@ -138,7 +138,7 @@ function blockers(visit: Visit): Page {
     columns: {
       BLOCKED: ({ task, worker }) => task ?? worker,
       SEVERITY: ({ severity }) => severity,
-      BY: ({ message }) => message,
+      MESSAGE: ({ message }) => message,
     },
     item: ({ help }) => ({ id: help.id, ...waysOf(visit, "task", help.id) }),
   });

@@ -109,7 +109,10 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     shutdownTimeoutMs: 1_000,
   });
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
-    const advice = path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it";
+    const advice =
+      path === undefined
+        ? "give it by --root or FRACTAL_TREE_ROOT"
+        : "begin the path with it: paths are whole, as shop.orders";
     if (error instanceof WaitTimeoutError) error.message += `. If the root has another name than ${root}, ${advice}`;
     throw error;
   });
