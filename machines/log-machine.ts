@@ -100,6 +100,8 @@ export interface LogMachine<Request, Answer, Told = never> {
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decision<Answer, Told>;
   /** A client's lease has ended: whatever it held or waited for is given back. */
   left(tables: Tables, lease: string, facts: Facts): Effects<Told>;
+  /** The tree takes a client for dead. That proves nothing, and its lease goes on: what it holds must stay its own. @default nothing changes */
+  doubted?(tables: Tables, lease: string, facts: Facts): Effects<Told>;
   /** An alarm's time has come. */
   rang(tables: Tables, key: string, facts: Facts): Effects<Told>;
 }

@@ -1,6 +1,7 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
 import type { Board } from "./board.js";
 import { admit, fill, placePermitted } from "./claims.js";
+import { markWorkers } from "./doubts.js";
 import { endTask } from "./ends.js";
 import { explain } from "./explaining.js";
 import { forgetInTime } from "./retention.js";
@@ -15,6 +16,7 @@ const RINGS: Readonly<Record<string, Ring>> = {
   trail: shortenInTime,
   left: endLease,
   fill,
+  mark: markWorkers,
   permit: placePermitted,
   due: ofTask(admit),
   wait: ofTask(expire),

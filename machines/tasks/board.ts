@@ -4,7 +4,7 @@
  * `tasks` has what each task is, `stands` how it stands (see `stand`), `ends` how it ended, `failures` what went wrong, `progress` what its worker said;
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
- * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts` and `trail.ts`.
+ * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts` and `trail.ts`.
  */
 import type { DraftTable } from "../draft-table.js";
 import { Draft } from "../draft.js";
@@ -47,6 +47,8 @@ export interface Worker extends WorkerWish {
   readonly path: string | null;
   readonly sinceMs: number;
   readonly kind: string;
+  /** See `doubts.ts`. */
+  readonly isDoubted?: boolean;
 }
 
 export type TasksLimits = Required<TasksOptions>;

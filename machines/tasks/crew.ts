@@ -53,8 +53,8 @@ function ableTables({ types, capabilities }: Kind): readonly string[] {
 }
 
 /** Slots that it can fill now. */
-export function roomOf({ slots, prefetch = 0, isPulling }: Worker, { used, asked }: Load): number {
-  return isPulling && asked === 0 ? 0 : slots + prefetch - used;
+export function roomOf({ slots, prefetch = 0, isPulling, isDoubted = false }: Worker, { used, asked }: Load): number {
+  return isDoubted || (isPulling && asked === 0) ? 0 : slots + prefetch - used;
 }
 
 /** Sets what it does, and puts it last among the idle of its kind, or takes it from them. */

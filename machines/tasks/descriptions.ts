@@ -61,8 +61,8 @@ export interface WorkerDescription {
   readonly uptimeMs: number;
   readonly completed: number;
   readonly failed: number;
-  /** `failing`: nothing but failures, three or more, since it completed something; `full`: no slot is free. */
-  readonly health: "ready" | "full" | "failing";
+  /** `unreachable`: the tree takes its process for dead; `failing`: nothing but failures, three or more, since it completed something; `full`: no slot is free. */
+  readonly health: "ready" | "full" | "failing" | "unreachable";
 }
 
 /** Waiting tasks that the same workers can run, and that are equally urgent. */

@@ -3,6 +3,7 @@ import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
 import type { TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
 import { backoffOf } from "./ends.js";
+import { isLeaseDoubted } from "./doubts.js";
 import { findObstacle } from "./obstacles.js";
 import { permitsOf, queueFor } from "./queues.js";
 import type { Stand, Task } from "./rows.js";
@@ -40,7 +41,7 @@ export function explain(board: Board, id: string): string {
     case "waiting":
       return findObstacle(board, task)?.message ?? explainWait(board, task, stand);
     case "running":
-      return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainOverdue(task, forMs)}${explainBlocker(board, id)}`;
+      return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
     default: {
       const message = board.end(id)?.message ?? "";
       return `${stand.state} ${forMs} ms ago${message === "" ? "" : `: ${message}`}`;
@@ -48,9 +49,13 @@ export function explain(board: Board, id: string): string {
   }
 }
 
-function explainOverdue({ runMs }: Task, forMs: number): string {
-  if (runMs === null || forMs <= runMs) return "";
-  return `; its ${runMs} ms are over, but the worker does not answer: it goes on elsewhere when that one's lease ends`;
+/** Why the board cannot tell whether the handler still runs. */
+function explainAbsence(board: Board, { runMs }: Task, { worker, lease, sinceMs }: Stand): string {
+  const elsewhere = "unless that process ends the task, it goes on elsewhere when its lease ends (leaseMs)";
+  if (isLeaseDoubted(board, lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
+  if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
+  const isOverdue = runMs !== null && board.nowMs - sinceMs > runMs;
+  return isOverdue ? `; its ${runMs} ms are over, but the worker does not answer: ${elsewhere}` : "";
 }
 
 function explainBlocker(board: Board, id: string): string {
@@ -66,14 +71,15 @@ function explainLimit(board: Board, { limit }: Task): string {
 
 function explainWait(board: Board, task: Task, stand: Stand): string {
   const others = `${board.size(`queue ${stand.queue}`) - 1} tasks like it wait, too`;
-  if (task.worker !== null) return `${task.worker} is busy; ${others}`;
+  const busy = board.size("doubted") > 0 ? "busy or taken for dead" : "busy";
+  if (task.worker !== null) return `${task.worker} is ${busy}; ${others}`;
   const isLeft = stand.avoids !== null && isAvoided(board, stand.avoids, queueFor(task, stand));
   if (isLeft) return `${stand.avoids} leaves it to the other workers, which are busy or ask for nothing; ${others}`;
   const members = Array.from(ableKinds(board, task, false), (kind) => `members ${kind}`);
   const workers = members.reduce((sum, table) => sum + board.size(table), 0);
   const isPulled = members.some((table) => board.worker(board.table(table).first() ?? "")?.isPulling === true);
   const who = workers === 1 ? "the only worker that can run it is" : `all ${workers} workers that can run it are`;
-  return `${who} busy${isPulled ? ", or yet to call next() or claim()" : ""}; ${others}`;
+  return `${who} ${busy}${isPulled ? ", or yet to call next() or claim()" : ""}; ${others}`;
 }
 
 const FAILING_MIN = 3;
@@ -84,7 +90,8 @@ export function describeWorker(board: Board, id: string): WorkerDescription | nu
   const { path, types, capabilities, metadata, slots, sinceMs } = worker;
   const { used, completed, failed, failedInRow } = board.load(id);
   const uptimeMs = board.nowMs - sinceMs;
-  const health = failedInRow >= FAILING_MIN ? "failing" : used >= slots ? "full" : "ready";
+  const working = failedInRow >= FAILING_MIN ? "failing" : used >= slots ? "full" : "ready";
+  const health = worker.isDoubted === true ? "unreachable" : working;
   const known = { id, path, types, capabilities, slots, used, sinceMs, uptimeMs, completed, failed, health } as const;
   return metadata === undefined ? known : { ...known, metadata };
 }

@@ -135,6 +135,8 @@ export type TaskRequest =
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
   | { readonly type: "worker.block"; readonly worker: string; readonly task: TaskWish; readonly message: string }
+  /** The answer to the notice of this name. */
+  | { readonly type: "worker.doubted" }
   | { readonly type: "task.stats" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
   | {
@@ -184,13 +186,15 @@ export interface TaskEnd {
 
 export type TaskNotice =
   | { readonly type: "task.assigned"; readonly assignment: Assignment }
-  /** The claim is void: the handler is to end, and to say so. */
   /** Its `runMs` are over: a worker that lives says the same back, and the attempt has failed then. */
   | ({ readonly type: "task.overdue" } & ClaimName)
+  /** The claim is void: the handler is to end, and to say so. */
   | ({ readonly type: "task.revoked"; readonly message: string } & ClaimName)
   | TaskEnd
   /** Another process at the same path has registered by this id. */
   | { readonly type: "worker.replaced"; readonly worker: string }
+  /** The tree took this process for dead: its workers get nothing new until it says the same back. */
+  | { readonly type: "worker.doubted" }
   /** The first entries after `after` that begin with `what`. */
   | ({ readonly type: "trail.grown"; readonly what: string; readonly after: number } & TrailPage)
   | { readonly type: "batch"; readonly notices: readonly Short["notice"][] };

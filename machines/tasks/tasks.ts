@@ -10,12 +10,13 @@
  * TK6. Every task ends, or the board says what it waits for.
  * TK7. A decision fits into a record, however many tasks it concerns: the rest follows by an alarm, or is asked for again.
  */
-import type { Decision, LogMachine } from "../log-machine.js";
+import type { Decision, Facts, LogMachine, Tables } from "../log-machine.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, settle } from "./attempts.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./creation.js";
+import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
 import { listBlockers, listQueues, listTasks, listWorkers } from "./lists.js";
 import { refuseWorker, unknownTask, unknownWorker } from "./refusals.js";
@@ -43,6 +44,11 @@ const HOST = { lease: "", caller: null };
 
 export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest, TaskAnswer, TaskNotice> {
   const limits: TasksLimits = { ...DEFAULTS, ...options };
+  const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
+    const board = new Board(tables, { facts, limits, asker: HOST });
+    act(board, about);
+    return concluded(board).effects;
+  };
   return {
     name: "tasks",
     version: 2,
@@ -53,16 +59,9 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
       const outcome = answer(board, proposal.request);
       return "refusal" in outcome ? outcome : concluded(board).answering(outcome);
     },
-    left: (tables, lease, facts) => {
-      const board = new Board(tables, { facts, limits, asker: HOST });
-      endLease(board, lease);
-      return concluded(board).effects;
-    },
-    rang: (tables, key, facts) => {
-      const board = new Board(tables, { facts, limits, asker: HOST });
-      ring(board, key);
-      return concluded(board).effects;
-    },
+    left: byHost(endLease),
+    doubted: byHost(doubt),
+    rang: byHost(ring),
   };
 }
 
@@ -108,6 +107,9 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
     case "worker.unregister":
     case "worker.ask":
       return changeWorker(board, request);
+    case "worker.doubted":
+      trust(board, board.asker.lease);
+      return { type: "worker.noted" };
     case "worker.list":
       return listWorkers(board, request);
     case "worker.describe":

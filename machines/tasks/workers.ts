@@ -79,6 +79,7 @@ export function ask(board: Board, worker: Worker, count: number): void {
 /** The client has ended: all that its workers had goes on elsewhere (TK5). They go first, or they would get each other's tasks. */
 export function endLease(board: Board, lease: string): void {
   forgetReader(board, lease);
+  board.drop("doubted", lease);
   for (const [id] of board.entries(`of ${lease}`)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);
     unregister(board, board.worker(id) as Worker);

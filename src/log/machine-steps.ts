@@ -78,6 +78,11 @@ export class MachineSteps<Request, Answer, Told> {
     return this.#carryOut(this.#machine.left(this.#own(tables), lease, facts));
   }
 
+  /** The tree takes the client of a lease for dead. */
+  doubted(tables: Tables, lease: string, facts: Facts): Decided<Step<Answer, Told>> {
+    return this.#carryOut(this.#machine.doubted?.(this.#own(tables), lease, facts) ?? {});
+  }
+
   /** An alarm's time has come; nothing happens if it was taken back meanwhile. */
   rang(tables: Tables, key: string, facts: Facts): Decided<Step<Answer, Told>> {
     const table = this.#nameOf(ALARMS);

@@ -12,6 +12,7 @@ import {
   type UnknownMessage,
 } from "../protocol/messages.js";
 import { decodePayload } from "../protocol/payload.js";
+import { type ExitsPort, tellDeath } from "./caller/exits.js";
 import type { ChildLink } from "./children/child-link.js";
 import type { ChildrenPort } from "./children/children.js";
 import type { Rivalry } from "./children/rivalry.js";
@@ -25,7 +26,7 @@ import type { Work } from "./work.js";
 const ACKS = LAYOUTS["heartbeat.acks"];
 
 /** The parts of the node that its children's words concern. */
-export interface ChildInboxPort extends OperatedNode {
+export interface ChildInboxPort extends OperatedNode, ExitsPort {
   readonly work: Work;
   readonly pulse: Pulse;
   readonly rivalry: Rivalry;
@@ -89,10 +90,12 @@ export class ChildInbox implements ChildrenPort {
 
   linkChanged(link: ChildLink, from: LinkState): void {
     const { core, ending, owned } = this.#port;
-    const change = { atMs: core.now(), id: link.id, from, state: link.state, epoch: formatEpoch(link.epoch) };
+    const { id, state, boot } = link;
+    const change = { atMs: core.now(), id, from, state, epoch: formatEpoch(link.epoch), boot };
     core.log.info({ event: "child.changed", path: core.path, ...change }, `child ${link.id}: ${from} → ${link.state}`);
     core.emitter.emit("child.changed", change);
     if (!ending.hasGivenUp) witnessLink(this.#port, link);
+    if (state === "dead") tellDeath(this.#port, link);
     ending.notices.linkChanged(link, { isOwned: owned.has(link.id), isJudging: !ending.hasGivenUp });
     owned.linkChanged(link);
     this.#port.work.lane?.linkChanged(link);

@@ -287,7 +287,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   exited(link: ChildLink | undefined, boots: readonly string[]): void {
-    if (this.uplink !== null) tellExit(this.caller, boots, link?.requestsTaken ?? 0);
+    tellExit(this, link, boots);
   }
 
   // The end

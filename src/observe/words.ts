@@ -42,7 +42,7 @@ const TONES = {
   active: ["running", "full"],
   good: ["completed", "complete", "converged", "arrived", "ready"],
   warning: ["waiting", "limited", "queued", "retrying", "paused", "questioned", "cancelling", "high"],
-  bad: ["failed", "failing", "dead", "expired", "unrunnable", "critical"],
+  bad: ["failed", "failing", "unreachable", "dead", "expired", "unrunnable", "critical"],
 };
 
 /** The colour for a state of a task, a worker, a group, a stream, a run or a step, or for the severity of a blocker. */

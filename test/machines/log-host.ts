@@ -72,6 +72,10 @@ export class LogHost<Request, Answer, Told> {
     this.#told.delete(lease);
   }
 
+  doubt(lease: string): void {
+    this.#apply(this.#machine.doubted?.(this.tables, lease, this.facts) ?? {});
+  }
+
   /** Time goes by, and alarms ring when they are due. */
   pass(durationMs: number): void {
     const untilMs = this.nowMs + durationMs;

@@ -1,19 +1,34 @@
-/** Tells the ancestors of a supervisor which nodes have certainly ended: whatever they held at a service there is free at once. */
+/** Tells the ancestors of a node which of its children have certainly ended, or are taken for dead: a service there need not wait for their leases. */
+import type { ChildLink } from "../children/child-link.js";
 import { contract, operation } from "../options/contract.js";
 import type { Caller } from "./caller.js";
 
-/** Served by a node that keeps something for nodes below; a supervisor tells the nearest one. */
+/** Served by a node that keeps something for nodes below; a parent tells the nearest one. */
 export const exits = contract("ft-exits", 1, {
   /** Nothing can act any more that lived where the nodes with these boot ids did. */
   ended: operation<{ readonly boots: readonly string[] }, void>(),
+  /** This node was given up for its silence. It may live. */
+  dead: operation<{ readonly boot: string }, void>(),
 });
 
-/** Afterwards only the silence of those nodes tells of their end, milliseconds. */
-const TELL_MS = 10_000;
+export interface ExitsPort {
+  readonly isRoot: boolean;
+  readonly caller: Caller;
+}
 
-/** `requests`: how many came from that child. A child that never asked for anything above it holds nothing there, and costs no message. */
-export function tellExit(caller: Caller, boots: readonly string[], requests: number): void {
-  if (requests === 0 || boots.length === 0) return;
-  const options = { timeoutMs: TELL_MS, idempotent: true, urgent: true, onOverload: "wait" } as const;
-  caller.request(exits.ended.command, { boots }, options).catch(() => {});
+/** Afterwards only the silence of those nodes tells of their end. */
+const TELLING = { timeoutMs: 10_000, idempotent: true, urgent: true, onOverload: "wait" } as const;
+
+export function tellExit(node: ExitsPort, link: ChildLink | undefined, boots: readonly string[]): void {
+  if (boots.length > 0 && mayHold(node, link))
+    node.caller.request(exits.ended.command, { boots }, TELLING).catch(() => {});
+}
+
+export function tellDeath(node: ExitsPort, link: ChildLink): void {
+  if (mayHold(node, link)) node.caller.request(exits.dead.command, { boot: link.boot }, TELLING).catch(() => {});
+}
+
+/** A child that never asked for anything above it holds nothing there, and costs no message. */
+function mayHold({ isRoot }: ExitsPort, link: ChildLink | undefined): boolean {
+  return !isRoot && link !== undefined && link.requestsTaken > 0;
 }

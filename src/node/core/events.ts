@@ -39,6 +39,8 @@ export interface ChildChange {
   readonly state: LinkState;
   /** The child's epoch, dotted; empty when it was granted none. */
   readonly epoch: string;
+  /** `node.boot` of the child that was there last; empty when there was none. */
+  readonly boot: string;
 }
 
 export interface ClientChange {

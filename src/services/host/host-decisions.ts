@@ -56,6 +56,11 @@ interface Renewed {
   readonly leaseMs: number;
 }
 
+interface Followed {
+  readonly changes: readonly Change[];
+  readonly consequences: Consequences;
+}
+
 export type With<Result> = { readonly consequences: Consequences; readonly result: Result };
 type Steps = MachineSteps<unknown, unknown, unknown>;
 
@@ -182,7 +187,7 @@ export class HostDecisions {
     };
   }
 
-  /** The leases of nodes that have ended for certain: of those below whoever says so. */
+  /** The leases of these nodes: of those below whoever says so. */
   leasesOf(boots: readonly string[], witness: string): Decide<readonly string[]> {
     return (tables) => {
       const leases = boots.map((boot) => leaseOfBoot(tables, boot) ?? "");
@@ -198,25 +203,42 @@ export class HostDecisions {
     };
   }
 
+  /** The tree takes the client of a lease for dead. */
+  doubt(lease: string): Decide<With<null>> {
+    return (tables, facts) => {
+      if (leaseOf(tables, lease) === undefined) return only(null);
+      const { changes, consequences } = this.#inAll(tables, facts, (steps) => steps.doubted(tables, lease, facts));
+      return { changes, maySpanRecords: true, result: { consequences, result: null } };
+    };
+  }
+
   /** Each service takes back what it kept of the lease. */
   #end(tables: Tables, lease: string, facts: Facts): Decided<With<null>> {
     if (leaseOf(tables, lease) === undefined) return only(null);
-    const parts = Array.from(this.#services, ([service, steps]) => {
-      const { changes = [], result: step } = unlessItThrows(service, () => steps.left(tables, lease, facts));
-      const notices = step.notices.filter((notice) => notice.lease !== lease);
-      return { own: changes, ...follow(tables, service, { ...step, notices }, facts) };
+    const { changes, consequences } = this.#inAll(tables, facts, (steps) => {
+      const { changes: own = [], result: step } = steps.left(tables, lease, facts);
+      return { changes: own, result: { ...step, notices: step.notices.filter((notice) => notice.lease !== lease) } };
     });
     return {
-      changes: [...parts.flatMap(({ own, changes }) => [...own, ...changes]), ...endLease(tables, lease)],
+      changes: [...changes, ...endLease(tables, lease)],
       maySpanRecords: true,
-      result: {
-        result: null,
-        consequences: {
-          notices: parts.flatMap(({ consequences }) => consequences.notices),
-          own: parts.flatMap(({ consequences }) => consequences.own),
-          alarms: parts.flatMap(({ consequences }) => consequences.alarms),
-          ended: [lease],
-        },
+      result: { result: null, consequences: { ...consequences, ended: [lease] } },
+    };
+  }
+
+  /** One step of each service, as one. */
+  #inAll(tables: Tables, facts: Facts, take: (steps: Steps) => Decided<Step<unknown, unknown>>): Followed {
+    const parts = Array.from(this.#services, ([service, steps]) => {
+      const { changes = [], result: step } = unlessItThrows(service, () => take(steps));
+      return { own: changes, ...follow(tables, service, step, facts) };
+    });
+    return {
+      changes: parts.flatMap(({ own, changes }) => [...own, ...changes]),
+      consequences: {
+        notices: parts.flatMap(({ consequences }) => consequences.notices),
+        own: parts.flatMap(({ consequences }) => consequences.own),
+        alarms: parts.flatMap(({ consequences }) => consequences.alarms),
+        ended: NOTHING.ended,
       },
     };
   }
@@ -234,7 +256,7 @@ function follow(
   service: string,
   { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
   facts: Facts,
-): { readonly changes: readonly Change[]; readonly consequences: Consequences } {
+): Followed {
   if (notices.length + alarms.length === 0) return { changes: [], consequences: NOTHING };
   const changes: Change[] = [];
   const told: Notice<Told>[] = [];
@@ -250,12 +272,12 @@ function follow(
   return { changes, consequences: { notices: told, own, alarms: named, ended: NOTHING.ended } };
 }
 
-/** A lease ends for all other machines, whatever one of them does. */
-function unlessItThrows(service: string, left: () => Decided<Step<unknown, unknown>>): Decided<Step<unknown, unknown>> {
+/** A lease ends, or is doubted, for all other machines, whatever one of them does. */
+function unlessItThrows(service: string, take: () => Decided<Step<unknown, unknown>>): Decided<Step<unknown, unknown>> {
   try {
-    return left();
+    return take();
   } catch (error) {
-    surface(error, `the machine ${service} failed at the end of a lease`);
+    surface(error, `the machine ${service} failed at the end of a lease, or at a doubt of its client`);
     return { result: { notices: [], alarms: [] } };
   }
 }

@@ -93,6 +93,9 @@ export class Host {
       () => surety.unsubscribe(),
       node.on("transport.changed", ({ connected }) => excuse(connected)),
       node.on("child.exited", ({ boots }) => void this.#endBoots(boots, node.path).catch(unlessOver)),
+      node.on("child.changed", ({ state, boot }) => {
+        if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
+      }),
     );
   }
 
@@ -128,9 +131,10 @@ export class Host {
     leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
   };
 
-  /** What supervisors below tell. */
+  /** What supervisors and parents below tell. */
   readonly exits: ServiceHandlers<typeof exits> = {
     ended: ({ boots }, { caller }) => this.#endBoots(boots, caller),
+    dead: ({ boot }, { caller }) => this.#doubt(boot, caller),
   };
 
   #status(): HostStatus {
@@ -152,6 +156,13 @@ export class Host {
     if (witness === null || boots.length === 0) return;
     const leases = await this.#port.term.decide(this.#decisions.leasesOf(boots, witness));
     for (const lease of leases) this.#expire(lease);
+  }
+
+  /** A parent has given up this node for its silence. */
+  async #doubt(boot: string, witness: string | null): Promise<void> {
+    if (witness === null) return;
+    const leases = await this.#port.term.decide(this.#decisions.leasesOf([boot], witness));
+    for (const lease of leases) await this.#decide(this.#decisions.doubt(lease));
   }
 
   async #ifSure<Answer>(answer: () => Promise<Answer>): Promise<Answer | Unsure> {

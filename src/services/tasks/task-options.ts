@@ -171,6 +171,8 @@ function toLabels<Value>(
   given: Readonly<Record<string, Value>> | readonly string[],
   check: (option: string, value: Value) => Value,
 ): Readonly<Record<string, Value>> {
+  if (typeof given !== "object")
+    throw new InvalidOptionError(option, given, 'a list of labels, as ["gpu"], or an object');
   const entries = isList(given)
     ? given.map((label, place) => [taskName(`${option}[${place}]`, label), true as Value] as const)
     : Object.entries(record(option, given));

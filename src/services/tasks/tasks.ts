@@ -255,7 +255,7 @@ class TasksOfNode implements Tasks {
     if (notice.type === "task.ended") this.#followed.ended(notice);
     else if (notice.type === "task.assigned") this.#crew.assigned(line, notice.assignment);
     else if (notice.type === "task.revoked") this.#crew.revoked(notice.token, notice.message);
-    else if (notice.type === "task.overdue") line.propose(notice).catch(unlessOver);
+    else if (notice.type === "task.overdue" || notice.type === "worker.doubted") line.propose(notice).catch(unlessOver);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
     else for (const each of notice.notices) this.#told(line, fullNotice(each));

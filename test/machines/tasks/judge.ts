@@ -28,7 +28,8 @@ function* noIdleness(board: TaskBoard): Iterable<string> {
     const able = workers.filter(({ worker }) => isAble(worker, task));
     const free = able.filter(({ worker, load }) => {
       const room = worker.isPulling && load.asked === 0 ? 0 : worker.slots - load.used;
-      return task.cost <= room && !isLeftToOthers(stand, worker, able.length);
+      const isDoubted = board.tables.get("doubted", worker.lease) !== undefined;
+      return !isDoubted && task.cost <= room && !isLeftToOthers(stand, worker, able.length);
     });
     if (free.length > 0) yield `${id} waits, and ${free.map((each) => each.id).join(", ")} could run it`;
   }

@@ -8,7 +8,7 @@ const RUNS = Number(process.env["FUZZ_RUNS"] ?? 200);
 it("each task has one owner at most, none waits for nothing, no limit is passed, and nothing is left", () => {
   let completed = 0;
   fc.assert(
-    fc.property(fc.array(happening, { maxLength: 80, size: "max" }), (happenings) => {
+    fc.property(fc.array(happening, { maxLength: 100, size: "max" }), (happenings) => {
       const run = new RandomRun();
       for (const each of happenings) run.take(each);
       run.end();

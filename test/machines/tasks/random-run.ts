@@ -29,7 +29,7 @@ const wish = fc.record({
 
 export const happening = fc.oneof(
   {
-    weight: 3,
+    weight: 4,
     arbitrary: fc.record({
       what: fc.constant("register" as const),
       worker,
@@ -39,9 +39,9 @@ export const happening = fc.oneof(
     }),
   },
   { weight: 8, arbitrary: fc.record({ what: fc.constant("create" as const), wish }) },
-  { weight: 6, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
+  { weight: 10, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constant("fail" as const), which }) },
-  { weight: 2, arbitrary: fc.record({ what: fc.constant("overdue" as const), which }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constant("overdue" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("release" as const), which }) },
   {
     weight: 2,
@@ -51,6 +51,7 @@ export const happening = fc.oneof(
   { weight: 1, arbitrary: fc.record({ what: fc.constant("update" as const), worker, capabilities }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("unregister" as const), worker }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("leave" as const), worker }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("doubt" as const, "doubted" as const), worker }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("cancel" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("redrive" as const, "resolve" as const), which }) },
   { weight: 2, arbitrary: fc.record({ what: fc.constant("block" as const), which, needs }) },
@@ -94,6 +95,8 @@ export class RandomRun {
         return board.pass(happened.ms);
       case "leave":
         return board.leave(clientOf(happened.worker));
+      case "doubt":
+        return board.doubt(clientOf(happened.worker));
       case "cancel":
       case "redrive":
       case "resolve":

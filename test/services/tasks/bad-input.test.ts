@@ -13,6 +13,7 @@ test("wrong options are refused at the call, by name", async () => {
     type: create({ type: "two\nlines" }),
     id: create({ id: "x".repeat(513) }),
     idempotencyKey: create({ idempotencyKey: "\ud800" }),
+    needs: create({ needs: "gpu" }),
     "needs.gpu": create({ needs: { gpu: null } }),
     "needs.memory.minimum": create({ needs: { memory: { minimum: 8 } } }),
     "needs.cores": create({ needs: { cores: { min: 8, max: 4 } } }),
