@@ -114,6 +114,12 @@ export function endAttempt(
   return null;
 }
 
+/** Its lease has ended. If the guardian was ending it, that may have been for the silence of a dead worker (WG5). */
+export function loseAttempt(desk: Desk, attempt: Attempt): void {
+  const verdict = attempt.verdict === "retry" ? null : attempt.verdict;
+  endAttempt(desk, { ...attempt, verdict }, { end: { kind: "stopped" } });
+}
+
 /** The board gives the same task to another worker, and counts how often (WG5). */
 function interrupt(desk: Desk, attempt: Attempt): void {
   desk.move(attempt, "stream.interrupted", `its worker ${attempt.worker} has ended`);

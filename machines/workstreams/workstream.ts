@@ -66,7 +66,7 @@ export const workstreamMachine = setup({ types: { events: {} as WorkstreamEvent 
     paused: { description: "Waits for the others at a checkpoint.", on: { ...AT_WORK, "stream.resumed": "running" } },
     stopping: {
       description: "Its handler is told to end; it keeps its locks and resources until then.",
-      on: { ...HANDLER_ENDS, "stream.cancelled": "cancelled" },
+      on: { ...HANDLER_ENDS, "stream.interrupted": "queued", "stream.cancelled": "cancelled" },
     },
     arrived: { description: "Has its result, and waits at the convergence.", on: { "stream.converged": "converged" } },
     converged: { description: "Its result is published, and its files are in the target.", type: "final" },

@@ -11,7 +11,7 @@
  * WG8. What follows for many streams at once is spread over several decisions, so that each fits into a record of the log.
  */
 import type { Effects, LogMachine } from "../log-machine.js";
-import { beat, begin, endAttempt, endTask, save } from "./attempts.js";
+import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";
 import { type Attempt, clip, Desk, type Group } from "./desk.js";
@@ -190,8 +190,7 @@ function endChore(desk: Desk, done: FieldsOf<"chore.done">): null {
 function leave(desk: Desk, lease: string): Desk {
   attend(desk, lease, []); // WG6
   for (const attempt of desk.values<Attempt>("attempts")) {
-    if (attempt.lease === lease && !desk.putsOff(`left ${lease}`))
-      endAttempt(desk, attempt, { end: { kind: "stopped" } });
+    if (attempt.lease === lease && !desk.putsOff(`left ${lease}`)) loseAttempt(desk, attempt);
   }
   return desk;
 }

@@ -99,6 +99,25 @@ it("meets every checkpoint_interval, and resumes from the last checkpoint when i
     expect(await group.converge()).toEqual({ count: { from: 6, attempt: 1 } });
   }));
 
+// The guardian's verdict on the silence came before the end of the lease, and cost a retry.
+it.each([
+  { kills: 1, end: "converged" },
+  { kills: 2, end: "failed" },
+])("counts a killed worker as an interruption, though the guardian was faster: %o", ({ kills, end }) =>
+  inVirtualTime(
+    async ({ run, story, world, a, b }) => {
+      const group = await run({ s: hang }, { timeoutMs: 5_000, graceMs: 2_000, retriesMax: 0, fallback: "fail" });
+      await untilEvent(group, "stream.began", "s");
+      await workstreams(b).work({ s: () => (kills === 1 ? 1 : world.processOf(b).kill()) });
+      world.processOf(a).kill();
+      await group.converge().catch(() => {});
+      expect(await story("guardian.hard")).toHaveLength(kills);
+      expect(await group.status()).toMatchObject({ state: end, streams: [{ failures: 0 }] });
+    },
+    { tasks: { interruptionsMax: 1 } },
+  ),
+);
+
 it("does not hold a checkpoint for a stream that waits for a paused one", () =>
   inVirtualTime(async ({ run, pause }) => {
     const { a, b } = await pair(run, { convergence: "checkpoint", checkpointIntervalMs: 1_000 });

@@ -45,8 +45,8 @@ const walks = paths.flatMap((path) => {
   const way = path.steps.map(({ event }) => event.type).filter((type) => types.includes(type));
   return Object.keys(workstreamTable[path.state.value]).map((step) => way.concat(step as Step).join(", "));
 });
-/** Only the guardian's abort is followed by a retry, and the guardian asks first. */
-const possible = walks.filter((walk) => !/(?<!questioned), stream.aborted, stream.returned/.test(walk));
+/** Only the guardian's abort is followed by another attempt, and the guardian asks first. */
+const possible = walks.filter((walk) => !/(?<!questioned), stream.aborted, stream.(?:returned|interrupted)/.test(walk));
 const walked = new Set<string>();
 
 it.each(possible)("%s", (walk) => {

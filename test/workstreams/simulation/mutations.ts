@@ -41,6 +41,13 @@ const BUGS = [
     replace: "false",
   },
   {
+    name: "silent-kill-costs-retry",
+    bug: "the loss of a worker counts as a failure if the guardian notices it before the lease ends",
+    file: machine("attempts"),
+    find: 'attempt.verdict === "retry" ? null : attempt.verdict',
+    replace: "attempt.verdict",
+  },
+  {
     name: "partial-lost",
     bug: "a retry starts without what was saved",
     file: machine("guardian"),

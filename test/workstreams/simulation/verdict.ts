@@ -47,6 +47,8 @@ function* faultsOf(
   const isPoisoned = /^task \S+ is dead/.test(explanation) && !isCalm;
   if (failures > thrown + count("guardian.hard"))
     yield "lost an attempt that neither threw nor was ended by the guardian";
+  if (!isPoisoned && count("stream.interrupted") < workload.killsOf(id))
+    yield "paid a retry for a worker that was killed";
   if (!isPoisoned && (state === "failed" ? failures !== budget : failures >= budget))
     yield `is ${state} after ${failures} of ${budget} failures`;
   if (isCalm && (flaw === "none" || flaw === "throws") && count("guardian.soft") > 0)

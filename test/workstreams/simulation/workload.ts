@@ -45,6 +45,7 @@ export class Workload {
   attempts = 0;
   readonly #stage: Stage;
   readonly #actors = new Set<Actor>();
+  readonly #begun: { readonly id: string; readonly leaf: Leaf; readonly signal: AbortSignal }[] = [];
 
   constructor(stage: Stage) {
     const { random } = stage;
@@ -80,7 +81,18 @@ export class Workload {
       if (role.flaw === "silent") return silenceStream(handler, role);
       return role.flaw === "blocks" ? blockConvergence(handler, role) : handler;
     };
-    return Object.fromEntries(this.roles.map((role) => [role.id, handlerOf(role)]));
+    const noted =
+      (handler: WorkstreamHandler): WorkstreamHandler =>
+      (stream) => {
+        this.#begun.push({ id: stream.id, leaf, signal: stream.signal });
+        return handler(stream);
+      };
+    return Object.fromEntries(this.roles.map((role) => [role.id, noted(handlerOf(role))]));
+  }
+
+  /** How many attempts of the stream died with their process before they ended or were told to. */
+  killsOf(stream: string): number {
+    return this.#begun.filter(({ id, leaf, signal }) => id === stream && !leaf.host.isAlive && !signal.aborted).length;
   }
 
   async #attempt(leaf: Leaf, role: Role, stream: Actor["stream"]): Promise<Outcome> {
