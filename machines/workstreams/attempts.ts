@@ -11,7 +11,7 @@ const FRESH_ATTEMPT = {
   isReceiving: false,
   isPolling: false,
   isInTheWay: false,
-  isWatched: false,
+  watch: "off",
   cause: null,
   hasProgressed: false,
   verdict: null,

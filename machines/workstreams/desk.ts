@@ -58,8 +58,11 @@ export interface Attempt extends StreamName {
   readonly isPolling: boolean;
   /** It holds a lock or a resource that somebody waits for. */
   readonly isInTheWay: boolean;
-  /** The guardian expects progress of it. */
-  readonly isWatched: boolean;
+  /**
+   * `on`: the guardian expects progress of it. `lapsed`: the wait for it was given up, and its time goes on. `overdue`: that has run out, and it
+   * is asked if it is waited for again within another `timeoutMs`.
+   */
+  readonly watch: "off" | "on" | "lapsed" | "overdue";
   /** Why it is questioned. */
   readonly cause: GuardianQuery["cause"] | null;
   /** Since it was questioned for a deadlock: then only a part of it waits. */
@@ -91,6 +94,8 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
   readonly touched = new Set<string>();
   /** Somebody has begun or ceased to hold or want a resource. */
   haveDemandsChanged = false;
+  /** Somebody has ceased to wait for a message or a resource without getting it. */
+  isWaitGivenUp = false;
   #writes = 0;
 
   constructor(tables: Tables, { facts, limits, asker }: Sitting) {

@@ -4,25 +4,42 @@ import { Holdings } from "./holdings.js";
 import { demandsOf, waitingAttempts } from "./resources.js";
 import { hasResult, isLost } from "./workstream.js";
 
-export function expectsProgress(desk: Desk, group: string): (attempt: Attempt) => boolean {
+/** `excused`: it waits itself for what may still come. */
+export type Expectation = "progress" | "nothing" | "excused";
+
+export function expectationsIn(desk: Desk, group: string): (attempt: Attempt) => Expectation {
   const [streams, waiting] = [desk.streams(group), waitingAttempts(desk)];
   const ofAll = desk.settings(group).requireProgress || isWaitingForAll(desk, group, streams);
   const needed = new Set(streams.flatMap(({ state, dependencies }) => (state === "pending" ? dependencies : [])));
-  const receivers = new Set(
-    desk.attempts(group).flatMap((each) => (each.isReceiving || each.isPolling ? [each.id] : [])),
-  );
-  const senders = streams.filter(
-    ({ id, state, token }) => state === "queued" || (token !== null && !receivers.has(id)),
-  );
-  // One that waits for a resource may wait for just what the receiver holds.
-  const isAnySenderFree = senders.some(({ token }) => token === null || !waiting.has(token));
+  const sendersTo = sendersAmong(desk, streams, waiting);
+  const receivers = desk.attempts(group).filter(({ isReceiving }) => isReceiving);
   return (attempt) => {
     const { id, token, isReceiving, isInTheWay } = attempt;
-    const mayGetMail = isReceiving && (isInTheWay ? isAnySenderFree : senders.length > 0);
-    if (mayGetMail || waiting.has(token) || desk.stream(attempt).state === "paused") return false;
-    const isOnlySender = receivers.size > Number(receivers.has(id)) && senders.every((sender) => sender.id === id);
-    return ofAll || needed.has(id) || isInTheWay || isOnlySender;
+    const mayGetMail = isReceiving && sendersTo(attempt).length > 0;
+    if (mayGetMail || waiting.has(token) || desk.stream(attempt).state === "paused") return "excused";
+    const isOnlySender = receivers.some(
+      (each) => each.id !== id && sendersTo(each).every((sender) => sender.id === id),
+    );
+    return ofAll || needed.has(id) || isInTheWay || isOnlySender ? "progress" : "nothing";
   };
+}
+
+/** Who can send without getting a message first. One that waits for a resource may wait for just what the receiver holds. */
+function sendersAmong(
+  desk: Desk,
+  streams: readonly Stream[],
+  waiting: ReadonlySet<number>,
+): (receiver: Attempt) => readonly Stream[] {
+  const free = streams.filter(({ state, token }) => {
+    const attempt = desk.attempt(token);
+    return attempt === undefined ? state === "queued" : !isListening(attempt) && !waiting.has(attempt.token);
+  });
+  const all = [...free, ...streams.filter(({ token }) => token !== null && waiting.has(token))];
+  return ({ isInTheWay }) => (isInTheWay ? free : all);
+}
+
+export function isListening({ isReceiving, isPolling }: Attempt): boolean {
+  return isReceiving || isPolling;
 }
 
 /** For its turn, at a meeting, or for the end of the group. A stream whose result others build upon does not wait for them. */

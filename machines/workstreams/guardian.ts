@@ -5,7 +5,7 @@
  */
 import { withdrawTask } from "./chores.js";
 import type { Attempt, Desk, StreamName } from "./desk.js";
-import { expectsProgress } from "./expectations.js";
+import { type Expectation, expectationsIn, isListening } from "./expectations.js";
 import { findDeadlocks, type Wait } from "./holdings.js";
 import type { GuardianQuery } from "./requests.js";
 import { demandsOf } from "./resources.js";
@@ -17,30 +17,56 @@ export function hear(desk: Desk, attempt: Attempt, { hasProgressed }: { readonly
   if (attempt.cause === "silence") recover(desk, attempt);
   if (!hasProgressed) return;
   if (attempt.cause === "deadlock") desk.changeAttempt(attempt, { hasProgressed });
-  if (attempt.isPolling) {
-    desk.changeAttempt(attempt, { isPolling: false });
-    desk.touched.add(attempt.group);
-  }
   // One that works while it listens may yet send what the others wait for.
-  const relieved = attempt.isReceiving ? desk.attempts(attempt.group).filter((each) => each.isReceiving) : [attempt];
-  for (const each of relieved.filter(({ isWatched }) => isWatched)) countAnew(desk, each, timeoutMs);
+  for (const each of isListening(attempt) ? desk.attempts(attempt.group).filter(isListening) : [attempt]) {
+    if (each.watch === "on") countAnew(desk, each, timeoutMs);
+    else forgive(desk, each);
+  }
+  if (!attempt.isPolling) return;
+  desk.changeAttempt(attempt, { isPolling: false });
+  desk.touched.add(attempt.group);
 }
 
 /** Keeps an alarm for each attempt of which progress is expected. */
 export function watchProgress(desk: Desk, group: string): void {
-  const isExpected = expectsProgress(desk, group);
+  const expectationOf = expectationsIn(desk, group);
   for (const attempt of desk.attempts(group)) {
-    const isWatched = isExpected(attempt);
-    if (isWatched === attempt.isWatched) continue;
+    const watch = nextWatch(desk, attempt, expectationOf(attempt));
+    if (watch === attempt.watch) continue;
     if (desk.putsOff(`advance ${group}`)) return;
-    desk.changeAttempt(attempt, { isWatched });
-    countAnew(desk, attempt, isWatched ? desk.settings(group).timeoutMs : null);
+    changeWatch(desk, attempt, watch);
   }
+}
+
+/** Whoever gives up a wait may be about to wait again: the time of those that it waited for goes on. */
+function nextWatch(desk: Desk, { watch }: Attempt, expectation: Expectation): Attempt["watch"] {
+  if (expectation !== "nothing") return expectation === "progress" ? "on" : "off";
+  if (watch !== "on") return watch;
+  return desk.isWaitGivenUp ? "lapsed" : "off";
+}
+
+function changeWatch(desk: Desk, attempt: Attempt, watch: Attempt["watch"]): void {
+  desk.changeAttempt(attempt, { watch });
+  if (watch === "off") countAnew(desk, attempt, null);
+  else if (attempt.watch === "off" || watch === "overdue")
+    desk.wake(`stuck ${attempt.token}`, desk.settings(attempt.group).timeoutMs);
+  else if (attempt.watch === "overdue") timeOut(desk, attempt, "stuck");
+}
+
+/** A wait that was given up is held against it no longer. */
+export function forgive(desk: Desk, attempt: Attempt): void {
+  if (attempt.watch === "lapsed" || attempt.watch === "overdue") changeWatch(desk, attempt, "off");
 }
 
 function countAnew(desk: Desk, attempt: Attempt, timeoutMs: number | null): void {
   desk.wake(`stuck ${attempt.token}`, timeoutMs);
   if (attempt.cause === "stuck") recover(desk, attempt);
+}
+
+/** It is asked only while it is waited for. */
+export function endPatience(desk: Desk, attempt: Attempt): void {
+  if (attempt.watch === "on") timeOut(desk, attempt, "stuck");
+  else changeWatch(desk, attempt, attempt.watch === "lapsed" ? "overdue" : "off");
 }
 
 /** The alarm is set again: the stream may be paused, or questioned for something else, just now. */

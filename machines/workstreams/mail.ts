@@ -1,5 +1,6 @@
 /** Messages between streams. A plain one is for the attempt that runs; a durable one stays until its reader has saved or ended (WG7). */
 import type { Attempt, Desk, Stream, StreamName } from "./desk.js";
+import { forgive } from "./guardian.js";
 import { refuse, refuseLarge, refuseUnknownStream } from "./refusals.js";
 import type { FieldsOf, Letter, Refused, WorkstreamMessage } from "./requests.js";
 import { hasResult, isLost } from "./workstream.js";
@@ -60,12 +61,15 @@ export function receive(
   dropMail(desk, attempt, ({ number, isDurable }) => number <= read && !isDurable);
   const next = desk.values<Slip>(mailboxOf(attempt)).find(({ number }) => number > read);
   const isReceiving = isWaiting && next === undefined;
-  const isPolling = next === undefined && (attempt.isPolling || (attempt.isReceiving && !isWaiting));
+  desk.isWaitGivenUp = attempt.isReceiving && !isWaiting;
+  const isPolling = next === undefined && (attempt.isPolling || desk.isWaitGivenUp);
   if (isReceiving !== attempt.isReceiving || isPolling !== attempt.isPolling) {
     desk.changeAttempt(attempt, { isReceiving, isPolling });
     desk.touched.add(attempt.group);
   }
-  return next === undefined ? null : (desk.get("messages", String(next.number)) as WorkstreamMessage);
+  if (next === undefined) return null;
+  for (const each of desk.attempts(attempt.group)) forgive(desk, each);
+  return desk.get("messages", String(next.number)) as WorkstreamMessage;
 }
 
 export function dropMail(desk: Desk, name: StreamName, isDone: (slip: Slip) => boolean): void {

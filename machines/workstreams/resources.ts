@@ -90,6 +90,7 @@ export function release(desk: Desk, attempt: Attempt, id: number | "all"): void 
     if (each.token !== attempt.token || (id !== "all" && each.id !== id)) continue;
     desk.delete("demands", keyOf(each));
     if (id !== "all") desk.note(attempt, "resource.released", describeShares(each.shares, each.granted));
+    if (id !== "all" && each.granted === null) desk.isWaitGivenUp = true;
     changed(desk, attempt);
   }
 }

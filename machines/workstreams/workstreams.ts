@@ -16,7 +16,7 @@ import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";
 import { type Attempt, clip, Desk, type Group } from "./desk.js";
 import { watchHolders } from "./expectations.js";
-import { endGrace, recover, timeOut, watchDeadlocks } from "./guardian.js";
+import { endGrace, endPatience, forgive, recover, timeOut, watchDeadlocks } from "./guardian.js";
 import { closeMailboxes, receive, send } from "./mail.js";
 import { refuse, refuseUnknownStream, unknownGroup } from "./refusals.js";
 import { findGroup, openGroup, register, removeGroup } from "./registration.js";
@@ -162,6 +162,7 @@ function decideOfAttempt(
       release(desk, attempt, request.id);
       // Whoever gives something back is not blocked as a whole: its time starts anew.
       if (attempt.cause === "deadlock") recover(desk, attempt);
+      forgive(desk, attempt);
       return null;
     case "attempt.send":
       return send(desk, attempt, request);
@@ -204,7 +205,8 @@ function ring(desk: Desk, key: string): Desk {
   else if (what === "grants") desk.haveDemandsChanged = true;
   else if (what === "unread") closeMailboxes(desk, []);
   else if (what === "forget") removeGroup(desk, id);
-  else if (what === "silence" || what === "stuck") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);
+  else if (what === "silence") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);
+  else if (what === "stuck") endPatience(desk, desk.attempt(Number(id)) as Attempt);
   else endGrace(desk, desk.attempt(Number(id)) as Attempt);
   return desk;
 }

@@ -105,7 +105,8 @@ it.each([
   { kills: 2, end: "failed" },
 ])("counts a killed worker as an interruption, though the guardian was faster: %o", ({ kills, end }) =>
   inVirtualTime(
-    async ({ run, story, world, a, b }) => {
+    async ({ run, story, world, shop, a, b }) => {
+      await workstreams(shop).work({ chores: hang });
       const group = await run({ s: hang }, { timeoutMs: 5_000, graceMs: 2_000, retriesMax: 0, fallback: "fail" });
       await untilEvent(group, "stream.began", "s");
       await workstreams(b).work({ s: () => (kills === 1 ? 1 : world.processOf(b).kill()) });

@@ -4,6 +4,9 @@ import { type GroupOptions, parseTemplate, type RunningWorkstream, workstreams }
 import { failureOf, hang, type Handlers, untilEvent } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
 
+type Pause = (ms: number) => Promise<void>;
+
+const NO_HEARTBEAT = { protocols: ["negotiation"] } as const;
 const BRIEF = { timeoutMs: 5_000, graceMs: 2_000 };
 const hangsOnce = (stream: RunningWorkstream) => (stream.attempt > 1 ? null : hang(stream));
 const listens = async ({ receive }: RunningWorkstream) => (await receive()).body;
@@ -12,8 +15,18 @@ async function polls({ receive, signal }: RunningWorkstream): Promise<void> {
   while (!signal.aborted) await receive({ timeoutMs: 700 }).catch(() => {});
 }
 
+/** Waits briefly, again and again, with longer pauses than the grace. */
+async function insist(
+  { signal }: RunningWorkstream,
+  pause: Pause,
+  wait: (options: { timeoutMs: number }) => Promise<unknown>,
+) {
+  while ((await wait({ timeoutMs: 100 }).catch(() => null)) === null)
+    await pause(2_900).then(() => signal.throwIfAborted());
+}
+
 /** Reports each second, for many times the timeout. */
-async function toil({ report }: RunningWorkstream, pause: (ms: number) => Promise<void>): Promise<void> {
+async function toil({ report }: RunningWorkstream, pause: Pause): Promise<void> {
   for (let second = 0; second < 30; second++) await pause(1_000).then(report);
 }
 
@@ -31,10 +44,15 @@ it.each<[string, Handlers, GroupOptions]>([
     {},
   ],
   ["a stream in receive", { a: async (stream) => stream.send("b", await hangsOnce(stream)), b: listens }, {}],
+  [
+    "require_progress, at the end of a pipeline",
+    { a: hangsOnce, b: () => 1 },
+    { streams: [{ id: "b" }, { id: "a", dependencies: ["b"] }] },
+  ],
   ["require_progress", { a: hangsOnce }, {}],
 ])("ends a hung stream that is waited for only by %s", (who, handlers, options) =>
   inVirtualTime(async ({ run, story }) => {
-    const recovery = who === "require_progress" ? "require_progress: true" : "";
+    const recovery = who.startsWith("require_progress") ? "require_progress: true" : "";
     const template = await parseTemplate(`coordination: { recovery: { ${recovery} } }`);
     await run(handlers, { ...BRIEF, ...template, ...options }).then((group) =>
       group.converge({ timeoutMs: 60_000 }).catch(() => {}),
@@ -122,5 +140,125 @@ it.each<[string, Handlers]>([
     expect((await failureOf(group)).message).toContain(
       "a failed: the guardian ended it: no progress for 5000 ms while it waits for a message that no stream can send",
     );
+  }),
+);
+
+// Each of these groups waited for ever.
+it.each<[string, (pause: Pause) => Handlers]>([
+  [
+    "the only sender of a receiver whose lock a third one waits for",
+    (pause) => ({
+      r: (stream) => stream.lockFile("/x").then(() => listens(stream)),
+      w: ({ lockFile }) => pause(500).then(() => lockFile("/x").then(() => 1)),
+      h: async (stream) => stream.send("r", await hangsOnce(stream)),
+    }),
+  ],
+  [
+    "the holder of a lock that is asked for again and again",
+    (pause) => ({
+      h: (stream) => stream.lockFile("/x").then(() => hangsOnce(stream)),
+      w: (stream) => pause(500).then(() => insist(stream, pause, (options) => stream.lockFile("/x", options))),
+    }),
+  ],
+  [
+    "the only sender of a poller that reports",
+    (pause) => ({
+      h: async (stream) => stream.send("p", await hangsOnce(stream)),
+      p: (stream) => insist(stream, pause, (options) => stream.heartbeat().then(() => stream.receive(options))),
+    }),
+  ],
+])("ends a hung stream that is %s", (_, handlers) =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    await (await run(handlers(pause), BRIEF)).converge({ timeoutMs: 20_000 });
+    expect(await story("guardian.hard")).toEqual([expect.stringMatching(/^[789] guardian.hard h$/)]);
+  }),
+);
+
+// Its sender's progress counted for it only if it came during one of its short waits.
+it.each([{}, NO_HEARTBEAT])("leaves alone a poller whose sender listens and reports: %o", (options) =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    const c = async (stream: RunningWorkstream) => {
+      stream.receive().catch(() => {});
+      await toil(stream, pause).then(() => stream.send("p", "done"));
+    };
+    await (await run({ p: (stream) => insist(stream, pause, stream.receive), c }, { ...BRIEF, ...options })).converge();
+    expect(await story("guardian")).toEqual([]);
+  }),
+);
+
+// The sender counted as one in receive, so that nobody seemed able to send.
+it.each<[string, (stream: RunningWorkstream) => unknown]>([
+  ["has polled and reported", ({ receive, report }) => receive({ timeoutMs: 100 }).catch(() => report())],
+  ["listens meanwhile", ({ receive }) => void receive().catch(() => {})],
+])("leaves alone a receiver whose sender waits for a lock and %s", (_, before) =>
+  inVirtualTime(async ({ run, story, pause, shop, b }) => {
+    await workstreams(b).work({ o: ({ lockFile }) => lockFile("/x").then(() => pause(30_000)) });
+    await untilEvent(await workstreams(shop).open("o", { streams: [{ id: "o" }] }), "resource.granted", "o");
+    const c = async (stream: RunningWorkstream) => {
+      await before(stream);
+      await stream.lockFile("/x").then(() => stream.send("r", 1));
+    };
+    await (await run({ r: listens, c }, { ...BRIEF, ...NO_HEARTBEAT })).converge();
+    expect(await story("guardian")).toEqual([]);
+  }),
+);
+
+// None of these reports. They would be ended if every pause in the waiting left the time running.
+it.each<[string, (pause: Pause) => Handlers]>([
+  [
+    "holds a seat while others take turns with the second",
+    (pause) => {
+      const turns = async ({ request }: RunningWorkstream) => {
+        for (let turn = 0; turn < 10; turn++) {
+          const grant = await request({ seats: 1 });
+          await pause(1_000).then(grant.release);
+          await pause(2_000);
+        }
+      };
+      return { quiet: ({ request }) => request({ seats: 1 }).then(() => pause(30_000)), a: turns, b: turns };
+    },
+  ],
+  [
+    "gives its lock back between the tries of another",
+    (pause) => ({
+      quiet: async ({ lockFile }) => {
+        for (let turn = 0; turn < 10; turn++) await lockFile("/x").then(({ release }) => pause(3_000).then(release));
+      },
+      a: async ({ lockFile }) => {
+        for (let turn = 0; turn < 9; turn++)
+          await pause(3_100).then(() => lockFile("/x", { timeoutMs: 10 }).catch(() => {}));
+      },
+    }),
+  ],
+  [
+    "feeds a poller",
+    (pause) => ({
+      quiet: async ({ send }) => {
+        for (let turn = 0; turn < 8; turn++) await pause(4_000).then(() => send("a", turn));
+      },
+      a: async (stream) => {
+        for (let turn = 0; turn < 8; turn++) await insist(stream, pause, stream.receive);
+      },
+    }),
+  ],
+  [
+    "tries again and again for the lock of one at work",
+    (pause) => ({
+      quiet: (stream) => pause(500).then(() => insist(stream, pause, (options) => stream.lockFile("/x", options))),
+      a: (stream) => stream.lockFile("/x").then(() => toil(stream, pause)),
+      b: () => 1,
+    }),
+  ],
+  [
+    "was polled for once",
+    (pause) => ({
+      quiet: () => pause(30_000),
+      a: ({ receive }) => receive({ timeoutMs: 100 }).catch(() => pause(30_000)),
+    }),
+  ],
+])("leaves alone a quiet stream that %s", (_, handlers) =>
+  inVirtualTime(async ({ run, story, pause }) => {
+    await (await run(handlers(pause), { ...BRIEF, resources: { seats: 2 } })).converge();
+    expect(await story("guardian")).toEqual([]);
   }),
 );

@@ -25,7 +25,7 @@ export class Heart {
   constructor(port: AttemptPort) {
     this.#port = port;
     const { protocols, heartbeatIntervalMs: everyMs } = port.settings;
-    if (protocols.includes("heartbeat")) repeat(() => this.#beatByItself(), { ...port, everyMs });
+    repeat(() => (protocols.includes("heartbeat") ? this.#beatByItself() : this.#tellProgress()), { ...port, everyMs });
   }
 
   readonly report: RunningWorkstream["report"] = (status) => {
@@ -58,8 +58,13 @@ export class Heart {
     if (!this.isMuted) await this.#beat().catch(surfaceUnlessOver);
   }
 
-  #beat(): Promise<unknown> {
-    const beat = { status: this.status, hasProgressed: this.#hasProgressed };
+  /** The guardian needs it also without heartbeats: it may spare another stream for it. */
+  async #tellProgress(): Promise<void> {
+    if (this.#hasProgressed && !this.isMuted) await this.#beat({}).catch(surfaceUnlessOver);
+  }
+
+  #beat(told: { readonly status?: unknown } = { status: this.status }): Promise<unknown> {
+    const beat = { ...told, hasProgressed: this.#hasProgressed };
     this.#hasProgressed = false;
     return this.#beats.pass(() => this.#port.say("attempt.beat", beat));
   }

@@ -45,7 +45,7 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
   /** The directory to work in: its own copy of the target, or the target if that is shared. @throws WrongStateError without a target */
   readonly workspace: string;
   readonly state: SharedState;
-  /** Notes progress and a status of at most 1 KB, which the next heartbeat carries. Costs no message. @throws InvalidOptionError */
+  /** Notes progress and a status of at most 1 KB, which the next heartbeat carries. Sends nothing itself, unless the guardian has asked. @throws InvalidOptionError */
   readonly report: (status?: unknown) => void;
   /** As `report`, and sends a heartbeat now. */
   readonly heartbeat: (status?: unknown) => Promise<void>;

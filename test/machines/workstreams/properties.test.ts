@@ -32,7 +32,7 @@ const ACTS: Readonly<Record<string, (host: GroupHost, id: string, die: number) =
     }),
   release: (host, id) => demandsOf(host).map((demand) => host.act(id, "attempt.release", { id: demand.id })),
   send: (host, id, die) => host.act(id, "attempt.send", { to: IDS[die % 5] ?? null, body: 1, isDurable: die < 6 }),
-  receive: (host, id, die) => host.act(id, "attempt.receive", { read: die * 5, isWaiting: true }),
+  receive: (host, id, die) => host.act(id, "attempt.receive", { read: die * 5, isWaiting: die % 3 > 0 }),
   merge: (host, _, die) => host.doChores(({ kind }) => kind !== "run", die === 0 ? "disk full" : null),
   endTask: (host, id, die) =>
     die < 3 && host.doChores((chore) => chore.kind === "run" && chore.stream === id, die === 0 ? "dead" : null),
