@@ -96,12 +96,17 @@ export class Attempt {
     await this.#workspace?.close();
     // Proposals keep no order: one of its writes could otherwise follow those of the next attempt.
     await this.#state.flush();
-    await this.#port.say("attempt.end", { end, status: this.#heart.status }).catch((error: unknown) => {
+    await this.#tell(end).catch((error: unknown) => {
       if (isOver(error)) throw error;
-      // A result that is too large, or no plain data, would be so again.
+      // A result that is too large, too deep or no plain data, would be so again.
       return this.#port.say("attempt.end", { end: { ...toFailure(error), isFinal: true } });
     });
     return end.kind;
+  }
+
+  async #tell(end: AttemptEnd): Promise<void> {
+    const checked = end.kind === "returned" ? { ...end, result: copyOf("result", end.result) } : end;
+    await this.#port.say("attempt.end", { end: checked, status: this.#heart.status });
   }
 
   /** Nobody can kill a function: a handler that ignores its signal for `graceMs` is left behind. */
