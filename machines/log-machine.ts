@@ -95,6 +95,8 @@ export interface LogMachine<Request, Answer, Told = never> {
   readonly name: string;
   /** Counts changes of the tables' layout; a host that knows only an earlier one stands back. */
   readonly version: number;
+  /** A small request may change more than fits into a record of the log; without this such a request fails. @default false */
+  readonly maySpanRecords?: boolean;
   /** Whether it understands the tables that an earlier version has left; if not, its host does not start. @default it does */
   canRead?(tables: Tables, earlierVersion: number): boolean;
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decision<Answer, Told>;

@@ -57,6 +57,8 @@ export function createBarriers(
   return {
     name: "barriers",
     version: 1,
+    // A small request ends a barrier of any size.
+    maySpanRecords: true,
     decide(tables, proposal, facts): Decision<BarrierAnswer, BarrierNotice> {
       const hall = new Hall(tables);
       const outcome = answer(hall, proposal, facts, limits);

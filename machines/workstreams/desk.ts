@@ -110,7 +110,7 @@ export class Desk extends Draft<WorkstreamNotice> implements Sitting {
     super.set(table, key, value);
   }
 
-  /** A decision must fit into one record. If this one has written much, the caller is to stop: the alarm goes on at once (WG8). */
+  /** If this decision has written much, the caller is to stop: the alarm goes on at once (WG8). */
   putsOff(alarm: string): boolean {
     if (this.#writes >= WRITES_MAX) this.wake(alarm, 0);
     return this.#writes >= WRITES_MAX;

@@ -8,7 +8,7 @@
  * WG5. The guardian ends no attempt that it has not asked first. The loss of a worker costs no retry.
  * WG6. A group needs no particular process: it goes on as long as there are workers.
  * WG7. A durable message reaches every attempt of its stream until one has saved after reading it.
- * WG8. What follows for many streams at once is spread over several decisions, so that each fits into a record of the log.
+ * WG8. What follows for many streams at once is spread over several decisions, so that none holds up the log for long.
  */
 import type { Effects, LogMachine } from "../log-machine.js";
 import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
@@ -52,6 +52,8 @@ export function createWorkstreams(
   return {
     name: "workstreams",
     version: 1,
+    // The last result publishes all streams of its group (WG4).
+    maySpanRecords: true,
     decide: (tables, proposal, facts) => {
       const desk = new Desk(tables, { facts, limits, asker: proposal });
       const answer = decide(desk, proposal.request);

@@ -82,8 +82,8 @@ export class MachineSteps<Request, Answer, Told> {
   rang(tables: Tables, key: string, facts: Facts): Decided<Step<Answer, Told>> {
     const table = this.#nameOf(ALARMS);
     if (tables.get(table, key) === undefined) return this.#carryOut({});
-    const { changes, result } = this.#carryOut(this.#machine.rang(this.#own(tables), key, facts));
-    return { changes: [{ table, key }, ...(changes ?? NONE)], result };
+    const decided = this.#carryOut(this.#machine.rang(this.#own(tables), key, facts));
+    return { ...decided, changes: [{ table, key }, ...(decided.changes ?? NONE)] };
   }
 
   #carryOut(
@@ -92,7 +92,7 @@ export class MachineSteps<Request, Answer, Told> {
   ): Decided<Step<Answer, Told>> {
     const all = changes.map((change) => this.#inLog(change));
     for (const alarm of alarms) all.push(this.#alarmInLog(alarm));
-    return { changes: all, result: { answer, notices, alarms } };
+    return { changes: all, maySpanRecords: this.#machine.maySpanRecords === true, result: { answer, notices, alarms } };
   }
 
   #inLog({ table, key, value }: Change): Change {

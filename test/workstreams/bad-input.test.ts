@@ -1,6 +1,7 @@
 /** Wrong options, wrong templates, and every limit. */
 import { expect, it } from "vitest";
 import { parseTemplate, stores, workstreams } from "../../src/services.js";
+import { inMemory } from "../services/engines.js";
 import { failureOf, pair } from "./kit.js";
 import { inVirtualTime } from "./virtual-tree.js";
 
@@ -142,3 +143,46 @@ it("takes values as they are at the call, and bears odd handlers", () =>
     });
     expect(await group.converge()).toEqual({ a: [[1], [1], [1]] });
   }));
+
+// A message of 124 levels was accepted and could never be received, nor could any after it.
+it("carries values of 100 levels everywhere, and refuses deeper ones at the call", () =>
+  inVirtualTime(async ({ run }) => {
+    const deepest = Array.from({ length: 100 }).reduce((inner) => [inner], Uint8Array.of(1));
+    const { a, b, group, finishA, finishB } = await pair(run);
+    const calls = {
+      body: (value: unknown) => a.send("b", value),
+      partial: a.save,
+      status: a.heartbeat,
+      value: (value: unknown) => a.state.set("x", value),
+      "streams[0].input": (input: unknown) => group.register({ id: "c", type: "a", input }),
+    };
+    for (const [field, call] of Object.entries(calls)) {
+      await expect(call({ deepest })).rejects.toMatchObject({ code: "UNSUPPORTED_PAYLOAD", field });
+      await call(deepest);
+    }
+    const [{ body }, [change], [active]] = [await b.receive(), await b.state.changeLog(), await group.activeStreams()];
+    expect([body, change?.value, active?.status]).toEqual([deepest, deepest, deepest]);
+    finishA(deepest);
+    finishB({ deepest });
+    const { message, results, status } = await failureOf(group);
+    expect(message).toContain("b failed: result is nested deeper than 100 levels");
+    expect([results, status.streams[1]?.failures]).toEqual([{ a: deepest, c: deepest }, 1]);
+  }));
+
+// With many streams the last result was discarded; at a worker of many resources the group hung, and so did its cancellation.
+it.each([
+  { count: 100, resourceCount: 0 },
+  { count: 8, resourceCount: 300 },
+])("converges though a decision takes more than a record of the log: %o", ({ count, resourceCount }) =>
+  inVirtualTime(
+    async ({ shop, a, pause }) => {
+      const resources = Object.fromEntries(Array.from({ length: resourceCount }, (_, place) => [`device-${place}`, 1]));
+      await workstreams(a).work({ s: () => pause(1_000) }, { resources });
+      const group = await workstreams(shop).open("g");
+      for (let place = 0; place < count; place++)
+        await group.register({ id: String(place).padEnd(100, "."), type: "s" });
+      expect(Object.keys(await group.converge({ timeoutMs: 60_000 }))).toHaveLength(count);
+    },
+    { engine: { ...inMemory, open: async (world) => ({ ...(await inMemory.open(world)), recordBytesMax: 16_384 }) } },
+  ),
+);

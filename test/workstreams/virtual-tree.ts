@@ -1,20 +1,22 @@
 /** Workstreams in virtual time: the root opens groups, and shop.a works. */
-import { type HostingOptions, workstreams } from "../../src/services.js";
+import { workstreams } from "../../src/services.js";
 import { hostedTree } from "../services/kit.js";
 import { all, type Run, streamsOf } from "./kit.js";
+
+type TreeOptions = Parameters<typeof hostedTree>[0];
 
 const DAY_MS = 86_400_000;
 
 /** Time passes for as long as the test's body waits. */
 export async function inVirtualTime(
   body: (tree: Awaited<ReturnType<typeof virtualTree>>) => Promise<void>,
-  options?: HostingOptions,
+  options?: TreeOptions,
 ): Promise<void> {
   const tree = await virtualTree(options);
   await tree.world.settle(body(tree), DAY_MS);
 }
 
-async function virtualTree(hosting?: HostingOptions) {
+async function virtualTree(hosting?: TreeOptions) {
   const tree = await hostedTree(hosting);
   const run: Run = async (handlers, options, work) => {
     await workstreams(tree.a).work(handlers, work);

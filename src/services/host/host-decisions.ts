@@ -138,15 +138,15 @@ export class HostDecisions {
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
       const request = decodePayload(bytes, "request");
-      const { changes = [], result: step } = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
+      const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
+      const { changes = [], maySpanRecords = false, result: step } = decided;
       // What has changed nothing may be decided anew.
       if (changes.length + step.notices.length === 0) return only(outcomeOf(step));
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: tells, consequences } = follow(tables, service, step, facts);
       const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
-      // A small request ends a barrier of any size. What the store writes at once has to fit into a message to its watchers.
-      return { changes: all, maySpanRecords: service === "barriers", result: { consequences, result: outcome } };
+      return { changes: all, maySpanRecords, result: { consequences, result: outcome } };
     };
   }
 
