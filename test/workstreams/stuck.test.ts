@@ -211,7 +211,7 @@ it.each<[string, (pause: Pause) => Handlers]>([
       const turns = async ({ request }: RunningWorkstream) => {
         for (let turn = 0; turn < 10; turn++) {
           const grant = await request({ seats: 1 });
-          await pause(1_000).then(grant.release);
+          await pause(1_000).then(() => grant.release());
           await pause(2_000);
         }
       };
@@ -222,7 +222,8 @@ it.each<[string, (pause: Pause) => Handlers]>([
     "gives its lock back between the tries of another",
     (pause) => ({
       quiet: async ({ lockFile }) => {
-        for (let turn = 0; turn < 10; turn++) await lockFile("/x").then(({ release }) => pause(3_000).then(release));
+        for (let turn = 0; turn < 10; turn++)
+          await lockFile("/x").then((lock) => pause(3_000).then(() => lock.release()));
       },
       a: async ({ lockFile }) => {
         for (let turn = 0; turn < 9; turn++)
