@@ -11,7 +11,7 @@ const FRESH_ATTEMPT = {
   isReceiving: false,
   isPolling: false,
   isInTheWay: false,
-  isWatched: false,
+  watch: "off",
   cause: null,
   hasProgressed: false,
   verdict: null,
@@ -112,6 +112,12 @@ export function endAttempt(
   if (end.kind === "stopped" && attempt.verdict === null) interrupt(desk, attempt);
   else conclude(desk, attempt, end);
   return null;
+}
+
+/** Its lease has ended. If the guardian was ending it, that may have been for the silence of a dead worker (WG5). */
+export function loseAttempt(desk: Desk, attempt: Attempt): void {
+  const verdict = attempt.verdict === "retry" ? null : attempt.verdict;
+  endAttempt(desk, { ...attempt, verdict }, { end: { kind: "stopped" } });
 }
 
 /** The board gives the same task to another worker, and counts how often (WG5). */

@@ -8,15 +8,15 @@
  * WG5. The guardian ends no attempt that it has not asked first. The loss of a worker costs no retry.
  * WG6. A group needs no particular process: it goes on as long as there are workers.
  * WG7. A durable message reaches every attempt of its stream until one has saved after reading it.
- * WG8. What follows for many streams at once is spread over several decisions, so that each fits into a record of the log.
+ * WG8. What follows for many streams at once is spread over several decisions, so that none holds up the log for long.
  */
 import type { Effects, LogMachine } from "../log-machine.js";
-import { beat, begin, endAttempt, endTask, save } from "./attempts.js";
+import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";
 import { type Attempt, clip, Desk, type Group } from "./desk.js";
 import { watchHolders } from "./expectations.js";
-import { endGrace, recover, timeOut, watchDeadlocks } from "./guardian.js";
+import { endGrace, endPatience, forgive, recover, timeOut, watchDeadlocks } from "./guardian.js";
 import { closeMailboxes, receive, send } from "./mail.js";
 import { refuse, refuseUnknownStream, unknownGroup } from "./refusals.js";
 import { findGroup, openGroup, register, removeGroup } from "./registration.js";
@@ -52,6 +52,8 @@ export function createWorkstreams(
   return {
     name: "workstreams",
     version: 1,
+    // The last result publishes all streams of its group (WG4).
+    maySpanRecords: true,
     decide: (tables, proposal, facts) => {
       const desk = new Desk(tables, { facts, limits, asker: proposal });
       const answer = decide(desk, proposal.request);
@@ -162,6 +164,7 @@ function decideOfAttempt(
       release(desk, attempt, request.id);
       // Whoever gives something back is not blocked as a whole: its time starts anew.
       if (attempt.cause === "deadlock") recover(desk, attempt);
+      forgive(desk, attempt);
       return null;
     case "attempt.send":
       return send(desk, attempt, request);
@@ -190,8 +193,7 @@ function endChore(desk: Desk, done: FieldsOf<"chore.done">): null {
 function leave(desk: Desk, lease: string): Desk {
   attend(desk, lease, []); // WG6
   for (const attempt of desk.values<Attempt>("attempts")) {
-    if (attempt.lease === lease && !desk.putsOff(`left ${lease}`))
-      endAttempt(desk, attempt, { end: { kind: "stopped" } });
+    if (attempt.lease === lease && !desk.putsOff(`left ${lease}`)) loseAttempt(desk, attempt);
   }
   return desk;
 }
@@ -205,7 +207,8 @@ function ring(desk: Desk, key: string): Desk {
   else if (what === "grants") desk.haveDemandsChanged = true;
   else if (what === "unread") closeMailboxes(desk, []);
   else if (what === "forget") removeGroup(desk, id);
-  else if (what === "silence" || what === "stuck") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);
+  else if (what === "silence") timeOut(desk, desk.attempt(Number(id)) as Attempt, what);
+  else if (what === "stuck") endPatience(desk, desk.attempt(Number(id)) as Attempt);
   else endGrace(desk, desk.attempt(Number(id)) as Attempt);
   return desk;
 }
