@@ -70,7 +70,11 @@ export function register(desk: Desk, group: string, wishes: readonly StreamWish[
   for (const wish of wishes) {
     const present = wishOf(desk, group, wish.id);
     if (fresh.has(wish.id) || (present !== null && !isSameData(present, wish))) {
-      return refuse("STREAM_EXISTS", `group ${desk.group(group).name} has another stream with the id ${wish.id}`);
+      const remedy = "use another id; to run the group anew, remove it or use another name";
+      return refuse(
+        "STREAM_EXISTS",
+        `group ${desk.group(group).name} has another stream with the id ${wish.id}: ${remedy}`,
+      );
     }
     if (present === null) fresh.set(wish.id, wish);
   }

@@ -26,7 +26,7 @@ export function describeGroup(desk: Desk, group: string): GroupStatus {
 }
 
 function explainGroup(desk: Desk, group: string): string {
-  const { state, ending, merging, isTidying, isCheckpointDue } = desk.group(group);
+  const { state, ending, merging, isTidying, isCheckpointDue, isSequential } = desk.group(group);
   if (state !== "running") return ending?.message ?? "all its streams have converged";
   if (merging !== null) return "it waits for a worker of its streams to merge their files";
   if (isTidying) return "it waits for a worker of its streams to remove their workspaces";
@@ -34,7 +34,13 @@ function explainGroup(desk: Desk, group: string): string {
   if (late.length > 0) return `its checkpoint waits for ${late.join(", ")}`;
   const missing = desk.streams(group).filter((stream) => !hasResult(stream) && !isLost(stream));
   if (missing.length === 0) return "it is open for more streams until somebody asks it to converge";
-  return `it waits for ${missing.map((stream) => `${stream.id} (${stream.state})`).join(", ")}`;
+  const pace = isSequential ? "; it runs one stream at a time, since one has used up its retries" : "";
+  return `it waits for ${missing.map((stream) => `${stream.id} (${stream.state})`).join(", ")}${pace}`;
+}
+
+function explainRetry({ state, failures, message }: Stream): string {
+  if (failures === 0 || (state !== "pending" && state !== "queued")) return "";
+  return `; failed attempts: ${failures}${message === "" ? "" : `, the last: ${message}`}`;
 }
 
 function describeStream(desk: Desk, stream: Stream, waits: readonly Demand[]): WorkstreamStatus {
@@ -45,7 +51,7 @@ function describeStream(desk: Desk, stream: Stream, waits: readonly Demand[]): W
     sinceMs,
     failures,
     task,
-    explanation: clip(explainStream(desk, stream, waits)),
+    explanation: clip(explainStream(desk, stream, waits) + explainRetry(stream)),
     worker: desk.attempt(token)?.worker ?? null,
     heardMs: null,
     ...(desk.get(`beats ${group}`, id) as Beat | undefined),
@@ -68,7 +74,10 @@ function explainStream(
     case "running": {
       const wait = waits.find((each) => each.token === token);
       if (wait !== undefined) return `it waits for ${describeShares(wait.shares)}`;
-      return desk.attempt(token)?.isReceiving === true ? "it waits for a message" : "its handler is at work";
+      const { isReceiving = false, watch } = desk.attempt(token) ?? {};
+      if (!isReceiving) return "its handler is at work";
+      const limit = `the guardian wakes after ${desk.settings(group).timeoutMs} ms of that`;
+      return watch === "on" ? `it waits for a message that no stream can send now: ${limit}` : "it waits for a message";
     }
     case "questioned":
       return `the guardian waits for its answer: ${message}`;

@@ -186,3 +186,9 @@ it.each([
     { engine: { ...inMemory, open: async (world) => ({ ...(await inMemory.open(world)), recordBytesMax: 16_384 }) } },
   ),
 );
+
+it("refuses a template's field that lacks its indentation, and a file's name", async () => {
+  const unindented = "coordination:\n  convergence_type: barrier\nrecovery:\n  max_retries: 0";
+  await expect(parseTemplate(unindented)).rejects.toMatchObject({ line: 3, field: "recovery" });
+  await expect(parseTemplate("review.yaml")).rejects.toThrow("the text of a YAML file, not its name");
+});

@@ -263,3 +263,15 @@ it.each<[string, (pause: Pause) => Handlers]>([
     expect(await story("guardian")).toEqual([]);
   }),
 );
+
+// It said only that one waits for its turn and the other for a message.
+it("says why a failed stream waits for its turn behind one that waits for its message", () =>
+  inVirtualTime(async ({ run, pause }) => {
+    const group = await run({ a: () => Promise.reject(new Error("kaputt")), b: listens }, { retriesMax: 0 });
+    const { explanation, streams } = await pause(5_000).then(() => group.status());
+    expect(explanation).toContain("it runs one stream at a time");
+    expect(streams.map((each) => each.explanation)).toEqual([
+      "it waits for its turn; failed attempts: 1, the last: kaputt",
+      "it waits for a message that no stream can send now: the guardian wakes after 600000 ms of that",
+    ]);
+  }));

@@ -10,7 +10,7 @@ import {
   WORKSPACE_TYPES,
 } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, InvalidTemplateError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
+import { propertyOf, textOf } from "../../mishaps.js";
 import { flag, known, list, oneOf, record } from "../../option-checks.js";
 import { text } from "../client/request-checks.js";
 import { count } from "./group-options.js";
@@ -21,7 +21,7 @@ type Field = (field: string, value: never) => Options;
 
 const SECONDS_MAX = 2_000_000;
 
-const COORDINATION = section({
+const FIELDS: Readonly<Record<string, Field>> = {
   convergence_type: (field, value) => ({ convergence: oneOf(field, value, CONVERGENCE_TYPES) }),
   checkpoint_interval: (field, value) => ({ checkpointIntervalMs: secondsToMs(field, value) }),
   isolation: section({
@@ -41,7 +41,7 @@ const COORDINATION = section({
     require_progress: (field, value) => ({ requireProgress: flag(field, value) }),
     fallback: (field, value) => ({ fallback: oneOf(field, value, FALLBACKS) }),
   }),
-});
+};
 
 /**
  * Reads the section `coordination` of a YAML text as options of a group; other sections are left to whoever owns the file. Its times are seconds.
@@ -58,7 +58,7 @@ export async function parseTemplate(template: string): Promise<Partial<GroupSett
   const lineCounter = new yaml.LineCounter();
   const document = yaml.parseDocument(text("template", template), { lineCounter, prettyErrors: false, merge: true });
   try {
-    return COORDINATION("coordination", dataOf(document)?.coordination as never);
+    return section(FIELDS)("coordination", coordinationOf(dataOf(document)) as never);
   } catch (error) {
     if (!(error instanceof InvalidOptionError)) throw error;
     const offset = document.errors[0]?.pos[0] ?? offsetOf(yaml, document.contents, error.option.split("."));
@@ -66,10 +66,18 @@ export async function parseTemplate(template: string): Promise<Partial<GroupSett
   }
 }
 
-function dataOf(document: Yaml.Document): { readonly coordination?: unknown } | null {
+/** One of its fields that lacks its indentation would be left out without a word. */
+function coordinationOf(data: unknown): unknown {
+  if (typeof data === "string") throw new InvalidOptionError("template", data, "the text of a YAML file, not its name");
+  const stray = Object.keys(FIELDS).find((name) => propertyOf(data, name) !== undefined);
+  if (stray !== undefined) throw new InvalidOptionError(stray, propertyOf(data, stray), "indented below coordination");
+  return propertyOf(data, "coordination");
+}
+
+function dataOf(document: Yaml.Document): unknown {
   try {
     if (document.errors[0] !== undefined) throw document.errors[0];
-    return document.toJS() as object | null;
+    return document.toJS();
   } catch (error) {
     throw new InvalidOptionError("template", textOf(error), "well-formed YAML");
   }
