@@ -28,6 +28,9 @@ const SUBJECTS: readonly (readonly [variant: string, role: Role, tree: string])[
   [BOARD, "backlog", "backlog"],
 ];
 
+/** Run once unmeasured before each measurement, as the requests are: a process that has waited for the others is slow at first. */
+const SETTLED: ReadonlySet<Role> = new Set(["claiming", "flowing", "bullMq", "contending", "kvClaiming", "telling"]);
+
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 
 export const tasks: Bench = {
@@ -35,7 +38,7 @@ export const tasks: Bench = {
   question: "How fast does the board hand out work, and what does it take?",
   runs: 3,
   isLong: true,
-  warmUps: 2,
+  warmUps: 1,
   baseline: REQUEST,
   comparedWith: { [CROWD]: CLAIM },
   goals: {
@@ -69,6 +72,7 @@ export const tasks: Bench = {
   chart: ["create + claim + complete, rate", "8 contend, rate"],
   notes: [
     "A claim is a request to the root and a record of JetStream, one after the other: `request() that waits for a record` does that and nothing else. It bounds claims, pushes and blockers, the 8 that contend (with 8 connections), and the overhead (with one such request after each wait of 10 ms).",
+    "Claims, pushes, the flow of tasks and the contention, of the board and of its rivals alike, run once unmeasured before each measurement.",
     "One thread decides everything, so `tasks per CPU-second of the root` is about the most that more cores would give. Here root, server, creator and workers share the machine.",
     "Without `prefetch` a slot is idle from the end of a task until the board's answer brings the next: an overhead of 8 % leaves 0.8 ms for that round trip.",
     "The workers of a row share one node and have one slot each; the 8 that contend have a node and a connection each. The board has its default options, with the trail.",
@@ -101,8 +105,10 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   ]);
   const subject = async (role: Role, tree: string): Promise<Subject["measure"]> => {
     const run = await begin(role, tree);
-    if (role !== "flowing") return run;
+    if (!SETTLED.has(role)) return run;
     return async () => {
+      await run();
+      if (role !== "flowing") return run();
       await rootCpu();
       return [...(await run()), ...(await rootCpu())];
     };

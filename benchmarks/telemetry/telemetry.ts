@@ -2,7 +2,7 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
 import { forkProgram, together } from "../child-process.js";
-import { CONTEXT, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
+import { BY_HAND, CONTEXT, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
 
 const load = { label: "128 in flight", inFlight: 128, isStaggered: false };
 const RATE = `${load.label}, rate`;
@@ -15,7 +15,10 @@ export const telemetry: Bench = {
   warmUps: 4,
   baseline: NONE,
   comparedWith: { [SAMPLED_IN_CONTEXT]: CONTEXT },
-  goals: { [`${SAMPLED}, ${RATE}`]: GOAL, [`${SAMPLED_IN_CONTEXT}, ${RATE}`]: GOAL },
+  goals: {
+    [`${SAMPLED}, ${RATE}`]: { ...GOAL, floor: `${BY_HAND}, ${RATE}` },
+    [`${SAMPLED_IN_CONTEXT}, ${RATE}`]: GOAL,
+  },
   chart: [RATE],
   notes: [
     "Spans go through OpenTelemetry's SDK and its batch processor to an exporter that drops them.",
