@@ -64,15 +64,16 @@ export function leaseOfBoot(tables: Tables, boot: string): string | undefined {
 
 /** Null if the node has asked for a later one since (LE1). */
 export function openLease(tables: Tables, asked: Lease, facts: Facts): Opened | null {
-  const present = leaseOfBoot(tables, asked.boot) ?? null;
+  const known = leaseOfBoot(tables, asked.boot) ?? null;
+  // A boot id proves nothing: who names that of a node at another path must neither end that one's lease nor keep it from having one.
+  const isForeign = known !== null && leaseOf(tables, known)?.path !== asked.path;
+  const present = isForeign ? null : known;
   const { attempt = 0, leaseMs = 0 } = (present === null ? undefined : leaseOf(tables, present)) ?? {};
   if (present !== null && attempt === asked.attempt) return { changes: [], lease: present, leaseMs, replaced: null };
   if (attempt > asked.attempt) return null;
   const lease = String(facts.token());
-  const changes = [
-    { table: LEASES, key: lease, value: asked },
-    { table: BOOTS, key: asked.boot, value: lease },
-  ];
+  const changes: Change[] = [{ table: LEASES, key: lease, value: asked }];
+  if (!isForeign) changes.push({ table: BOOTS, key: asked.boot, value: lease });
   return { changes, lease, leaseMs: asked.leaseMs, replaced: present };
 }
 

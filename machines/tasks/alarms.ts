@@ -45,5 +45,7 @@ function expire(board: Board, { id, waitMs }: Task): void {
 /** The attempt fails when its worker answers: a dead one does not, and is to cost no attempt (TK5). */
 function askOverdue(board: Board, { id }: Task): void {
   const { lease, token } = board.stand(id);
-  if (lease !== null && token !== null) board.notify(lease, { type: "task.overdue", token });
+  if (lease === null || token === null) return;
+  board.set("overdue", id, true);
+  board.notify(lease, { type: "task.overdue", token });
 }

@@ -2,7 +2,7 @@
  * Tasks and workers, in tables of which each change is small:
  *
  * `tasks` has what each task is, `stands` how it stands (see `stand`), `ends` how it ended, `failures` what went wrong, `progress` what its worker said;
- * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end.
+ * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts` and `trail.ts`.
  */

@@ -94,13 +94,14 @@ export function* ableKinds(
   }
 }
 
-/** Whether anybody could run it, with room or without; `except` one. */
+/** Whether anybody could run it, with room or without; `except` one, and then those that are taken for dead, too. */
 export function isAnyAble(board: Board, demand: Omit<Demand, "worker" | "avoids">, except: string | null): boolean {
   if (except === null && demand.needs === NO_NEEDS && demand.cost === 1)
     return board.tableOf("able", demand.type).size > 0;
   for (const kind of ableKinds(board, demand, false)) {
     const members = `members ${kind}`;
-    if (except === null || board.size(members) > 1 || board.table(members).first() !== except) return true;
+    if (except === null) return true;
+    for (const [id] of board.entries(members)) if (id !== except && board.worker(id)?.isDoubted !== true) return true;
   }
   return false;
 }

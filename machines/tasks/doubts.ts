@@ -5,6 +5,7 @@
 import { type Board, weigh, type Worker } from "./board.js";
 import { fill } from "./claims.js";
 import { setLoad } from "./crew.js";
+import { fillForAvoided } from "./workers.js";
 
 export function doubt(board: Board, lease: string): void {
   if (board.size(`of ${lease}`) + board.tableOf("claims", lease).size === 0) return;
@@ -33,6 +34,7 @@ export function markWorkers(board: Board, lease: string): void {
     board.count(weigh(worker));
     board.workers.set(id, worker);
     setLoad(board, worker, board.load(id));
-    fill(board, id);
+    if (isDoubted) fillForAvoided(board, worker);
+    else fill(board, id);
   }
 }

@@ -59,7 +59,10 @@ function stopWaiting(board: Board, { id, waitMs, limit }: Task, { state, queue }
 
 /** An attempt is over; whatever blocked it is nobody's concern any more. */
 function stopRunning(board: Board, { id, runMs }: Task): void {
-  if (runMs !== null) board.wake(board.alarmOf("run", id), null);
+  if (runMs !== null) {
+    board.wake(board.alarmOf("run", id), null);
+    board.drop("overdue", id);
+  }
   for (const { blocker } of board.blockers(id)) {
     const message = `nobody waits for it any more: task ${id} is not at the worker that was blocked`;
     endEarly(board, blocker, { state: "cancelled", message });

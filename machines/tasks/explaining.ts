@@ -50,11 +50,11 @@ export function explain(board: Board, id: string): string {
 }
 
 /** Why the board cannot tell whether the handler still runs. */
-function explainAbsence(board: Board, { runMs }: Task, { worker, lease, sinceMs }: Stand): string {
+function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: Stand): string {
   const elsewhere = "unless that process ends the task, it goes on elsewhere when its lease ends (leaseMs)";
   if (isLeaseDoubted(board, lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
-  const isOverdue = runMs !== null && board.nowMs - sinceMs > runMs;
+  const isOverdue = board.get("overdue", id) !== undefined;
   return isOverdue ? `; its ${runMs} ms are over, but the worker does not answer: ${elsewhere}` : "";
 }
 

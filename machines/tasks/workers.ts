@@ -66,7 +66,7 @@ export function unregister(board: Board, worker: Worker): void {
 }
 
 /** Tasks that were left to others may have nobody else now. */
-function fillForAvoided(board: Board, { types }: Worker): void {
+export function fillForAvoided(board: Board, { types }: Worker): void {
   for (const type of types) for (const avoided of avoidedFor(board, type)) fill(board, avoided);
 }
 

@@ -88,8 +88,9 @@ async function record(
   return endpoint.call(root, nodeOperations.record, told, options).then(() => "", textOf);
 }
 
-/** What a handler or a schema says may quote the input. */
+/** What a handler, a schema or the encoder says may quote the input. */
 function reasonOf(error: unknown): string {
+  if (codeOf(error) === "UNSUPPORTED_PAYLOAD") return "UNSUPPORTED_PAYLOAD";
   const mayQuote = error instanceof CommandError && (error.status === "failed" || error.code === "INVALID_INPUT");
   return mayQuote ? error.handlerCode || error.code : textOf(error);
 }

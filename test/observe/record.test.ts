@@ -128,3 +128,13 @@ test("an action that the log does not confirm is recorded at once as undecided, 
   await resume();
   expect(await recorded()).toEqual([undecided, "task.cancel x: task x is cancelled"]);
 });
+
+test("the keys of an input that cannot travel were quoted in the record", async () => {
+  const { world, web, incidents } = await operatedTree();
+  const input: unknown = JSON.parse('{ "hunter2": { "__proto__": 1 } }');
+  await world.failure(new Observer(web).act("node.command", { path: "shop.b", name: "count", input }, ADA));
+  await world.run(1_000);
+  expect((await incidents()).filter(({ by }) => by === "ada").map(({ text }) => text)).toEqual([
+    "node.command shop.b count did not succeed: UNSUPPORTED_PAYLOAD",
+  ]);
+});

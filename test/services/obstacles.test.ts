@@ -2,6 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { elect, type Log, type Term } from "../../src/index.js";
 import { barriers, hosting, locks, stores } from "../../src/services.js";
+import { hostContractAt } from "../../src/services/host/host-contract.js";
 import { World } from "../node/kit.js";
 import { collectUncaught } from "../support/uncaught.js";
 import { type Engine, ENGINES } from "./engines.js";
@@ -92,3 +93,16 @@ test("a host that is cut off from its log rests", async () => {
   await world.run(6_000);
   expect(looks.mock.calls.length).toBeLessThan(100);
 });
+
+// Its lock went to the next one, while it was still sure to hold it.
+test.for(["before", "after"])(
+  "a node that names another's boot id %s that one has a lease does it no harm",
+  async (when) => {
+    const { world, a, b } = await hostedTree();
+    const pose = () => world.settle(b.request(hostContractAt("shop").open, { boot: a.boot, attempt: 9, wantedMs: 0 }));
+    if (when === "before") await pose();
+    await world.settle(locks(a).acquire("x"), 1_000);
+    if (when === "after") await pose();
+    expect(await world.failure(locks(b).acquire("x", { timeoutMs: 1_000 }))).toMatchObject({ code: "WAIT_TIMED_OUT" });
+  },
+);

@@ -1,5 +1,6 @@
 /** What the commands share that look at a tree or act on it: their flags, a client, signals, and how they fail. */
 import { userInfo } from "node:os";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   type Client,
   CommandError,
@@ -120,12 +121,16 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   let endedWhy = "";
   client.on("node.ended", ({ reason }) => (endedWhy = reason));
   const who = `${userName()} (${client.path})`;
+  const over = new AbortController();
+  const within = { timeoutMs, signal: AbortSignal.any([signal, over.signal]) };
+  // Actions that are still under way begin their records, for which the client waits as it ends.
+  await using _ = { [Symbol.asyncDispose]: () => nextTurn(over.abort(new Error("the command was left"))) };
   await act({
     client,
     path: path ?? root,
     who,
-    observer: new Observer(client, { timeoutMs, signal, runs: () => (opened ??= openRuns(client)) }),
-    within: { timeoutMs, signal },
+    observer: new Observer(client, { ...within, runs: () => (opened ??= openRuns(client)) }),
+    within,
   });
   if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
 }

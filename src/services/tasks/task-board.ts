@@ -10,6 +10,8 @@ import { unpackValue } from "./task-values.js";
 
 type Listener = (line: BoardLine, notice: TaskNotice) => void;
 
+const ANSWER_AGAIN_MS = 2_000;
+
 export class RemoteBoard {
   readonly clock: Clock;
   /** Of this node. */
@@ -53,6 +55,15 @@ export class RemoteBoard {
   /** Proposes what may be decided twice. @throws RequestRefusedError, … */
   insist<Type extends TaskAnswer["type"]>(request: TaskRequest): Promise<AnswerTo<Type>> {
     return this.withLine((line) => line.propose<Type>(request));
+  }
+
+  /** The board asks only once: the answer is repeated for as long as the lease lasts. */
+  answer(line: BoardLine, request: TaskRequest): void {
+    line.propose(request).catch((error: unknown) => {
+      if (isOver(error)) return;
+      surface(error, `the board did not get the answer to ${request.type}, which is repeated`);
+      this.clock.setTimeout(() => this.answer(line, request), ANSWER_AGAIN_MS);
+    });
   }
 
   /** Asks what changes nothing. @throws RequestRefusedError, … */

@@ -20,7 +20,7 @@ import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { RemoteBoard, unlessOver } from "./task-board.js";
+import { RemoteBoard } from "./task-board.js";
 import { Crew } from "./task-crew.js";
 import { collect, type ListOptions, listTasks, type TaskListOptions } from "./task-lists.js";
 import { fitsTask, taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
@@ -255,7 +255,7 @@ class TasksOfNode implements Tasks {
     if (notice.type === "task.ended") this.#followed.ended(notice);
     else if (notice.type === "task.assigned") this.#crew.assigned(line, notice.assignment);
     else if (notice.type === "task.revoked") this.#crew.revoked(notice.token, notice.message);
-    else if (notice.type === "task.overdue" || notice.type === "worker.doubted") line.propose(notice).catch(unlessOver);
+    else if (notice.type === "task.overdue" || notice.type === "worker.doubted") this.#board.answer(line, notice);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
     else for (const each of notice.notices) this.#told(line, fullNotice(each));

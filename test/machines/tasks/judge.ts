@@ -25,11 +25,12 @@ function* noIdleness(board: TaskBoard): Iterable<string> {
   for (const [id, stand] of board.stands) {
     if (stand.state !== "waiting") continue;
     const task = board.task(id);
-    const able = workers.filter(({ worker }) => isAble(worker, task));
+    const able = workers.filter(
+      ({ worker }) => isAble(worker, task) && board.tables.get("doubted", worker.lease) === undefined,
+    );
     const free = able.filter(({ worker, load }) => {
       const room = worker.isPulling && load.asked === 0 ? 0 : worker.slots - load.used;
-      const isDoubted = board.tables.get("doubted", worker.lease) !== undefined;
-      return !isDoubted && task.cost <= room && !isLeftToOthers(stand, worker, able.length);
+      return task.cost <= room && !isLeftToOthers(stand, worker, able.length);
     });
     if (free.length > 0) yield `${id} waits, and ${free.map((each) => each.id).join(", ")} could run it`;
   }

@@ -1,7 +1,9 @@
 /** Workers that nobody supervises: their death is a silence, and their lease outlasts it. */
 import { expect, test } from "vitest";
-import { type RunningTask, tasks } from "../../../src/services.js";
-import { forever, gate } from "../../node/kit.js";
+import { memoryLog } from "../../../src/index.js";
+import { hosting, type RunningTask, tasks } from "../../../src/services.js";
+import { forever, gate, World } from "../../node/kit.js";
+import { collectUncaught } from "../../support/uncaught.js";
 import { hostedTree } from "../kit.js";
 
 const LEASE = { leaseMs: 60_000 };
@@ -52,4 +54,41 @@ test("the task of a process that was killed and started anew says what it waits 
   await world.up(next);
   await world.settle(tasks(next).work({ t: forever }));
   expect((await world.settle(tasks(shop).explain(id))).explanation).toContain("that worker has left or was replaced");
+});
+
+test("a retry is not left to a worker that is taken for dead", async () => {
+  const { world, shop, a, b } = await hostedTree(LEASE);
+  await world.settle(tasks(b).work({ t: () => "b" }));
+  world.kill(b);
+  await world.run(DEAD_MS);
+  await world.settle(tasks(a).work({ t: ({ attempt }) => (attempt === 1 ? Promise.reject(new Error("no")) : "a") }));
+  const { result } = await world.settle(tasks(shop).create({ type: "t", backoffMs: 10 }));
+  expect(await world.settle(result, 1_000)).toBe("a");
+});
+
+test("a next root, which counts runMs anew, does not say that the worker fails to answer", async () => {
+  const { world, shop, log, a, b } = await hostedTree();
+  await world.settle(tasks(a).work({ t: forever }));
+  const { id } = await world.settle(tasks(b).create({ type: "t", runMs: 20_000 }));
+  await world.run(15_000);
+  await world.settle(shop.stop());
+  await world.settle(world.node({ path: "shop", ...hosting(log) }).start());
+  await world.run(10_000);
+  expect((await world.settle(tasks(b).explain(id))).explanation).toMatch(/attempt 1 of 3$/);
+});
+
+test("runMs holds although the worker's first answer is refused on its way", async () => {
+  const world = new World();
+  let refusals = 0;
+  const authorize = ({ name }: { readonly name: string }) => !name.endsWith(".propose") || refusals-- <= 0;
+  const shop = world.node({ path: "shop", authorize, ...hosting(memoryLog({ clock: world.clock }), LEASE) });
+  await world.settle(shop.start());
+  await world.settle(tasks(world.client()).work({ t: forever }));
+  const { result } = await world.settle(tasks(shop).create({ type: "t", runMs: 1_000, attempts: 1 }));
+  await world.run(100);
+  refusals = 1;
+  const warned = await collectUncaught(async () => {
+    expect(await world.failure(result, 10_000)).toMatchObject({ state: "dead" });
+  });
+  expect(warned).toMatchObject([{ code: "FORBIDDEN" }]);
 });
