@@ -1,6 +1,7 @@
 /** A newer process of a path starts before the older one has ended: what is under way at the older one ends well. */
 import { describe, expect, test } from "vitest";
 import type { Commands, Node, NodeOptions } from "../../src/index.js";
+import { downSubject } from "../../src/protocol/subjects.js";
 import { counter, forever, gate, record, World } from "./kit.js";
 
 /** `shop` and one process of `shop.a`, whose handlers say which version they are of. */
@@ -340,4 +341,27 @@ describe("during a handover", () => {
     await world.end(older, next, sibling);
     expect(world.clock.pending).toBe(0);
   });
+});
+
+// The parent let it finish in the session that it had just left: its answers were dropped, and it was lost for its silence.
+test("the older process finishes its call although it was changing its session when the newer one came", async () => {
+  const world = new World();
+  const done = gate<string>();
+  const { shop, older } = await deployed(world, { slow: () => done.opened });
+  const outcome = shop.tryCommand("a", "slow");
+  await world.run(100);
+  // A probe that was meant for another process of the path has it announce itself. Its first word in the new session is lost.
+  world.processOf(older).passes = ({ kinds }) => kinds.includes("ready.announce");
+  for (const { payload } of world.sent("init.probe", { subject: "all.shop" }).slice(0, 1))
+    world.broker.publish(downSubject(world.broker, "shop.a"), payload);
+  await world.run(300);
+  const successor = newer(world);
+  await successor.start();
+  await world.run(20);
+  world.processOf(older).passes = () => true;
+  await takenOver(world, shop, successor);
+  await world.run(3_000);
+  done.open("well");
+  expect(await world.settle(outcome, 1_000)).toMatchObject({ status: "completed", value: "well" });
+  expect(await world.settle(older.ended, 1_000)).toBe("shutdown");
 });

@@ -94,3 +94,7 @@ it("the refusal of a call went into the next session, where its second copy ran:
 it("a parent forgot the epoch of a child that it had deleted, and let an older process of that path join", async () => {
   expect((await simulate({ seed: 6_236, nodes: 5 })).broken).toEqual([]);
 });
+
+it("a process that slept before its first child came may finish what it accepted: the check held that against it", async () => {
+  expect((await simulate({ seed: 7_167, nodes: 20 })).broken).toEqual([]);
+});

@@ -5,6 +5,8 @@
  * A2. A process that was superseded is told so; one that comes where children displace each other in turn is turned away.
  * A3. Those who announced themselves before we coordinate are bounded by `childrenMax`. So are joined children; those that are
  *     gone make room for others.
+ * A4. An offer to the living process that holds the path is not replaced by one to a newer process, which asks again: the holder may have
+ *     left its old session for it, and could finish nothing there.
  */
 import { compareEpochs, type Epoch, grantEpoch, isEpochPossible } from "../../../machines/epoch.js";
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, type ReadyAnnounce } from "../../protocol/messages.js";
@@ -156,6 +158,8 @@ export class Admission {
     if (isRival && link.succession.isFoughtFor) {
       return this.#host.voice.tell(link.id, { kind: "shutdown.duplicate", seq: 0, boot: childBoot });
     }
+    const isHolderMoving = isRival && link.succession.offer?.boot === link.boot && !link.isLost;
+    if (isHolderMoving) return this.#core.drop(link.id, "the holder changes its session"); // A4
     const offer = this.#newOffer(message, epoch, version);
     link.succession.offer = offer;
     this.#sendOffer(link, offer);

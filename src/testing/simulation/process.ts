@@ -25,6 +25,8 @@ export interface SimulatedProcess {
   hasFailed: boolean;
   /** When it was killed; Infinity while it was not. */
   killedAtMs: number;
+  /** When the link to a child first changed; Infinity while none has. */
+  firstChildAtMs: number;
   /** From when to when it stood still. */
   readonly pauses: Span[];
   /** From when to when its messages were kept back or lost. */

@@ -135,6 +135,7 @@ export class SimulatedTree implements Forks {
       isDismissed: false,
       hasFailed: false,
       killedAtMs: Infinity,
+      firstChildAtMs: Infinity,
       pauses: [],
       cutOffs: [],
       open: 0,
@@ -321,7 +322,10 @@ export class SimulatedTree implements Forks {
       process.hasFailed ||= state === "FAILED";
       journal.note(`${name} ${state} ${failure ?? ""}`);
     });
-    node.on("child.changed", ({ id, state }) => journal.note(`${name} ${id}:${state}`));
+    node.on("child.changed", ({ id, state }) => {
+      process.firstChildAtMs = Math.min(process.firstChildAtMs, this.nowMs);
+      journal.note(`${name} ${id}:${state}`);
+    });
     node.on("node.fenced", ({ error }) => {
       this.superseded++;
       journal.note(`${name} ${error.message}`);
@@ -423,7 +427,9 @@ function checkPlace(tree: SimulatedTree, process: SimulatedProcess, { epoch, val
   const nap = process.pauses.find(wasAsleep);
   if (nap === undefined) return;
   const silentMs = nap[1] - heardUntilMs(tree, holder.parent, nap);
-  if (canHandOver(tree.plan, process) && silentMs <= certainMs + (failureDetector?.pauseMs ?? 0)) return;
+  // Its parent takes it for a leaf until its first child has come.
+  const mayFinish = canHandOver(tree.plan, process) || (process.owner === null && process.firstChildAtMs > nap[0]);
+  if (mayFinish && silentMs <= certainMs + (failureDetector?.pauseMs ?? 0)) return;
   tree.journal.violated(
     "no-stale-effect",
     `${process.name} woke and ran ${value}, although ${holder.epoch} holds its path`,
