@@ -275,3 +275,20 @@ it("says why a failed stream waits for its turn behind one that waits for its me
       "it waits for a message that no stream can send now: the guardian wakes after 600000 ms of that",
     ]);
   }));
+
+// It was left behind for the root's silence, and cleaned up beside the next attempt.
+it("lets a handler end that waits for the root when its grace is over", () =>
+  inVirtualTime(async ({ run, pause, world, shop }) => {
+    const steps: string[] = [];
+    const a = async (stream: RunningWorkstream) => {
+      steps.push(`begins ${stream.attempt}`);
+      if (stream.attempt > 1) return;
+      await hang(stream).catch(() => world.processOf(shop).stop());
+      void pause(3_000).then(() => world.processOf(shop).continue());
+      await stream.save("half").then(() => pause(1_500));
+      steps.push("has cleaned up");
+      stream.signal.throwIfAborted();
+    };
+    await (await run({ a }, { ...BRIEF, requireProgress: true, retryDelayMs: 1 })).converge();
+    expect(steps).toEqual(["begins 1", "has cleaned up", "begins 2"]);
+  }));

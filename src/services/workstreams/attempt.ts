@@ -55,19 +55,21 @@ export class Attempt {
   readonly #workspace: Workspace | null;
   readonly #saves = new Turnstile();
   readonly #checkpointPassed = new Bell();
+  /** What it has proposed, and the root has not answered. */
+  readonly #underWay = new Set<Promise<unknown>>();
   #isCheckpointDue: boolean;
   #hasEnded = false;
 
   constructor(options: AttemptOptions) {
     const { line, lease, group, id, token, briefing } = options;
     const [{ settings }, { signal }, { node }] = [briefing, this.#abort, line];
-    const say: AttemptPort["say"] = (type, fields) => propose(lease, type, { ...fields, token } as never);
+    const say: AttemptPort["say"] = (type, fields) => this.#follow(propose(lease, type, { ...fields, token } as never));
     this.#options = options;
     this.#port = { id, settings, signal, say, clock: node.clock, throwIfAborted: () => this.#throwIfAborted() };
     this.#heart = new Heart(this.#port);
     this.#mailbox = new Mailbox(this.#port);
     this.#grants = new Grants(this.#port);
-    const attempt = { lease, signal };
+    const attempt = { lease, signal, follow: this.#follow };
     this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, attempt });
     const target = hasWorkspaces(settings) ? new Target({ locks: locks(node), group, settings, signal }) : null;
     this.#workspace = target === null ? null : new Workspace(target, options, briefing);
@@ -95,7 +97,7 @@ export class Attempt {
     this.abort(new StreamAbortedError(this.#port.id, "its handler has ended"));
     await this.#workspace?.close();
     // Proposals keep no order: one of its writes could otherwise follow those of the next attempt.
-    await this.#state.flush();
+    await Promise.allSettled(this.#underWay);
     await this.#tell(end).catch((error: unknown) => {
       if (isOver(error)) throw error;
       // A result that is too large, too deep or no plain data, would be so again.
@@ -109,14 +111,30 @@ export class Attempt {
     await this.#port.say("attempt.end", { end: checked, status: this.#heart.status });
   }
 
-  /** Nobody can kill a function: a handler that ignores its signal for `graceMs` is left behind. */
-  #stop(working: Promise<unknown>): Promise<AttemptEnd> {
+  /**
+   * Nobody can kill a function: a handler that ignores its signal for `graceMs` is left behind. If the attempt waits for the root
+   * just then, the handler may only be waiting, too: it gets that time once more after the answer.
+   */
+  async #stop(working: Promise<unknown>): Promise<AttemptEnd> {
+    const ended = working.then(() => this.#saves.pass(async () => {}));
+    if ((await this.#endsInGrace(ended)) || this.#underWay.size === 0) return STOPPED;
+    await Promise.allSettled(this.#underWay);
+    await this.#endsInGrace(ended);
+    return STOPPED;
+  }
+
+  #endsInGrace(ended: Promise<void>): Promise<boolean> {
     const { clock, settings } = this.#port;
     return new Promise((resolve) => {
-      const timer = clock.setTimeout(() => resolve(STOPPED), settings.graceMs);
-      void working.then(() => this.#saves.pass(async () => clock.clearTimeout(timer))).then(() => resolve(STOPPED));
+      const timer = clock.setTimeout(() => resolve(false), settings.graceMs);
+      void ended.then(() => resolve(true)).finally(() => clock.clearTimeout(timer));
     });
   }
+
+  readonly #follow = <Answer>(answer: Promise<Answer>): Promise<Answer> => {
+    this.#underWay.add(answer);
+    return answer.finally(() => this.#underWay.delete(answer));
+  };
 
   async #work(handler: WorkstreamHandler): Promise<AttemptEnd> {
     const { line, group, briefing } = this.#options;

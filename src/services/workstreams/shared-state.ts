@@ -46,7 +46,12 @@ interface StatePort {
   readonly type: GroupSettings["state"];
   readonly stream: string | null;
   /** Of a stream: it writes under the lease of its attempt, until the signal aborts. */
-  readonly attempt?: { readonly lease: UsedLease; readonly signal: AbortSignal };
+  readonly attempt?: {
+    readonly lease: UsedLease;
+    readonly signal: AbortSignal;
+    /** The attempt does not end before this has settled. */
+    readonly follow: <Answer>(answer: Promise<Answer>) => Promise<Answer>;
+  };
 }
 
 type Signed = Pick<StateChange, "value" | "stream">;
@@ -59,7 +64,6 @@ export class StateInStore implements SharedState {
   readonly #port: StatePort;
   readonly #prefix: string;
   readonly #known = new Map<string, Pick<StateChange, "value" | "revision">>();
-  readonly #underWay = new Set<Promise<unknown>>();
   #snapshot: SharedState["snapshot"] | null = null;
 
   constructor(port: StatePort) {
@@ -108,11 +112,6 @@ export class StateInStore implements SharedState {
     return latest(versions.flat()).map((version) => this.#toChange(version));
   }
 
-  /** Resolves when all that a stream has written so far is decided, or its lease is lost. */
-  async flush(): Promise<void> {
-    await Promise.allSettled(this.#underWay);
-  }
-
   /** This version of a key and those before it, at most `limit`. */
   async #versions(last: StoreVersion, limit: number): Promise<readonly StoreVersion[]> {
     const versions = [last];
@@ -149,9 +148,7 @@ export class StateInStore implements SharedState {
     if (attempt === undefined) return store.transaction(transaction);
     attempt.signal.throwIfAborted();
     const request = { type: "store.transaction", failure: [], ...transaction };
-    const writing = attempt.lease.propose({ service: STORE, request });
-    this.#underWay.add(writing);
-    return answerOf(await writing.finally(() => this.#underWay.delete(writing))) as StoreDecided;
+    return answerOf(await attempt.follow(attempt.lease.propose({ service: STORE, request }))) as StoreDecided;
   }
 
   #learn({ key, value, revision }: Pick<StateChange, "key" | "value" | "revision">): void {

@@ -100,8 +100,8 @@ const BUGS = [
     name: "hasty-stop",
     bug: "an aborted attempt gives everything back while its handler still runs",
     file: client("attempt"),
-    find: "resolve(STOPPED), settings.graceMs)",
-    replace: "resolve(STOPPED), 0)",
+    find: "resolve(false), settings.graceMs)",
+    replace: "resolve(false), 0)",
   },
   {
     name: "unwatched-dependency",
