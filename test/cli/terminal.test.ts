@@ -12,12 +12,14 @@ import { hold } from "../../src/cli/terminal/hold.js";
 import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { tree as list } from "../../src/cli/terminal/tree.js";
+import { visit } from "../../src/cli/terminal/visit.js";
 import { contract, HandlerError, memoryLog, nodeOperations, operation } from "../../src/index.js";
 import { clientPermissions } from "../../src/nats.js";
 import { hosting } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { explainedAt, printedLink } from "../dashboard/link.js";
 import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
+import { gate } from "../node/kit.js";
 import { installed, onPath } from "../support/debian-package.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
@@ -144,6 +146,21 @@ test("a failed action is recorded, although its command ends at once", async () 
   await printed(hold, "node shop.nobody");
   const told = () => tree.node("shop").call("shop", nodeOperations.incidents, { path: "shop.nobody" });
   await expect.poll(told).toMatchObject([{ text: expect.stringContaining("did not succeed") as string }]);
+});
+
+// As when `q` is pressed in top: the client ended first, and the record had no way to the root.
+test("an action that is under way when its command ends is recorded", async () => {
+  const [begun, done] = [gate(), gate()];
+  const slow = contract("slow", 1, { go: operation<undefined, void>() });
+  onTestFinished(tree.node("shop.a").serve(slow, { go: () => (begun.open(), done.opened) }));
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  await visit({ flags: { "timeout-ms": String(PATIENCE_MS) }, usage: "" }, async ({ observer }) => {
+    observer.act("node.command", { path: "shop.a", name: slow.go.command }, { who: "ada" }).catch(() => {});
+    await begun.opened;
+  }).finally(() => vi.unstubAllEnvs());
+  done.open();
+  const told = () => tree.node("shop").call("shop", nodeOperations.incidents, { path: "shop.a" });
+  await expect.poll(told).toContainEqual(expect.objectContaining({ by: "ada" }));
 });
 
 test.each([
