@@ -6,7 +6,7 @@ import { WORKSTREAM_MUTATIONS } from "./mutations.js";
 import { WorkstreamsRun } from "./workstreams-run.js";
 
 // In 689 the process that waits for the group is fenced, and started again.
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 689])("keeps every promise with seed %i", async (seed) => {
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 689, 763, 7_024])("keeps every promise with seed %i", async (seed) => {
   const run = new WorkstreamsRun(seed);
   const { broken, calls } = await run.run();
   expect(broken, run.journal.join("\n")).toBeNull();

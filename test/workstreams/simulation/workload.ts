@@ -64,8 +64,10 @@ export class Workload {
       convergence: pick(random, ...CONVERGENCE_TYPES),
       retriesMax: pick(random, 0, 1, 2),
       fallback: pick(random, "sequential", "sequential", "fail"),
-      // If all that have no dependents block, nobody waits for them.
-      requireProgress: this.roles.every((role) => role.flaw === "blocks" || this.#isNeeded(role)),
+      // Nobody waits for those that block if they are all that have no dependents, or take the last slots of both workers.
+      requireProgress:
+        this.roles.every((role) => role.flaw === "blocks" || this.#isNeeded(role)) ||
+        this.roles.filter(({ flaw }) => flaw === "blocks").length >= 2,
       resources: { seats: SEATS },
       checkpointIntervalMs: 1_000,
       timeoutMs: 4_000,
