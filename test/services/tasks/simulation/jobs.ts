@@ -85,7 +85,7 @@ export class Jobs {
       attempts: 2,
       backoffMs: 100,
       ...sort,
-      // The revocation after a millisecond may overtake the answer that has the claim.
+      // The notice after a millisecond may overtake the answer that has the claim.
       ...(kind === "endless" && { runMs: pick(random, 1, 300) }),
     };
     const job = {
@@ -121,7 +121,19 @@ export class Jobs {
     signal.throwIfAborted();
     if (kind === "flaky" && this.#stage.random() < 0.6) throw new Error(`failure ${(job.thrown += 1)}`);
     job.returned.add(task.token);
+    this.#cancelEndless();
     return task.token;
+  }
+
+  /** One may come with the answer to a completion just now, and its revocation overtake that. */
+  #cancelEndless(): void {
+    for (const { id, kind, creator, heard } of this.#jobs) {
+      if (kind !== "endless" || id === null || heard !== null || this.#stage.random() < 0.5) continue;
+      void creator
+        .pause(this.#stage.random() * 20)
+        .then(() => tasks(creator.node).cancel(id))
+        .catch(() => {});
+    }
   }
 
   async #act({ kind }: Job, leaf: Leaf, { signal, blocked, progress }: RunningTask): Promise<void> {
