@@ -2,7 +2,7 @@
  * One session's reliable exchange with one peer, the same on both ends of a link.
  *
  * H1. Sequenced messages are delivered in order and once; unsequenced ones as they come, possibly never or twice.
- * H2. What one turn of the event loop sends leaves in as few frames as the transport's maximum allows.
+ * H2. What one turn of the event loop sends leaves in one frame, unless it is too large for the transport, or very much.
  * H3. What was lost is repeated; see `RetransmittingSender`.
  * H4. What waits for an acknowledgement is bounded: beyond it the session ends.
  * H5. Between peers of one thread nothing is lost: what was written is taken for acknowledged once the turn is over, and is
@@ -64,6 +64,9 @@ export interface SessionOptions {
   readonly broadcastStart: number;
 }
 
+/** Messages that make a frame before the turn's end: at least, since each frame wakes the server and the peer, and at most. */
+const EARLY_MESSAGES_MIN = 64;
+const EARLY_MESSAGES_MAX = 256;
 /** Less than the time after which the peer repeats what was not acknowledged. */
 const ACK_DELAY_MS = 50;
 /**
@@ -271,12 +274,21 @@ export class Channel implements AlarmPort, SequenceSenderPort {
 
   #enqueue(message: Message): void {
     if (this.#outgoing === NOTHING_OUTGOING) this.#outgoing = [message];
-    else this.#outgoing.push(message);
+    else if (this.#outgoing.push(message) >= EARLY_MESSAGES_MIN && this.#isWorthFrame) return this.flush();
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
     // Alone, a message gains nothing by waiting for the turn's end; in company, waiting makes one frame of many.
     if (this.#underWay <= 1 && !this.#port.isBusy()) endOfJob.add(this);
     else this.clock.defer((this.#onEnd ??= () => this.flush())); // H2
+  }
+
+  /**
+   * Whether what waits is to leave before the turn's end: half of what is under way.
+   *
+   * Fast because: the peer works on it while we make the next frame; with one frame a turn the two would work by turns (decision 29).
+   */
+  get #isWorthFrame(): boolean {
+    return !this.#port.isLocal && this.#outgoing.length >= Math.min(EARLY_MESSAGES_MAX, this.#underWay >>> 1);
   }
 
   /** For how long the peer has been silent although it has had something to acknowledge; 0 for what is usual. */

@@ -29,6 +29,9 @@ const FLUSH_LIMIT_MS = 2_000;
 /** How long a refused subscription waits until it is tried again: the server does not tell of mended permissions. */
 const RETRY_REFUSED_MS = 5_000;
 
+/** The receiver of so many bytes is to begin with them while we prepare the next message; that costs a PING. */
+const WRITE_AT_ONCE_BYTES = 8_192;
+
 /** What every NATS server allows unless told otherwise; used until the server has said its own. */
 const SERVER_DEFAULT_MAX_PAYLOAD_BYTES = 1_048_576;
 
@@ -204,6 +207,8 @@ export class NatsTransport implements Transport {
   #send(subject: string, payload: Uint8Array): void {
     try {
       this.#connection.publish(subject, payload); // NA3
+      // The client would write at the end of the job, with all that follows. What becomes of the connection, its statuses tell.
+      if (payload.length >= WRITE_AT_ONCE_BYTES) this.#connection.flush().catch(() => {});
     } catch (error) {
       this.#report(error);
     }

@@ -91,3 +91,11 @@ test("what is acknowledged along with a broadcast never makes it unreadable, wha
     acknowledger.close();
   }
 });
+
+// With one frame a turn, caller and executor worked by turns, and commands took half as long again.
+test("a busy turn writes frames while it goes on, of half of what is under way, 64 to 256 messages", () => {
+  const { channel, written } = parentEnd();
+  for (let sent = 0; sent < 1_100; sent++) channel.send({ kind: "heartbeat.ack", seq: 0 }, true);
+  channel.flush();
+  expect(written.map(({ frame }) => frame.messages.length)).toEqual([64, 64, 127, 254, 256, 256, 79]);
+});
