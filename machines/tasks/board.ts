@@ -169,6 +169,11 @@ export class Board extends Draft<TaskNotice> {
     return this.workers.get(id) as Worker | undefined;
   }
 
+  /** Whether the tree takes the lease's process for dead: see `doubts.ts`. */
+  isDoubted(lease: string | null): boolean {
+    return lease !== null && this.get("doubted", lease) !== undefined;
+  }
+
   /** Of a worker that is registered. */
   load(id: string): Load {
     return toLoad(this.loads.get(id) as LoadRow);

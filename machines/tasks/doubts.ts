@@ -19,13 +19,9 @@ export function trust(board: Board, lease: string): void {
   markWorkers(board, lease);
 }
 
-export function isLeaseDoubted(board: Board, lease: string | null): boolean {
-  return lease !== null && board.get("doubted", lease) !== undefined;
-}
-
 /** Gives each worker of the lease the mark that the lease has; by an alarm, those that one record does not hold (TK7). */
 export function markWorkers(board: Board, lease: string): void {
-  const isDoubted = isLeaseDoubted(board, lease);
+  const isDoubted = board.isDoubted(lease);
   for (const [id] of board.entries(`of ${lease}`)) {
     const before = board.worker(id) as Worker;
     if ((before.isDoubted ?? false) === isDoubted) continue;

@@ -3,7 +3,6 @@ import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
 import type { TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
 import { backoffOf } from "./ends.js";
-import { isLeaseDoubted } from "./doubts.js";
 import { findObstacle } from "./obstacles.js";
 import { permitsOf, queueFor } from "./queues.js";
 import type { Stand, Task } from "./rows.js";
@@ -52,7 +51,7 @@ export function explain(board: Board, id: string): string {
 /** Why the board cannot tell whether the handler still runs. */
 function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: Stand): string {
   const elsewhere = "unless that process ends the task, it goes on elsewhere when its lease ends (leaseMs)";
-  if (isLeaseDoubted(board, lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
+  if (board.isDoubted(lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
   const isOverdue = board.get("overdue", id) !== undefined;
   return isOverdue ? `; its ${runMs} ms are over, but the worker does not answer: ${elsewhere}` : "";

@@ -22,6 +22,7 @@ export function register(board: Board, wish: WorkerWish): void {
     path: caller,
     sinceMs: board.nowMs,
     kind: joinKind(board, id, wish),
+    isDoubted: board.isDoubted(lease), // it may have been sent before the process died
   });
   board.workers.set(id, worker);
   board.set(`of ${lease}`, id, true);

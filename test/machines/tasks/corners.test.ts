@@ -70,3 +70,19 @@ it("thousands of tasks that one event concerns were one decision, which no recor
   }
   expect(board.claims).toEqual([]);
 });
+
+it("a worker whose registration arrived after its process was taken for dead got tasks, and a retry waited for it", () => {
+  const board = new TaskBoard();
+  board.register("a");
+  board.doubt("a");
+  board.register("a2");
+  board.create("1", { backoffMs: 0 });
+  expect(board.see("1")).toBe("waiting");
+  board.register("c");
+  board.fail("c", board.given("c")[0]?.token ?? 0);
+  board.pass(0);
+  expect(board.see("1")).toBe("running c");
+  board.create("2");
+  board.ask("a", { type: "worker.doubted" });
+  expect(board.see("2")).toBe("running a");
+});
