@@ -86,7 +86,7 @@ const ENDS = / (?:fenced|duplicatePath|shutdown)$/;
 
 /**
  * Links may end, and processes by what their parent or child seems to say; whoever runs them starts them again. Then the
- * tree is whole, and a new session serves. The link beside it has worked all the time, unless its parent ended.
+ * tree is whole, and a new session serves unless it is held. The link beside it has worked all the time, unless its parent ended.
  */
 const untilMended: Check = async (tree, shoot) => {
   await shoot();
@@ -97,6 +97,7 @@ const untilMended: Check = async (tree, shoot) => {
   expect(tree.ends.filter((end) => !ENDS.test(end))).toEqual([]);
   if (await tree.serves()) return;
   await tree.renewSessions();
+  await tree.releaseHolds();
   expect(await tree.serves()).toBe(true);
 };
 

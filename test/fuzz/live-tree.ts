@@ -3,7 +3,7 @@
  * honest see of each other is noted, so that a test can say that nothing of it changed.
  */
 import { expect } from "vitest";
-import type { Node, NodeOptions } from "../../src/index.js";
+import { type Node, nodeOperations, type NodeOptions } from "../../src/index.js";
 import { World } from "../node/kit.js";
 
 /** From the root down. */
@@ -151,6 +151,12 @@ export class LiveTree {
     for (const path of PATHS) this.node(path).fail("for the sake of another session");
     await this.world.run(1);
     await this.isWhole();
+  }
+
+  /** As an operator would: a hold outlasts sessions and processes, and whoever speaks for a node can claim one. */
+  async releaseHolds(): Promise<void> {
+    const shop = this.node("shop");
+    for (const path of PATHS.slice(1)) await this.world.settle(shop.call(path, nodeOperations.release, { by: "ada" }));
   }
 
   /** Whether calls get through. */

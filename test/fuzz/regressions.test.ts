@@ -1,6 +1,6 @@
 /** What the fuzzer found, each as the few frames that it came down to. */
 import { expect, test } from "vitest";
-import { REASON_DRAINING } from "../../src/protocol/messages.js";
+import { REASON_DRAINING, REASON_HELD } from "../../src/protocol/messages.js";
 import { type Knowledge, knowledgeOf } from "./knowledge.js";
 import { LiveTree } from "./live-tree.js";
 import { said } from "./speech.js";
@@ -81,5 +81,18 @@ test("a leaf in whose name somebody said that it drains serves again in its next
   tree.world.broker.publish("ft.local.up.shop.a.x", said(session, "status.report", { reasons: REASON_DRAINING }));
   expect(await tree.serves()).toBe(false);
   await tree.renewSessions();
+  await expectMended(tree);
+});
+
+test("the successor of a leaf in whose name somebody said that it is held serves once it is released", async () => {
+  const tree = await LiveTree.grow(1);
+  await tree.calm();
+  const { session } = knowledgeOf(tree.world.wire, "", "shop.a.x");
+  tree.world.kill(tree.node("shop.a.x"));
+  tree.world.broker.publish("ft.local.up.shop.a.x", said(session, "status.report", { reasons: REASON_HELD }));
+  await tree.start("shop.a.x");
+  await tree.world.run(2_000);
+  expect(await tree.serves()).toBe(false);
+  await tree.releaseHolds();
   await expectMended(tree);
 });
