@@ -27,7 +27,7 @@ export type Found =
   | Delivery
   /** Nothing new; the server wants an answer to this subject if it has one. */
   | { readonly answerTo: string }
-  /** The last record again. */
+  /** The last record again, or one before it. */
   | "known"
   /** Records are missing. */
   | "gap"
@@ -79,6 +79,8 @@ export class JetStreamReader {
   }
 
   #check(sequence: number, time: string): Found {
+    // A server that was away may host the consumer before it has caught up, and then begins where its copy ends.
+    if (sequence < (this.#last?.sequence ?? 0)) return "known";
     this.#isChecked = true;
     if (sequence !== this.#last?.sequence) return "strange";
     return time === this.#last.time ? "known" : "replaced"; // JS1
