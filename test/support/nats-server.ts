@@ -38,9 +38,10 @@ export interface NatsServer extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+/** Each of vitest's workers has ports of its own: it would take that of another's server, which is down for a moment. */
+const LANE = { count: 10, ports: 2_000 };
 /** Below the range of ephemeral ports: a client that dials a port of that range in vain may end up connected to itself. */
-const FIRST_PORT = 10_000;
-const LAST_PORT = 30_000;
+const FIRST_PORT = 10_000 + (Number(process.env["VITEST_POOL_ID"] ?? 0) % LANE.count) * LANE.ports;
 /** None is drawn twice: a cluster's ports are found free some time before its servers listen there. */
 const drawn = new Set<number>();
 
@@ -190,7 +191,7 @@ export async function signalChild(child: ChildProcess, signal: NodeJS.Signals, w
 
 /** A port to try: it may be taken. */
 export function candidatePort(): number {
-  const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
+  const port = FIRST_PORT + Math.floor(Math.random() * LANE.ports);
   if (drawn.has(port)) return candidatePort();
   drawn.add(port);
   return port;
