@@ -77,17 +77,17 @@ async function loseRoot(stage: Stage, story: Story, reports: Reports): Promise<n
   return takeoverMs;
 }
 
-async function loseHolder(stage: Stage, story: Story, reports: Reports, url: string) {
+export async function loseHolder(stage: Pick<Stage, "kill" | "writer">, story: Story, reports: Reports, url: string) {
   await reports.until(() => reports.holding !== null);
   const { name, count, token } = reports.holding as Holding;
-  const { added } = reports;
   const sinceMs = story.elapsedMs;
   const how = await stage.kill(name);
   const letter = name.toUpperCase();
   story.say(
     `${letter} is killed with the lock in its hands: ${how}. It has read ${count}, and not written ${count + 1}.`,
   );
-  await reports.until(() => reports.added > added);
+  // By what it has read: the addition before may be told only now, by another process.
+  await reports.until(() => reports.added > count);
   const releaseMs = story.elapsedMs - sinceMs;
   const lateWriteRefused = (await writeCount(url, token, count + 1)) === null;
   const verdict = lateWriteRefused ? "refused: its token is old" : "NOT refused";
@@ -97,7 +97,7 @@ async function loseHolder(stage: Stage, story: Story, reports: Reports, url: str
 }
 
 /** What the actors have told so far. */
-class Reports {
+export class Reports {
   leader: string | null = null;
   /** How often somebody has begun to lead. */
   terms = 0;
