@@ -5,7 +5,7 @@
 import { memoryTransport } from "fractal-tree";
 import { setTimeout as sleep } from "node:timers/promises";
 import { realClock } from "../src/time/real-clock.js";
-import { NO_CHILDREN } from "../machines/thresholds.js";
+import { NO_CHILDREN } from "../machines/node/thresholds.js";
 import { type CoordinationRun, coordinationRun } from "../src/node/coordination/coordination-run.js";
 import { decodeFrame, encodeFrame } from "../src/protocol/codec.js";
 import type { Message } from "../src/protocol/messages.js";

@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import type { AnyStateMachine } from "xstate";
-import { type Statechart, statechartOf } from "../machines/statechart.js";
+import { type Statechart, statechartOf } from "../machines/state/statechart.js";
 import { MACHINES } from "../src/cli/machines/catalogue.js";
 import { toMermaid } from "../src/cli/machines/mermaid.js";
 

@@ -1,14 +1,14 @@
 /** The machines and pure functions that decide what the runtime does. */
-export { nextBackoffMs } from "./backoff.js";
+export { nextBackoffMs } from "./supervision/backoff.js";
 export { barrierMachine, barrierTable } from "./barriers/barrier.js";
 export { createBarriers } from "./barriers/barriers.js";
-export { commandMachine, commandTable } from "./command.js";
-export { coordinationMachine, degradedReasons } from "./coordination.js";
+export { commandMachine, commandTable } from "./node/command.js";
+export { coordinationMachine, degradedReasons } from "./node/coordination.js";
 export { createElections } from "./elections/elections.js";
-export { compareEpochs, formatEpoch, grantEpoch } from "./epoch.js";
-export { forgivenStallMs } from "./failure-detector.js";
-export { lifecycleTable } from "./lifecycle.js";
-export { linkMachine, linkTable } from "./link.js";
+export { compareEpochs, formatEpoch, grantEpoch } from "./node/epoch.js";
+export { forgivenStallMs } from "./node/failure-detector.js";
+export { lifecycleTable } from "./state/lifecycle.js";
+export { linkMachine, linkTable } from "./node/link.js";
 export { candidacyMachine, candidacyTable } from "./log/candidacy.js";
 export { raftRoleMachine, raftRoleTable } from "./raft/roles.js";
 export { LogTables } from "./log/log-tables.js";
@@ -26,15 +26,15 @@ export { StoreWatches } from "./store/watches.js";
 export { taskMachine, taskTable } from "./tasks/task.js";
 export { createTasks } from "./tasks/tasks.js";
 export { runMachine, stepMachine } from "./workflows/lifecycles.js";
-export { noteRestart, restartsLeft } from "./restart-intensity.js";
-export { supervisedChildMachine, supervisedChildTable } from "./supervised-child.js";
-export { SteadyMap } from "./steady-map.js";
-export { Supervisor } from "./supervisor.js";
+export { noteRestart, restartsLeft } from "./supervision/restart-intensity.js";
+export { supervisedChildMachine, supervisedChildTable } from "./supervision/supervised-child.js";
+export { SteadyMap } from "./state/steady-map.js";
+export { Supervisor } from "./supervision/supervisor.js";
 export { workstreamMachine, workstreamTable } from "./workstreams/workstream.js";
 export { createWorkstreams } from "./workstreams/workstreams.js";
-export { isComplete, isEnough, isFailure, isStarted, NO_CHILDREN, reaches } from "./thresholds.js";
+export { isComplete, isEnough, isFailure, isStarted, NO_CHILDREN, reaches } from "./node/thresholds.js";
 
-export type { BackoffOptions } from "./backoff.js";
+export type { BackoffOptions } from "./supervision/backoff.js";
 export type { BarrierEvent, BarrierState } from "./barriers/barrier.js";
 export type {
   BarrierAnswer,
@@ -49,7 +49,7 @@ export type {
   BreakReason,
   Gate,
 } from "./barriers/requests.js";
-export type { CommandEvent, CommandState, CommandStatus } from "./command.js";
+export type { CommandEvent, CommandState, CommandStatus } from "./node/command.js";
 export type {
   CoordinationContext,
   CoordinationEffect,
@@ -57,7 +57,7 @@ export type {
   CoordinationInput,
   CoordinationState,
   DegradedReason,
-} from "./coordination.js";
+} from "./node/coordination.js";
 export type {
   ElectionAnswer,
   ElectionCandidate,
@@ -68,9 +68,9 @@ export type {
   ElectionsOptions,
 } from "./elections/requests.js";
 export type { CandidacyEvent, CandidacyState } from "./log/candidacy.js";
-export type { Epoch } from "./epoch.js";
-export type { LifecycleTable } from "./lifecycle.js";
-export type { LinkEvent, LinkState } from "./link.js";
+export type { Epoch } from "./node/epoch.js";
+export type { LifecycleTable } from "./state/lifecycle.js";
+export type { LinkEvent, LinkState } from "./node/link.js";
 export type { LockEvent, LockState } from "./locks/lock.js";
 export type { LockRefusal, LockRefusalCode } from "./locks/refusals.js";
 export type {
@@ -98,7 +98,7 @@ export type {
   Proposal,
   Refusal,
   Tables,
-} from "./log-machine.js";
+} from "./state/log-machine.js";
 export type { Counter } from "./conflicts/mergers.js";
 export type { ReplicaRefusal, ReplicaRefusalCode } from "./conflicts/refusals.js";
 export type { Merged, ReplicaOptions } from "./conflicts/replica.js";
@@ -141,9 +141,9 @@ export type {
   WorkerDescription,
 } from "./tasks/descriptions.js";
 export type { TaskEvent, TaskState } from "./tasks/task.js";
-export type { AutoShutdown, ChildPlan, ExitKind, RestartType, Shutdown, Strategy } from "./child-spec.js";
-export type { IntensityOptions, RestartHistory } from "./restart-intensity.js";
-export type { SupervisedChild, SupervisedEvent, SupervisedState } from "./supervised-child.js";
+export type { AutoShutdown, ChildPlan, ExitKind, RestartType, Shutdown, Strategy } from "./supervision/child-spec.js";
+export type { IntensityOptions, RestartHistory } from "./supervision/restart-intensity.js";
+export type { SupervisedChild, SupervisedEvent, SupervisedState } from "./supervision/supervised-child.js";
 export type {
   FailureDirective,
   SupervisedExit,
@@ -151,8 +151,8 @@ export type {
   SupervisionDecision,
   SupervisorAction,
   SupervisorOptions,
-} from "./supervision.js";
-export type { ChildCounts, Threshold, Thresholds } from "./thresholds.js";
+} from "./supervision/supervision.js";
+export type { ChildCounts, Threshold, Thresholds } from "./node/thresholds.js";
 export type { WorkstreamRefusalCode } from "./workstreams/refusals.js";
 export type { WorkstreamAnswer, WorkstreamNotice, WorkstreamRequest } from "./workstreams/requests.js";
 export type { WorkstreamEvent, WorkstreamState } from "./workstreams/workstream.js";

@@ -1,10 +1,10 @@
 /**
  * Every error that the runtime throws or rejects with. Match on `code`: it is part of the API, messages are not.
  */
-import type { CommandStatus } from "../machines/command.js";
+import type { CommandStatus } from "../machines/node/command.js";
 import type { BarrierNotice, BreakReason } from "../machines/barriers/requests.js";
 import type { Cycle } from "../machines/locks/deadlock.js";
-import type { Refusal } from "../machines/log-machine.js";
+import type { Refusal } from "../machines/state/log-machine.js";
 import type { TaskEnd } from "../machines/tasks/requests.js";
 import type { GraphFault } from "../machines/workflows/graph.js";
 import type { WorkflowState } from "../machines/workflows/views.js";

@@ -76,14 +76,14 @@ export type { Health } from "./node/obstacles.js";
 export type { PoolOptions } from "./node/options/pool-options.js";
 export type { CallAllOptions, MemberOutcome, Pool } from "./node/pools/pool-at.js";
 export type { PoolMember, PoolStatus } from "./node/pools/pool-status.js";
-export type { AutoShutdown, ExitKind, RestartType, Shutdown, Strategy } from "../machines/child-spec.js";
-export type { SupervisedState } from "../machines/supervised-child.js";
-export type { FailureDirective, SupervisionDecision } from "../machines/supervision.js";
-export type { CoordinationState, DegradedReason } from "../machines/coordination.js";
-export type { CommandStatus } from "../machines/command.js";
-export { compareEpochs, type Epoch } from "../machines/epoch.js";
-export type { LinkState } from "../machines/link.js";
-export type { Threshold } from "../machines/thresholds.js";
+export type { AutoShutdown, ExitKind, RestartType, Shutdown, Strategy } from "../machines/supervision/child-spec.js";
+export type { SupervisedState } from "../machines/supervision/supervised-child.js";
+export type { FailureDirective, SupervisionDecision } from "../machines/supervision/supervision.js";
+export type { CoordinationState, DegradedReason } from "../machines/node/coordination.js";
+export type { CommandStatus } from "../machines/node/command.js";
+export { compareEpochs, type Epoch } from "../machines/node/epoch.js";
+export type { LinkState } from "../machines/node/link.js";
+export type { Threshold } from "../machines/node/thresholds.js";
 export type { CommandErrorCode, ErrorCode } from "./errors.js";
 export type {
   AlarmChange,
@@ -96,7 +96,7 @@ export type {
   Proposal,
   Refusal,
   Tables,
-} from "../machines/log-machine.js";
+} from "../machines/state/log-machine.js";
 export type { Decide, Decided } from "./log/decisions.js";
 export type { ElectOptions, Election } from "./log/elect.js";
 export type { Asker, HostedMachine, HostMachineOptions } from "./log/host-machine.js";

@@ -1,5 +1,5 @@
 /** The rules that single options obey. Each check names the option, its value and the rule. */
-import type { Threshold } from "../machines/thresholds.js";
+import type { Threshold } from "../machines/node/thresholds.js";
 import { InvalidOptionError } from "./errors.js";
 import { isAbortSignal } from "./realms.js";
 

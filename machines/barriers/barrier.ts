@@ -1,6 +1,6 @@
 /** One generation of a barrier: from the first arrival until all go on, or none. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type BarrierState = "waiting" | "complete" | "released" | "broken";
 

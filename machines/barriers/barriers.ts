@@ -9,7 +9,7 @@
  * BA6. A participant counts once in a generation.
  * BA7. No barrier is above itself.
  */
-import type { Decision, Facts, LogMachine, Proposal } from "../log-machine.js";
+import type { Decision, Facts, LogMachine, Proposal } from "../state/log-machine.js";
 import { arriveAt, breakUp, settle } from "./gates.js";
 import { type Barrier, type Counts, Hall, type Plan, publicCounts } from "./hall.js";
 import { endLease, join, leave, remove } from "./membership.js";

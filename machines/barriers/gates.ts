@@ -1,6 +1,6 @@
 /** When a barrier opens, when it breaks, and what that means for those above and below it. */
-import type { Facts } from "../log-machine.js";
-import { reaches } from "../thresholds.js";
+import type { Facts } from "../state/log-machine.js";
+import { reaches } from "../node/thresholds.js";
 import { type BarrierEvent, barrierTable } from "./barrier.js";
 import { type Counts, type Hall, type Plan, publicCounts, type Seat } from "./hall.js";
 import type { BarrierNotice, BreakReason } from "./requests.js";

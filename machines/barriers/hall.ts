@@ -5,7 +5,7 @@
  * `barriers` has how each was made, `counts` its present generation, `seats <barrier>` its participants, `sits <lease>` where
  * those of a client are.
  */
-import { Draft } from "../draft.js";
+import { Draft } from "../state/draft.js";
 import type { BarrierCounts, BarrierNotice, BarrierOptions } from "./requests.js";
 
 export type Plan = Required<BarrierOptions>;

@@ -1,5 +1,5 @@
 /** Participants that come and go. */
-import type { Facts } from "../log-machine.js";
+import type { Facts } from "../state/log-machine.js";
 import { breakUp, settle } from "./gates.js";
 import type { Barrier, Counts, Hall } from "./hall.js";
 import { refuseSeat, refuseSize } from "./refusals.js";

@@ -5,8 +5,8 @@
  * answered at once: `barrier.waiting` names a generation, and one notice about that generation settles all arrivals of the
  * client at it, `barrier.released` or `barrier.broken`, also for the last one. Who is late is answered `barrier.released`.
  */
-import type { Refusal } from "../log-machine.js";
-import type { Threshold } from "../thresholds.js";
+import type { Refusal } from "../state/log-machine.js";
+import type { Threshold } from "../node/thresholds.js";
 
 export interface BarrierOptions {
   /** How many, whoever they are, or their names. Other barriers are participants of their parent, by their names. */

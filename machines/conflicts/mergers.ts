@@ -1,5 +1,5 @@
 /** Merge functions that agree whatever the order in which they get the values, and however often. */
-import { textOfData } from "../plain-data.js";
+import { textOfData } from "../state/plain-data.js";
 import type { Merger } from "./strategies.js";
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,5 +1,5 @@
 /** Why a replica does not take what another one sends. */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 
 export type ReplicaRefusalCode = "UNKNOWN_REPLICA" | "SUPERSEDED" | "GAP" | "DUPLICATE_ACTOR";
 

@@ -16,8 +16,8 @@
  * CF7. An ended incarnation leaves the clocks when every member knows its successor: nothing more can come from it.
  * CF8. What it wrote and nobody had heard is written anew by an heir, over what it was written over.
  */
-import type { Refusal } from "../log-machine.js";
-import { isSameData } from "../plain-data.js";
+import type { Refusal } from "../state/log-machine.js";
+import { isSameData } from "../state/plain-data.js";
 import { compareTimes, HYBRID_BEGIN, type HybridTime, nextTime } from "./hybrid-clock.js";
 import { refuseDuplicate, refuseGap, refuseStranger, refuseSuperseded } from "./refusals.js";
 import type { ReplicaLegacy, ReplicaMessage, SavedReplica, WaitingWrite } from "./replica-message.js";

@@ -1,5 +1,5 @@
 /** What a key's value is when several were written of which none knew the others. */
-import { isSameData } from "../plain-data.js";
+import { isSameData } from "../state/plain-data.js";
 import { compareTimes, type HybridTime } from "./hybrid-clock.js";
 
 /** One write. */

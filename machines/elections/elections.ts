@@ -5,8 +5,8 @@
  * EL2. Tokens only grow, from leader to leader.
  * EL3. A leader leads until it withdraws or its lease ends: a greater priority counts at the next turn.
  */
-import { Draft } from "../draft.js";
-import type { Facts, LogMachine, Proposal } from "../log-machine.js";
+import { Draft } from "../state/draft.js";
+import type { Facts, LogMachine, Proposal } from "../state/log-machine.js";
 import type {
   ElectionAnswer,
   ElectionCandidate,

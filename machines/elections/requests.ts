@@ -3,7 +3,7 @@
  *
  * Who stands is answered at once: it leads, or others do and a notice tells when its turn has come. Who watches is told each change.
  */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 
 export type ElectionRequest =
   | {

@@ -11,7 +11,7 @@
  * LE4. When a lease has ended, nothing of it is left: whoever names it again hears that it is gone.
  * LE5. A client that has seen more outcomes or notices than the log knows of proves that the log has lost something.
  */
-import type { Change, Facts, Tables } from "../log-machine.js";
+import type { Change, Facts, Tables } from "../state/log-machine.js";
 
 export interface Lease {
   /** Names the client's node among all that ever stood at its path. */

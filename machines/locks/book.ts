@@ -4,7 +4,7 @@
  * `locks` has each lock that is held or waited for, `held <lock>` its holders, `queue <lock>` who waits for it;
  * `owns <lease>` says which locks each owner of a client holds, `waits <lease>` what it waits for.
  */
-import { Draft } from "../draft.js";
+import { Draft } from "../state/draft.js";
 import type { LockBlocker, LockHolder, LockMode, LockNotice, LockOwner, WantedLock } from "./requests.js";
 
 /** Whoever waits, waits in the queue of each lock that it wants. */

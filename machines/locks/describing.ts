@@ -1,5 +1,5 @@
 /** Who holds a lock and who waits for it, since when, and for whom. */
-import type { Facts } from "../log-machine.js";
+import type { Facts } from "../state/log-machine.js";
 import type { Book, Place } from "./book.js";
 import type { LockAnswer, LockDescription, LockRequest } from "./requests.js";
 

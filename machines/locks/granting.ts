@@ -1,5 +1,5 @@
 /** Whose turn it is: grants, and those who stop waiting. */
-import type { Facts } from "../log-machine.js";
+import type { Facts } from "../state/log-machine.js";
 import { type Book, isConflict, isSame, type Waiter } from "./book.js";
 import { type Cycle, describeCycle, findCycle, nameOf, youngestOf } from "./deadlock.js";
 import type { LockBlocker, LockGrant, LockMode, LockToken, LocksOptions, WantedLock } from "./requests.js";

@@ -1,6 +1,6 @@
 /** One lock as one of its owners sees it. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type LockState = "unlocked" | "queued" | "locked" | "released" | "expired";
 

@@ -11,7 +11,7 @@
  * LK8. No wait is part of a cycle. Several locks are granted together or not at all: none is held while the others are waited for.
  * LK9. What a client held and waited for ends with its lease.
  */
-import type { Decision, Facts, LogMachine, Proposal, Refusal, Tables } from "../log-machine.js";
+import type { Decision, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
 import { Book, type Waiter } from "./book.js";
 import { describeLock, listLocks } from "./describing.js";
 import { endDeadlocks, grant, namesOf, promote, stopWaiting, waitAlarm, withdraw } from "./granting.js";

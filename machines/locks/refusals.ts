@@ -1,5 +1,5 @@
 /** Why the locks refuse a request, and what to do instead. */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 import type { Book, Waiter } from "./book.js";
 import { type Cycle, describeCycle, nameOf } from "./deadlock.js";
 import type { LockOwner, LockToken, WantedLock } from "./requests.js";

@@ -1,6 +1,6 @@
 /** The life of a candidate: a process that reads a log and stands ready to hold it. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type CandidacyState =
   | "reading"

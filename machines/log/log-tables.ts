@@ -4,8 +4,8 @@
  * Each value knows by which record its key was set first: a snapshot that is taken while the state changes leaves out
  * what came after it began.
  */
-import type { Change, Tables, TableView } from "../log-machine.js";
-import { SteadyMap } from "../steady-map.js";
+import type { Change, Tables, TableView } from "../state/log-machine.js";
+import { SteadyMap } from "../state/steady-map.js";
 
 type Table = SteadyMap<{} | null>;
 

@@ -1,6 +1,6 @@
 /** The roles of a member in one Raft group. The core changes its role by this machine's table, and in no other way. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type RaftRole = "follower" | "preCandidate" | "candidate" | "leader";
 

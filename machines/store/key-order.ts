@@ -4,8 +4,8 @@
  * `order 0` leads from each key to the next one, `order 1` from one in four to the next of those, and so on; "" is before all.
  * How high a key reaches depends on its text alone, so that nothing is to be drawn or remembered.
  */
-import type { Draft } from "../draft.js";
-import type { Tables } from "../log-machine.js";
+import type { Draft } from "../state/draft.js";
+import type { Tables } from "../state/log-machine.js";
 
 /** Enough for four to the tenth, a million keys. */
 const LEVELS = Array.from({ length: 10 }, (_, level) => `order ${level}`);

@@ -5,9 +5,9 @@
  * `keys` leads from each key to the place of its latest version, `deleted` to that of its last deletion; `order …` has the keys in order,
  * `leased <lease>` those that end with that client.
  */
-import { Draft } from "../draft.js";
-import type { Facts, Proposal, Tables } from "../log-machine.js";
-import { bytesOfData, bytesOfText } from "../plain-data.js";
+import { Draft } from "../state/draft.js";
+import type { Facts, Proposal, Tables } from "../state/log-machine.js";
+import { bytesOfData, bytesOfText } from "../state/plain-data.js";
 import { addKey, removeKey } from "./key-order.js";
 import { STORE_HOST, type StoreNotice, type StoreVersion } from "./requests.js";
 

@@ -1,5 +1,5 @@
 /** Answers that change nothing, each of a bounded size: keys in order, versions of one key, changes since a revision. */
-import type { Tables } from "../log-machine.js";
+import type { Tables } from "../state/log-machine.js";
 import { keysFrom } from "./key-order.js";
 import { placeOf, progressOf, type Row, rowAt } from "./ledger.js";
 import { refuseRevision, type StoreLimits, type StoreRefusal } from "./refusals.js";

@@ -1,6 +1,6 @@
 /** Why the store refuses a request, and what to do instead. Each refusal names the field, its value and the rule. */
-import type { Refusal } from "../log-machine.js";
-import { bytesOfData } from "../plain-data.js";
+import type { Refusal } from "../state/log-machine.js";
+import { bytesOfData } from "../state/plain-data.js";
 import type { Ledger, Progress } from "./ledger.js";
 import type { StoreOperation, StoreOptions } from "./requests.js";
 

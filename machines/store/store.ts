@@ -12,7 +12,7 @@
  *
  * Watchers cost a write nothing: the host is told each revision once, and `StoreWatches` knows whom it concerns.
  */
-import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../log-machine.js";
+import type { Decision, Effects, Facts, LogMachine, Proposal, Refusal, Tables } from "../state/log-machine.js";
 import { Ledger, latestOf, progressOf } from "./ledger.js";
 import { changesSince, healthOf, historyOf, listKeys } from "./reading.js";
 import { refuseKey, refuseOperations, refuseSize, type StoreLimits } from "./refusals.js";

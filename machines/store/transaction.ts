@@ -1,6 +1,6 @@
 /** Compare, then write: all in one decision. */
-import type { Refusal } from "../log-machine.js";
-import { isSameData } from "../plain-data.js";
+import type { Refusal } from "../state/log-machine.js";
+import { isSameData } from "../state/plain-data.js";
 import { type Ledger, latestOf } from "./ledger.js";
 import { refuseToken } from "./refusals.js";
 import type { StoreCompare, StoreOperation, StoreResult, StoreVersion } from "./requests.js";

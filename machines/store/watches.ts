@@ -5,7 +5,7 @@
  * notice to `STORE_HOST` in order. What comes out of both it sends to the client of each lease; a push may be lost, the client finds out.
  * Whom no change concerns is told now and then how far the store is, before it forgets where that client stands.
  */
-import type { Notice } from "../log-machine.js";
+import type { Notice } from "../state/log-machine.js";
 import type { StoreNotice, StorePush, StoreVersion, StoreWatch } from "./requests.js";
 
 interface Watch extends StoreWatch {

@@ -2,8 +2,8 @@
  * Who watches what, as the log keeps it for the next host: `watches <lease>` has the prefix of each watch of a client, `watchers` all
  * clients that have some.
  */
-import { Draft } from "../draft.js";
-import type { Decision, Effects, Tables } from "../log-machine.js";
+import { Draft } from "../state/draft.js";
+import type { Decision, Effects, Tables } from "../state/log-machine.js";
 import { progressOf } from "./ledger.js";
 import { refuseWatches, type StoreLimits } from "./refusals.js";
 import { STORE_HOST, type StoreAnswer, type StoreNotice, type StoreWatch } from "./requests.js";

@@ -6,10 +6,10 @@
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts` and `trail.ts`.
  */
-import type { DraftTable } from "../draft-table.js";
-import { Draft } from "../draft.js";
-import type { Facts, Proposal, Tables } from "../log-machine.js";
-import { bytesOfData } from "../plain-data.js";
+import type { DraftTable } from "../state/draft-table.js";
+import { Draft } from "../state/draft.js";
+import type { Facts, Proposal, Tables } from "../state/log-machine.js";
+import { bytesOfData } from "../state/plain-data.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
 import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";

@@ -1,5 +1,5 @@
 /** Tasks, queues, blockers and workers, a page at a time. */
-import { bytesOfData } from "../plain-data.js";
+import { bytesOfData } from "../state/plain-data.js";
 import type { Board } from "./board.js";
 import type { Demand } from "./crew.js";
 import type { TaskQueue } from "./descriptions.js";

@@ -1,5 +1,5 @@
 /** Why the board refuses a request, and what to do instead. */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { describeNeed, missingLabel } from "./fitting.js";
 import { TASK_NAME_LENGTH_MAX, type WorkerWish } from "./requests.js";

@@ -5,7 +5,7 @@
  * `task.complete`, `task.fail` or `task.release`, each with the token of the claim. Whoever created a task or follows it is told
  * `task.ended`. Inputs and results above `INLINE_BYTES_MAX` are not in notices: they are asked for by `task.read`.
  */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 import type {
   HelpTask,
   TaskDescription,

@@ -1,6 +1,6 @@
 /** One task on the board, from its creation to its end. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type TaskState = "delayed" | "limited" | "waiting" | "running" | "completed" | "dead" | "cancelled" | "expired";
 

@@ -10,7 +10,7 @@
  * TK6. Every task ends, or the board says what it waits for.
  * TK7. A decision fits into a record, however many tasks it concerns: the rest follows by an alarm, or is asked for again.
  */
-import type { Decision, Facts, LogMachine, Tables } from "../log-machine.js";
+import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, settle } from "./attempts.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";

@@ -5,7 +5,7 @@
  * Entries are numbered without gaps. `trail` has the entries of one decision under the number of the first, `trail span` which numbers
  * are kept, `trail readers` who waits for more, `witnesses` how far each sink has got.
  */
-import { bytesOfData } from "../plain-data.js";
+import { bytesOfData } from "../state/plain-data.js";
 import type { Board } from "./board.js";
 import type { TrailEntry } from "./descriptions.js";
 import { entriesIn, type Stretch } from "./notes.js";

@@ -1,6 +1,6 @@
 /** The lives of a run and of one of its steps. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type StepEnd = "completed" | "failed" | "skipped" | "upstream_failed" | "cancelled";
 export type StepStatus = "pending" | "running" | "waiting" | "retrying" | "unrunnable" | StepEnd;

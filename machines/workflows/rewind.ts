@@ -3,7 +3,7 @@
  *
  * WW1. What was cancelled stays so, be it a run or a step.
  */
-import { isSameData } from "../plain-data.js";
+import { isSameData } from "../state/plain-data.js";
 import { failuresOf } from "./advance.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution, Plan, StepRecord } from "./records.js";

@@ -1,6 +1,6 @@
 /** The tables of the workstreams during one decision. */
-import { Draft } from "../draft.js";
-import type { Facts, Proposal, Tables } from "../log-machine.js";
+import { Draft } from "../state/draft.js";
+import type { Facts, Proposal, Tables } from "../state/log-machine.js";
 import type { FileConflict } from "./file-changes.js";
 import type {
   AttemptNews,

@@ -1,5 +1,5 @@
 /** Why the workstreams refuse a request. Whatever a refused decision has written into its draft is dropped. */
-import { bytesOfData } from "../plain-data.js";
+import { bytesOfData } from "../state/plain-data.js";
 import type { Desk } from "./desk.js";
 import type { Refused } from "./requests.js";
 

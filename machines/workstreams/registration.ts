@@ -1,5 +1,5 @@
 /** Groups and their streams come and go. Asking twice is the same as asking once. */
-import { isSameData } from "../plain-data.js";
+import { isSameData } from "../state/plain-data.js";
 import { addChore } from "./chores.js";
 import type { Desk, Group, Stream } from "./desk.js";
 import { refuse, refuseLarge, unknownGroup } from "./refusals.js";

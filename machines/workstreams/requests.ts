@@ -4,7 +4,7 @@
  * What the machine cannot do itself (create a task, move files, delete keys of the store) is a chore. It gives each chore to one worker, and to
  * another if that one leaves, until it hears `chore.done`. Notices carry no values of users: those are read.
  */
-import type { Refusal } from "../log-machine.js";
+import type { Refusal } from "../state/log-machine.js";
 import type { Needs } from "../tasks/fitting.js";
 import type { FileConflict } from "./file-changes.js";
 import type { WorkstreamState } from "./workstream.js";

@@ -1,6 +1,6 @@
 /** One workstream, from its registration to its convergence. */
 import { setup } from "xstate";
-import { lifecycleTable } from "../lifecycle.js";
+import { lifecycleTable } from "../state/lifecycle.js";
 
 export type WorkstreamState =
   | "pending"

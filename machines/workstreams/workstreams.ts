@@ -10,7 +10,7 @@
  * WG7. A durable message reaches every attempt of its stream until one has saved after reading it.
  * WG8. What follows for many streams at once is spread over several decisions, so that none holds up the log for long.
  */
-import type { Effects, LogMachine } from "../log-machine.js";
+import type { Effects, LogMachine } from "../state/log-machine.js";
 import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
 import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";

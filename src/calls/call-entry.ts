@@ -1,5 +1,5 @@
 /** One call under way over one link, and who waits for it. */
-import type { CommandState } from "../../machines/command.js";
+import type { CommandState } from "../../machines/node/command.js";
 import type { Meta, Origin } from "../protocol/messages.js";
 import type { CallSink, Outcome } from "./call.js";
 import type { Payload } from "../protocol/payload.js";

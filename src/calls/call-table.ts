@@ -5,7 +5,7 @@
  * K2. No call is sent beyond the peer's credit and `firstCredit`, but for a few urgent ones; what waits for credit is bounded.
  * K3. After the peer lost its state, only calls declared idempotent are sent again; the others end as unknown.
  */
-import { type CommandEventType, type CommandState, commandTable } from "../../machines/command.js";
+import { type CommandEventType, type CommandState, commandTable } from "../../machines/node/command.js";
 import type { Clock } from "../time/clock.js";
 import { Alarm, type AlarmPort } from "../time/alarm.js";
 import { type CallSink, type Outcome, refused, uncompleted, URGENT_CALLS_MAX, withoutCertainty } from "./call.js";

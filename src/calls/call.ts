@@ -1,7 +1,7 @@
 /**
  * Calls: what a command down and a request up have in common, from the caller's and from the executor's side.
  */
-import type { CommandStatus } from "../../machines/command.js";
+import type { CommandStatus } from "../../machines/node/command.js";
 import type { CommandErrorCode } from "../errors.js";
 import { sendableText } from "../protocol/fields.js";
 import type { Meta, Origin } from "../protocol/messages.js";

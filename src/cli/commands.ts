@@ -60,30 +60,30 @@ const OPERATING: Commands = {
   },
   raft: {
     summary: "shows and changes the members of Raft: status, add, remove, replace, transfer",
-    load: async () => (await import("./consensus/command.js")).consensus,
+    load: async () => (await import("./demos/consensus/command.js")).consensus,
   },
 };
 
 const DEMOS: Commands = {
   demo: {
     summary: "a tree at work that loses a node",
-    load: async () => (await import("./demo/command.js")).demo,
+    load: async () => (await import("./demos/demo/command.js")).demo,
   },
   agreement: {
     summary: "a lock that protects a counter while processes are killed",
-    load: async () => (await import("./agreement/command.js")).agreement,
+    load: async () => (await import("./demos/agreement/command.js")).agreement,
   },
   tasks: {
     summary: "tasks that are all done once while workers are killed",
-    load: async () => (await import("./tasks/command.js")).tasksDemo,
+    load: async () => (await import("./demos/tasks/command.js")).tasksDemo,
   },
   consensus: {
     summary: "Raft: an election, replication, a crash and a barrier",
-    load: async () => (await import("./consensus/command.js")).consensus,
+    load: async () => (await import("./demos/consensus/command.js")).consensus,
   },
   workflow: {
     summary: "a workflow whose orchestrator is killed",
-    load: async () => (await import("./workflow/command.js")).workflow,
+    load: async () => (await import("./demos/workflow/command.js")).workflow,
   },
 };
 

@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setInterval as every } from "node:timers/promises";
-import { coordinationMachine } from "../../machines/coordination.js";
-import { statechartOf } from "../../machines/statechart.js";
+import { coordinationMachine } from "../../machines/node/coordination.js";
+import { statechartOf } from "../../machines/state/statechart.js";
 import { textOf } from "../mishaps.js";
 import type { Endpoint } from "../node/node.js";
 import type { ActionName, ReadingName } from "../observe/model.js";

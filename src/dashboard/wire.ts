@@ -1,5 +1,5 @@
 /** What the handler and its page say to each other. Both come from one build, so this is no public protocol. */
-import type { Statechart } from "../../machines/statechart.js";
+import type { Statechart } from "../../machines/state/statechart.js";
 import type { TreeRow } from "../node/view/tree-view.js";
 
 /** Not `Authorization`, which a proxy may need; not a cookie, which every other port of the host would get, too. */

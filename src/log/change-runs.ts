@@ -1,5 +1,5 @@
 /** Changes as records have them: neighbours that set values in the same table, or delete from it, are one run, which names the table once. */
-import type { Change } from "../../machines/log-machine.js";
+import type { Change } from "../../machines/state/log-machine.js";
 
 /** `[table, key, value, key, value, …]` sets, `[table, [key, key, …]]` deletes, and so does `[table, key]`. */
 export type Run = readonly [table: string, ...rest: unknown[]];

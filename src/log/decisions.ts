@@ -4,7 +4,7 @@
  * L3. Whoever asked is answered only after that record has come back and counts, also if nothing was changed: an answer
  *     from memory may be that of a holder which others have replaced.
  */
-import type { Change, Facts, Tables } from "../../machines/log-machine.js";
+import type { Change, Facts, Tables } from "../../machines/state/log-machine.js";
 import type { LogTables } from "../../machines/log/log-tables.js";
 import { InvalidOptionError, LogBusyError, PayloadTooLargeError } from "../errors.js";
 import { encodePayload } from "../protocol/payload.js";

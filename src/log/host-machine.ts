@@ -1,5 +1,5 @@
 /** Hosts a pure machine of the user's own on any log. */
-import type { AlarmChange, LogMachine, Notice } from "../../machines/log-machine.js";
+import type { AlarmChange, LogMachine, Notice } from "../../machines/state/log-machine.js";
 import { RequestRefusedError } from "../errors.js";
 import { callUser, surface } from "../mishaps.js";
 import { known, withMethods } from "../option-checks.js";

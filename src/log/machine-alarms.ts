@@ -3,7 +3,7 @@
  *
  * HS3. An alarm that a decision has set anew does not ring at its old time, also before that decision counts.
  */
-import type { AlarmChange } from "../../machines/log-machine.js";
+import type { AlarmChange } from "../../machines/state/log-machine.js";
 import { codeOf, surface } from "../mishaps.js";
 import type { Clock, Timer } from "../time/clock.js";
 import type { Decide } from "./decisions.js";

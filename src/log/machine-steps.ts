@@ -13,7 +13,7 @@ import {
   type Refusal,
   type Tables,
   viewOf,
-} from "../../machines/log-machine.js";
+} from "../../machines/state/log-machine.js";
 import { LogTooNewError, LogUnavailableError } from "../errors.js";
 import type { Decided } from "./decisions.js";
 

@@ -4,7 +4,7 @@
  * What is left of a long log begins with a snapshot, whose parts lie among other records, because its holder went on
  * deciding. What those changed is set again once the snapshot is complete, in their order.
  */
-import type { Change } from "../../machines/log-machine.js";
+import type { Change } from "../../machines/state/log-machine.js";
 import { LogTables } from "../../machines/log/log-tables.js";
 import { decodePayload } from "../protocol/payload.js";
 import { forEachChange, type Run } from "./change-runs.js";

@@ -4,7 +4,7 @@
  *
  * L9. Records are removed only before the last snapshot but one, after the last one has come back whole.
  */
-import type { Change } from "../../machines/log-machine.js";
+import type { Change } from "../../machines/state/log-machine.js";
 import { encodePayload } from "../protocol/payload.js";
 import { Writer } from "../protocol/writer.js";
 import type { Run } from "./change-runs.js";

@@ -1,6 +1,6 @@
 /** What comes of what children say within their sessions, and of their coming and going. */
-import { type Epoch, formatEpoch } from "../../machines/epoch.js";
-import type { LinkState } from "../../machines/link.js";
+import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
+import type { LinkState } from "../../machines/node/link.js";
 import { completed, type Outcome, uncompleted } from "../calls/call.js";
 import { LAYOUTS } from "../protocol/layouts.js";
 import {

@@ -1,6 +1,6 @@
 /** Makes nodes: the public face over the running parts. */
-import type { CoordinationState } from "../../machines/coordination.js";
-import { formatEpoch } from "../../machines/epoch.js";
+import type { CoordinationState } from "../../machines/node/coordination.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { CommandError, InvalidOptionError, NodeEndedError, PayloadTooLargeError, WrongStateError } from "../errors.js";
 import { atLeast, callable, delay, flag, known, record } from "../option-checks.js";
 import { sendableText } from "../protocol/fields.js";

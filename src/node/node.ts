@@ -1,5 +1,5 @@
 /** What users do with a node, and what it tells them. */
-import type { CoordinationState } from "../../machines/coordination.js";
+import type { CoordinationState } from "../../machines/node/coordination.js";
 import type { Clock } from "../time/clock.js";
 import type { NodeWatch, WatchOptions } from "../watch/watch.js";
 import type { ClientView } from "./clients/client-desk.js";

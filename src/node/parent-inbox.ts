@@ -1,5 +1,5 @@
 /** What comes of what the parent says within its session, and of the session's beginning and end. */
-import { type Epoch, formatEpoch } from "../../machines/epoch.js";
+import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
 import type { Coordinator } from "./coordination/coordinator.js";
 import type { NodeCore } from "./core/core.js";

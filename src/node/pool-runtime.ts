@@ -4,7 +4,7 @@
  * PN1. It is SYNCHRONIZED while `membersMin` members are ready, and DEGRADED otherwise. No member can fail it.
  * PN2. Its members outlive it, unless its parent shuts the tree down.
  */
-import { type ChildCounts, NO_CHILDREN } from "../../machines/thresholds.js";
+import { type ChildCounts, NO_CHILDREN } from "../../machines/node/thresholds.js";
 import type { ChildLink } from "./children/child-link.js";
 import { takeBack } from "./operating/child-actions.js";
 import { resolveSupervision } from "./options/child-options.js";

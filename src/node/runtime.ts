@@ -5,7 +5,7 @@
  * N2. Nothing that arrives throws into the runtime: what does not fit is counted and dropped.
  * N3. After the end no timer, subscription or unsettled promise of the node is left.
  */
-import type { SupervisionDecision } from "../../machines/supervision.js";
+import type { SupervisionDecision } from "../../machines/supervision/supervision.js";
 import { type Outcome, refused } from "../calls/call.js";
 import { noteBoots } from "../supervision/boots.js";
 import type { Subscription } from "../transport/transport.js";
@@ -46,7 +46,7 @@ import { Rest } from "./rest.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
 import { Work } from "./work.js";
 import type { Starter } from "../supervision/starter.js";
-import type { ChildCounts } from "../../machines/thresholds.js";
+import type { ChildCounts } from "../../machines/node/thresholds.js";
 
 /** The starter of a pool, whose node works hand in hand with its parent. */
 export interface InnerStarter extends Starter {

@@ -1,7 +1,7 @@
 /** What a node knows, as plain data: its own status and its cached view of each child. */
-import type { CoordinationState, DegradedReason } from "../../machines/coordination.js";
-import { formatEpoch } from "../../machines/epoch.js";
-import type { LinkState } from "../../machines/link.js";
+import type { CoordinationState, DegradedReason } from "../../machines/node/coordination.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
+import type { LinkState } from "../../machines/node/link.js";
 import { REASON_DRAINING, REASON_LEAVING, STATES, type StatusReport } from "../protocol/messages.js";
 import type { ChildLink } from "./children/child-link.js";
 import { reasonsOf } from "./heartbeat/reporter.js";

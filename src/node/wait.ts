@@ -1,5 +1,5 @@
 /** Waiting for a node's state. */
-import type { CoordinationState } from "../../machines/coordination.js";
+import type { CoordinationState } from "../../machines/node/coordination.js";
 import { InvalidOptionError, NodeEndedError, WaitTimeoutError } from "../errors.js";
 import { abortSignal, delay } from "../option-checks.js";
 import { STATES } from "../protocol/messages.js";

@@ -7,8 +7,8 @@
  * Decoding validates everything and never throws. Elements after the known ones are ignored.
  */
 import { Packr } from "msgpackr";
-import type { ExitKind } from "../../machines/child-spec.js";
-import type { Epoch } from "../../machines/epoch.js";
+import type { ExitKind } from "../../machines/supervision/child-spec.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import { isEpoch, isId, isText, isUint, sendableText } from "./fields.js";
 import { isWellFormed } from "./well-formed.js";
 

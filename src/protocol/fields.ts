@@ -1,7 +1,7 @@
 /**
  * How each type of field travels. What reads it checks it.
  */
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import { isPlainPrototype } from "../realms.js";
 import type { FieldType } from "./layouts.js";
 import type { CommandRun, ErrorCommand, Meta, Origin } from "./messages.js";

@@ -3,7 +3,7 @@
  *
  * Field order on the wire is the order of the layouts in `layouts.ts`.
  */
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import type { Payload } from "./payload.js";
 
 /** Versions that this implementation speaks. */

@@ -1,6 +1,6 @@
 /** What travels when somebody looks at the tree: the payloads of two built-in operations. Whoever reads them checks them. */
-import type { Epoch } from "../../machines/epoch.js";
-import { type LinkState, linkTable } from "../../machines/link.js";
+import type { Epoch } from "../../machines/node/epoch.js";
+import { type LinkState, linkTable } from "../../machines/node/link.js";
 import { isEpoch, isId, isText, isUint } from "./fields.js";
 
 /** Takes a `ViewQuestion`, gives a `ViewPage`. */

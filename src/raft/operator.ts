@@ -1,6 +1,6 @@
 /** Operators' way to the members over their transport: questions and answers in JSON, both sides. */
 import { union } from "../../machines/raft/configuration.js";
-import type { Refusal } from "../../machines/log-machine.js";
+import type { Refusal } from "../../machines/state/log-machine.js";
 import { RequestRefusedError, WaitTimeoutError } from "../errors.js";
 import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import { abortSignal, delay } from "../option-checks.js";

@@ -1,5 +1,5 @@
 /** From what a node or a starter reports to an exit in OTP's classes. */
-import type { ExitKind } from "../../machines/child-spec.js";
+import type { ExitKind } from "../../machines/supervision/child-spec.js";
 import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import { sendableText } from "../protocol/fields.js";
 import type { ChildExit } from "./starter.js";

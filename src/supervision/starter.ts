@@ -5,7 +5,7 @@
  * ST1. `exited` settles exactly once, when the child is certainly gone: a replacement is started only after it.
  * ST2. Nothing here restarts anything: that is the supervisor's to decide.
  */
-import type { ExitKind } from "../../machines/child-spec.js";
+import type { ExitKind } from "../../machines/supervision/child-spec.js";
 import type { Clock, Random } from "../time/clock.js";
 import type { Transport } from "../transport/transport.js";
 

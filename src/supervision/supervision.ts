@@ -1,11 +1,11 @@
 /**
  * Carries out what the supervisor machine decides: runs starters, watches for ends, keeps its timer, and tells users.
  *
- * The machine in `machines/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
+ * The machine in `machines/supervision/supervisor.ts` decides who runs. Only the order in which a node ends all its children is set here, in
  * `endAll`.
  */
-import type { ChildPlan } from "../../machines/child-spec.js";
-import { isActive } from "../../machines/supervised-child.js";
+import type { ChildPlan } from "../../machines/supervision/child-spec.js";
+import { isActive } from "../../machines/supervision/supervised-child.js";
 import type {
   FailureDirective,
   SupervisedExit,
@@ -13,8 +13,8 @@ import type {
   SupervisionDecision,
   SupervisorAction,
   SupervisorOptions,
-} from "../../machines/supervision.js";
-import { Supervisor } from "../../machines/supervisor.js";
+} from "../../machines/supervision/supervision.js";
+import { Supervisor } from "../../machines/supervision/supervisor.js";
 import type { Clock, Random, Timer } from "../time/clock.js";
 import type { Transport } from "../transport/transport.js";
 import { Adoption } from "./adoption.js";

@@ -3,7 +3,7 @@
  *
  * It only listens: to the notices of the end, and to the signs of life that node and parent exchange anyway.
  */
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import type { Clock, Timer } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
 import { decodeFrame } from "../protocol/codec.js";

@@ -7,8 +7,8 @@
  * W2. An end before the watch began is not its end; it only says why nobody is there.
  * W3. One incarnation's end is reported once.
  */
-import { compareEpochs, type Epoch, formatEpoch } from "../../machines/epoch.js";
-import type { ExitKind } from "../../machines/child-spec.js";
+import { compareEpochs, type Epoch, formatEpoch } from "../../machines/node/epoch.js";
+import type { ExitKind } from "../../machines/supervision/child-spec.js";
 import type { EndNotice } from "../protocol/end-notice.js";
 
 /** The end of one incarnation, as a watcher learned it. */

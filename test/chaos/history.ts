@@ -1,5 +1,5 @@
 /** What the journals say, put together: processes, calls, handlers that ran, and who accepted whom when. */
-import { compareEpochs } from "../../machines/epoch.js";
+import { compareEpochs } from "../../machines/node/epoch.js";
 import type { ChaosPlan } from "./plan.js";
 import { DRIVER, type Issued, type JournalRecord, type RecordOf } from "./records.js";
 

@@ -1,8 +1,8 @@
 /** The demo of agreement hears its actors in any order: each process has a channel of its own. */
 import { expect, it } from "vitest";
-import { openCounter, readCount } from "../../src/cli/agreement/counter.js";
-import { loseHolder, Reports } from "../../src/cli/agreement/play.js";
-import { Story } from "../../src/cli/agreement/story.js";
+import { openCounter, readCount } from "../../src/cli/demos/agreement/counter.js";
+import { loseHolder, Reports } from "../../src/cli/demos/agreement/play.js";
+import { Story } from "../../src/cli/demos/agreement/story.js";
 
 // It took that for the next holder's, and sent the late write before the counter had seen a newer token.
 it("waits for the next holder although the addition of the one before is told after the kill", async () => {

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { array, assert, nat, property, record, string } from "fast-check";
 import { describe, expect, it } from "vitest";
-import { splitIntoBatches } from "../../src/cli/demo/batches.js";
-import { compareDigests } from "../../src/cli/demo/comparison.js";
-import { FileDigester, type FileDigests } from "../../src/cli/demo/files.js";
-import { SeverableTransport } from "../../src/cli/severable-transport.js";
+import { splitIntoBatches } from "../../src/cli/demos/demo/batches.js";
+import { compareDigests } from "../../src/cli/demos/demo/comparison.js";
+import { FileDigester, type FileDigests } from "../../src/cli/demos/demo/files.js";
+import { SeverableTransport } from "../../src/cli/demos/severable-transport.js";
 import { memoryTransport } from "../../src/index.js";
 
 function digests(entries: Readonly<Record<string, string>>): FileDigests {

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { Statechart } from "../../machines/statechart.js";
+import type { Statechart } from "../../machines/state/statechart.js";
 import { machines } from "../../src/cli/machines/command.js";
 import { runCli } from "./run-cli.js";
 

@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { boardLimits } from "../../src/cli/environment.js";
-import { Account } from "../../src/cli/tasks/account.js";
+import { Account } from "../../src/cli/demos/tasks/account.js";
 import { processesOf, runCli } from "./run-cli.js";
 
 const FOLDER = "test/scenarios";

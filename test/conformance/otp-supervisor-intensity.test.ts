@@ -3,8 +3,8 @@
  * "Tuning the intensity and period". Sentences on counting are tested on the pure machine, all others on nodes.
  */
 import { describe, expect, test } from "vitest";
-import type { ChildPlan } from "../../machines/child-spec.js";
-import { Supervisor } from "../../machines/supervisor.js";
+import type { ChildPlan } from "../../machines/supervision/child-spec.js";
+import { Supervisor } from "../../machines/supervision/supervisor.js";
 import { resolveSupervision } from "../../src/node/options/child-options.js";
 import { Cast, ENDS, family, idsOf, running } from "./kit.js";
 

@@ -1,5 +1,5 @@
 /** What somebody knows of the link between two nodes who has read every frame on the wire. */
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import type { InitOpen, Message } from "../../src/protocol/messages.js";
 import type { Publication } from "../node/kit.js";
 

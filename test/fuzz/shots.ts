@@ -1,6 +1,6 @@
 /** What is shot: bytes, frames that were on the wire and were changed, and messages that are valid and wrong. */
 import * as fc from "fast-check";
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import { encodeFrame } from "../../src/protocol/codec.js";
 import { LAYOUTS } from "../../src/protocol/layouts.js";
 import type { Message } from "../../src/protocol/messages.js";

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import type { Change } from "../../machines/log-machine.js";
+import type { Change } from "../../machines/state/log-machine.js";
 import { forEachChange, type Run, toRuns } from "../../src/log/change-runs.js";
 
 function changesOf(runs: readonly Run[]): readonly Change[] {

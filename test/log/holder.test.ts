@@ -1,6 +1,6 @@
 /** What a holder writes, and what it refuses to. */
 import { expect, test } from "vitest";
-import type { LogMachine } from "../../machines/log-machine.js";
+import type { LogMachine } from "../../machines/state/log-machine.js";
 import { elect, hostMachine, type Log, memoryLog, type Term } from "../../src/index.js";
 import { decodeRecord } from "../../src/log/record-codec.js";
 import { World } from "../node/kit.js";

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type BackoffOptions, nextBackoffMs } from "../../machines/backoff.js";
+import { type BackoffOptions, nextBackoffMs } from "../../machines/supervision/backoff.js";
 
 const OPTIONS: BackoffOptions = { baseMs: 100, maxMs: 10_000 };
 const unit = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });

@@ -7,8 +7,8 @@ import {
   type CoordinationInput,
   type CoordinationState,
   coordinationMachine,
-} from "../../machines/coordination.js";
-import { type ChildCounts, NO_CHILDREN } from "../../machines/thresholds.js";
+} from "../../machines/node/coordination.js";
+import { type ChildCounts, NO_CHILDREN } from "../../machines/node/thresholds.js";
 
 export type CoordinationSnapshot = SnapshotFrom<typeof coordinationMachine>;
 

@@ -12,7 +12,7 @@ import {
   type CoordinationState,
   coordinationMachine,
   degradedReasons,
-} from "../../machines/coordination.js";
+} from "../../machines/node/coordination.js";
 import {
   BOTH_FAILED,
   BOTH_READY,

@@ -1,7 +1,7 @@
 /** One row for each way in which an event meets a state, and the tests that rows become. */
 import { expect, it } from "vitest";
-import type { CoordinationEvent, CoordinationInput, CoordinationState } from "../../machines/coordination.js";
-import type { ChildCounts } from "../../machines/thresholds.js";
+import type { CoordinationEvent, CoordinationInput, CoordinationState } from "../../machines/node/coordination.js";
+import type { ChildCounts } from "../../machines/node/thresholds.js";
 import {
   BOTH_READY,
   census,

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { getMicrosteps, initialTransition } from "xstate";
 import { describe, expect, it } from "vitest";
-import { type CoordinationEvent, coordinationMachine } from "../../machines/coordination.js";
+import { type CoordinationEvent, coordinationMachine } from "../../machines/node/coordination.js";
 import {
   BOTH_FAILED,
   BOTH_READY,

@@ -1,6 +1,6 @@
 /** How a node runs: the rules between SYNCHRONIZED and DEGRADED and out of them. */
 import { describe, expect, it } from "vitest";
-import { degradedReasons } from "../../machines/coordination.js";
+import { degradedReasons } from "../../machines/node/coordination.js";
 import {
   BOTH_FAILED,
   BOTH_READY,

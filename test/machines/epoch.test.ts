@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compareEpochs, type Epoch, formatEpoch, grantEpoch } from "../../machines/epoch.js";
+import { compareEpochs, type Epoch, formatEpoch, grantEpoch } from "../../machines/node/epoch.js";
 
 /** Few distinct counters, so that epochs share prefixes; large ones, as a root takes its own from the clock. */
 const anyCounter = fc.oneof(fc.nat(3), fc.constantFrom(1_763_696_095_000, 2 ** 53 - 1));

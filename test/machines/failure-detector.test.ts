@@ -16,9 +16,9 @@ import {
   promise,
   suspectAfterMs,
   type Verdict,
-} from "../../machines/failure-detector.js";
-import { growInterval } from "../../machines/heartbeat-interval.js";
-import { LOCAL_HEALTH_MAX } from "../../machines/local-health.js";
+} from "../../machines/node/failure-detector.js";
+import { growInterval } from "../../machines/node/heartbeat-interval.js";
+import { LOCAL_HEALTH_MAX } from "../../machines/node/local-health.js";
 
 const OPTIONS: DetectorOptions = { pauseMs: 500, deadMs: 8_000 };
 const INTERVAL_MS = 1_000;

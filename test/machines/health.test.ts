@@ -1,8 +1,8 @@
 /** The small judgements around heartbeats: local health, the adaptive interval, and the end of a takeover loop. */
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { growInterval, type HeartbeatOptions, jitteredMs } from "../../machines/heartbeat-interval.js";
-import { improve, LOCAL_HEALTH_MAX, worsen } from "../../machines/local-health.js";
+import { growInterval, type HeartbeatOptions, jitteredMs } from "../../machines/node/heartbeat-interval.js";
+import { improve, LOCAL_HEALTH_MAX, worsen } from "../../machines/node/local-health.js";
 import {
   CONTESTED,
   isTakeoverAllowed,
@@ -10,7 +10,7 @@ import {
   ORDERLY,
   type TakeoverHistory,
   type TakeoverLimit,
-} from "../../machines/takeover-limit.js";
+} from "../../machines/node/takeover-limit.js";
 
 describe("local health", () => {
   it("moves by one between 0 and 7", () => {

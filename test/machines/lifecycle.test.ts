@@ -3,12 +3,12 @@ import { getShortestPaths, getSimplePaths } from "@xstate/graph";
 import { type AnyStateMachine, createMachine, getNextSnapshot } from "xstate";
 import { describe, expect, it } from "vitest";
 import { barrierMachine, barrierTable } from "../../machines/barriers/barrier.js";
-import { commandMachine, commandTable } from "../../machines/command.js";
-import { lifecycleTable } from "../../machines/lifecycle.js";
-import { linkMachine, linkTable } from "../../machines/link.js";
+import { commandMachine, commandTable } from "../../machines/node/command.js";
+import { lifecycleTable } from "../../machines/state/lifecycle.js";
+import { linkMachine, linkTable } from "../../machines/node/link.js";
 import { candidacyMachine, candidacyTable } from "../../machines/log/candidacy.js";
 import { lockMachine, lockTable } from "../../machines/locks/lock.js";
-import { supervisedChildMachine, supervisedChildTable } from "../../machines/supervised-child.js";
+import { supervisedChildMachine, supervisedChildTable } from "../../machines/supervision/supervised-child.js";
 import { taskMachine, taskTable } from "../../machines/tasks/task.js";
 import { edgesOf, eventsOf, statesOf } from "./definition.js";
 

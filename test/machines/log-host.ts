@@ -1,7 +1,7 @@
 /** A host of one log machine as its machine sees it: tables, time, alarms, tokens. What was decided counts at once. */
 import { expect } from "vitest";
-import type { Change, Decision, Effects, Facts, LogMachine, Tables } from "../../machines/log-machine.js";
-import { SteadyMap } from "../../machines/steady-map.js";
+import type { Change, Decision, Effects, Facts, LogMachine, Tables } from "../../machines/state/log-machine.js";
+import { SteadyMap } from "../../machines/state/steady-map.js";
 
 class MapTables implements Tables {
   readonly #tables = new SteadyMap<SteadyMap<{} | null>>();

@@ -1,7 +1,7 @@
 /** Plain data as machines compare and measure it. */
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { bytesOfData, bytesOfText, isSameData, textOfData } from "../../machines/plain-data.js";
+import { bytesOfData, bytesOfText, isSameData, textOfData } from "../../machines/state/plain-data.js";
 
 const data = fc.oneof(
   fc.jsonValue({ maxDepth: 3 }),

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { SteadyMap } from "../../machines/steady-map.js";
+import { SteadyMap } from "../../machines/state/steady-map.js";
 
 const step = fc.record({ key: fc.integer({ min: 0, max: 60 }).map(String), isSet: fc.boolean() });
 

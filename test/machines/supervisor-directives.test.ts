@@ -1,8 +1,8 @@
 /** What follows a child's failure can be decided for each: as always, it stays down, or its supervisor fails. */
 import { describe, expect, test } from "vitest";
-import type { ChildPlan } from "../../machines/child-spec.js";
-import type { FailureDirective, SupervisedExit, SupervisorAction } from "../../machines/supervision.js";
-import { Supervisor } from "../../machines/supervisor.js";
+import type { ChildPlan } from "../../machines/supervision/child-spec.js";
+import type { FailureDirective, SupervisedExit, SupervisorAction } from "../../machines/supervision/supervision.js";
+import { Supervisor } from "../../machines/supervision/supervisor.js";
 import { resolveSupervision } from "../../src/node/options/child-options.js";
 
 const PLAN = {

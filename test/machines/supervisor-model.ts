@@ -2,7 +2,7 @@
  * A second opinion on the supervisor: processes that live and die as its actions say, the few facts that decide what must
  * follow, and a complaint as soon as an action breaks a rule. It shares no code with the machine but its types.
  */
-import type { ChildPlan, ExitKind } from "../../machines/child-spec.js";
+import type { ChildPlan, ExitKind } from "../../machines/supervision/child-spec.js";
 import type {
   FailureDirective,
   SupervisedExit,
@@ -10,8 +10,8 @@ import type {
   SupervisionDecision,
   SupervisorAction,
   SupervisorOptions,
-} from "../../machines/supervision.js";
-import { Supervisor } from "../../machines/supervisor.js";
+} from "../../machines/supervision/supervision.js";
+import { Supervisor } from "../../machines/supervision/supervisor.js";
 
 /** How long a child without limit may take to end by itself, milliseconds. */
 const ENDING_MAX_MS = 30_000;

@@ -4,9 +4,9 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { ChildPlan, ExitKind, RestartType, Shutdown } from "../../machines/child-spec.js";
-import type { FailureDirective, SupervisorOptions } from "../../machines/supervision.js";
-import { Supervisor } from "../../machines/supervisor.js";
+import type { ChildPlan, ExitKind, RestartType, Shutdown } from "../../machines/supervision/child-spec.js";
+import type { FailureDirective, SupervisorOptions } from "../../machines/supervision/supervision.js";
+import { Supervisor } from "../../machines/supervision/supervisor.js";
 import { resolveSupervision } from "../../src/node/options/child-options.js";
 import { complain, SupervisorModel } from "./supervisor-model.js";
 

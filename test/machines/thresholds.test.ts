@@ -9,7 +9,7 @@ import {
   reaches,
   type Threshold,
   type Thresholds,
-} from "../../machines/thresholds.js";
+} from "../../machines/node/thresholds.js";
 
 const DEFAULTS: Thresholds = { degraded: { count: 1 }, failed: { fraction: 1 } };
 

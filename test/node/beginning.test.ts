@@ -1,8 +1,8 @@
 /** The machine is run by its pure transitions unless somebody inspects the node: what it does is what an XState actor does. */
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import type { CoordinationEffect, CoordinationEvent } from "../../machines/coordination.js";
-import { NO_CHILDREN } from "../../machines/thresholds.js";
+import type { CoordinationEffect, CoordinationEvent } from "../../machines/node/coordination.js";
+import { NO_CHILDREN } from "../../machines/node/thresholds.js";
 import { coordinationRun } from "../../src/node/coordination/coordination-run.js";
 import { SimulatedClock } from "../../src/testing/world/simulated-clock.js";
 

@@ -5,7 +5,7 @@
  * `SEED=17` replays one run, `RUNS=20000` makes more of them, `STALL_MS=6000` makes all stalls that long.
  */
 import { describe, expect, test } from "vitest";
-import { forgivenStallMs } from "../../machines/failure-detector.js";
+import { forgivenStallMs } from "../../machines/node/failure-detector.js";
 import { createNode, type Node, type Random } from "fractal-tree";
 import { resolveNodeOptions } from "../../src/node/options/resolve-options.js";
 import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "fractal-tree/testing";

@@ -1,5 +1,5 @@
 /** Two processes for one path, as children or as parents: one stays, the other learns of it and ends. */
-import { formatEpoch } from "../../machines/epoch.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
 import { DuplicatePathError, NodeFencedError } from "../../src/index.js";
 import { record, World } from "./kit.js";

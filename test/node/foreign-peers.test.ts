@@ -1,5 +1,5 @@
 /** Programs of another make, or of another version, beside real nodes. */
-import { formatEpoch } from "../../machines/epoch.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
 import type { HandlerContext } from "../../src/index.js";
 import { decodePayload } from "../../src/protocol/payload.js";

@@ -1,5 +1,5 @@
 /** How a tree comes up: in whatever order its nodes start, and when some do not come. */
-import { formatEpoch } from "../../machines/epoch.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
 import { states, World } from "./kit.js";
 

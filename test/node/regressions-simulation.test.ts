@@ -1,5 +1,5 @@
 /** What seeded simulations of whole trees broke (test/simulation), each as the smallest story that still breaks it. */
-import { formatEpoch } from "../../machines/epoch.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { describe, expect, test } from "vitest";
 import { decodeFrame, encodeFrame } from "../../src/protocol/codec.js";
 import type { DownMessage, InitOpen, Message, ReadyAnnounce, UpMessage } from "../../src/protocol/messages.js";

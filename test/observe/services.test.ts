@@ -1,6 +1,6 @@
 /** What the dashboard and the terminal read of the services and do to them, in virtual time. */
 import { expect, test } from "vitest";
-import { SeverableLog } from "../../src/cli/severable-log.js";
+import { SeverableLog } from "../../src/cli/demos/severable-log.js";
 import { memoryLog } from "../../src/index.js";
 import type { ActionName, ActionParams, ReadingName, ReadingParams } from "../../src/observe/model.js";
 import { Observer } from "../../src/observe/observer.js";

@@ -136,7 +136,7 @@ function filesBelow(folder: string): readonly string[] {
     .toSorted();
 }
 
-/** `src/node/core/core.ts` belongs to node/core, `src/cli/demo/play.ts` to cli, `src/errors.ts` to the ground. */
+/** `src/node/core/core.ts` belongs to node/core, `src/cli/demos/demo/play.ts` to cli, `src/errors.ts` to the ground. */
 function roomOf(file: string): string {
   const [top = "", ...inside] = file.split("/");
   if (top !== "src") return top;
@@ -161,7 +161,7 @@ describe("rooms", () => {
     const errors = IMPORTS.find((each) => each.file === "src/protocol/path.ts" && each.target === "src/errors.ts");
     expect(errors?.isType).toBe(false);
     const epoch = IMPORTS.find((each) => each.file === "src/protocol/messages.ts");
-    expect(epoch).toMatchObject({ target: "machines/epoch.ts", isType: true });
+    expect(epoch).toMatchObject({ target: "machines/node/epoch.ts", isType: true });
   });
 
   it("include every folder", () => {

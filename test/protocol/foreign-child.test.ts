@@ -2,7 +2,7 @@
  * A child written from `docs/protocol.md` alone, as somebody in another language would: MessagePack, a transport, timers
  * and the numbers of the document; nothing of `src/protocol` or `src/node`. Its parent is a real node.
  */
-import { formatEpoch } from "../../machines/epoch.js";
+import { formatEpoch } from "../../machines/node/epoch.js";
 import { pack, unpack } from "msgpackr";
 import { describe, expect, test } from "vitest";
 import type { ChildExit, Node, NodeOptions, Starter } from "../../src/index.js";

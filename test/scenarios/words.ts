@@ -1,5 +1,5 @@
 /** Frames in words, short enough to be read as a story: what is random gets a short name, what says nothing is left out. */
-import type { Epoch } from "../../machines/epoch.js";
+import type { Epoch } from "../../machines/node/epoch.js";
 import { decodeFrame } from "../../src/protocol/codec.js";
 import { decodeEndNotice } from "../../src/protocol/end-notice.js";
 import { type Origin, type Frame, STATES, STATUSES } from "../../src/protocol/messages.js";

@@ -1,6 +1,6 @@
 /** A host with much to decide and to tell at once, and with a log that is slow or busy. */
 import { expect, test } from "vitest";
-import type { LogMachine } from "../../machines/log-machine.js";
+import type { LogMachine } from "../../machines/state/log-machine.js";
 import { elect, type Term } from "../../src/index.js";
 import { codeOf } from "../../src/mishaps.js";
 import { hosting, stores, useMachine } from "../../src/services.js";

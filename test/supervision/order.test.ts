@@ -1,6 +1,6 @@
 /** In which order children start and end, how long they may take, and who is left alone. */
 import { describe, expect, test } from "vitest";
-import type { Shutdown } from "../../machines/child-spec.js";
+import type { Shutdown } from "../../machines/supervision/child-spec.js";
 import { forever, gate, World } from "../node/kit.js";
 import { declared, family, type Incarnations, only, story } from "./kit.js";
 

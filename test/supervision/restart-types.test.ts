@@ -1,7 +1,7 @@
 /** Restart types against the ways in which a child can end: the same for children of this process and of their own. */
 import { describe, expect, test } from "vitest";
 import type { EndReason, Node } from "../../src/index.js";
-import type { ExitKind, RestartType } from "../../machines/child-spec.js";
+import type { ExitKind, RestartType } from "../../machines/supervision/child-spec.js";
 import { states, World } from "../node/kit.js";
 import { type ChildParts, family, only, type Incarnations } from "./kit.js";
 

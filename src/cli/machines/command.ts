@@ -1,7 +1,7 @@
 /** `fractal-tree machines`: lists and exports the statecharts that the runtime runs. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Statechart, statechartOf } from "../../../machines/statechart.js";
+import { type Statechart, statechartOf } from "../../../machines/state/statechart.js";
 import { formatTable } from "../format.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { MACHINES } from "./catalogue.js";

@@ -1,5 +1,5 @@
 /** A statechart as a state diagram of Mermaid. */
-import { arrowsOf, type ChartState, type Statechart } from "../../../machines/statechart.js";
+import { arrowsOf, type ChartState, type Statechart } from "../../../machines/state/statechart.js";
 
 export function toMermaid(chart: Statechart): string {
   return [

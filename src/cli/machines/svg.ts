@@ -1,6 +1,6 @@
 /** A statechart as a picture that needs no script, font file or style sheet. */
 import { graphlib, layout } from "@dagrejs/dagre";
-import { arrowsOf, type ChartState, type Statechart } from "../../../machines/statechart.js";
+import { arrowsOf, type ChartState, type Statechart } from "../../../machines/state/statechart.js";
 
 interface Point {
   readonly x: number;

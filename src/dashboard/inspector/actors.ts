@@ -1,5 +1,5 @@
 /** A tree in the terms of Stately's inspector: actors, events between them, and snapshots. */
-import { coordinationMachine } from "../../../machines/coordination.js";
+import { coordinationMachine } from "../../../machines/node/coordination.js";
 import type { TreeRow } from "../../node/view/tree-view.js";
 import type { SequenceEvent } from "../../observe/sequence.js";
 import { clientName, clientsPath } from "../../protocol/client-path.js";

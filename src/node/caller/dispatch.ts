@@ -1,7 +1,7 @@
 /**
  * Calls from the user's side: one command with its retries, deadline and cancellation, as a promise or an outcome.
  */
-import { nextBackoffMs } from "../../../machines/backoff.js";
+import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { type CallSink, type Outcome, refused, uncompleted, withoutCertainty } from "../../calls/call.js";
 import { CommandError, type CommandErrorCode } from "../../errors.js";

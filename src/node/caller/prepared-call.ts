@@ -1,5 +1,5 @@
 /** A call of the node's user, checked and encoded. */
-import type { CommandStatus } from "../../../machines/command.js";
+import type { CommandStatus } from "../../../machines/node/command.js";
 import type { CallContent } from "../../calls/call-entry.js";
 import { InvalidOptionError, PayloadTooLargeError } from "../../errors.js";
 import {

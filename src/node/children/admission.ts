@@ -8,7 +8,7 @@
  * A4. An offer to the living process that holds the path is not replaced by one to a newer process, which asks again: the holder may have
  *     left its old session for it, and could finish nothing there.
  */
-import { compareEpochs, type Epoch, grantEpoch, isEpochPossible } from "../../../machines/epoch.js";
+import { compareEpochs, type Epoch, grantEpoch, isEpochPossible } from "../../../machines/node/epoch.js";
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, type ReadyAnnounce } from "../../protocol/messages.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { randomId } from "../../time/clock.js";

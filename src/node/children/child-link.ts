@@ -1,10 +1,10 @@
 /**
  * One child as its parent holds it: its state, its session, the calls sent to it and the latest news of it.
  */
-import type { Epoch } from "../../../machines/epoch.js";
-import { createDetector, type Detector, heard, promise } from "../../../machines/failure-detector.js";
-import { type LinkEventType, type LinkState, linkTable } from "../../../machines/link.js";
-import { LOCAL_HEALTH_MAX } from "../../../machines/local-health.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
+import { createDetector, type Detector, heard, promise } from "../../../machines/node/failure-detector.js";
+import { type LinkEventType, type LinkState, linkTable } from "../../../machines/node/link.js";
+import { LOCAL_HEALTH_MAX } from "../../../machines/node/local-health.js";
 import type { OutgoingCall } from "../../calls/call-entry.js";
 import { CallTable, type CallTablePort } from "../../calls/call-table.js";
 import {

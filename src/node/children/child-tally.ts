@@ -1,6 +1,6 @@
 /** The census of the children, kept up to date with each change instead of counted anew. */
-import type { LinkState } from "../../../machines/link.js";
-import { type ChildCounts, NO_CHILDREN } from "../../../machines/thresholds.js";
+import type { LinkState } from "../../../machines/node/link.js";
+import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
 
 /** What the tally needs of a link. */
 interface Counted {

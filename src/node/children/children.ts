@@ -7,8 +7,8 @@
  *     that it was superseded, once for each interval, and stops.
  * R3. Memory is bounded by `childrenMax`, whatever arrives.
  */
-import type { LinkState } from "../../../machines/link.js";
-import { type ChildCounts, NO_CHILDREN } from "../../../machines/thresholds.js";
+import type { LinkState } from "../../../machines/node/link.js";
+import { type ChildCounts, NO_CHILDREN } from "../../../machines/node/thresholds.js";
 import type { DownMessage, Message, UnknownMessage } from "../../protocol/messages.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { childrenSubject, senderId } from "../../protocol/subjects.js";

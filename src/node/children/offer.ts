@@ -1,5 +1,5 @@
 /** A session offered to a process that announced itself; it counts only once that process uses it. */
-import type { Epoch } from "../../../machines/epoch.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
 
 export interface Offer {
   readonly boot: string;

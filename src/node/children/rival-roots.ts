@@ -10,7 +10,7 @@
  * Example: `a` (epoch 100) runs, `b` (epoch 200) starts and probes. `a` hears 200 and ends. If the clock of `b` is behind, so
  * that its epoch is 50, `a` answers 100; `b` raises its own to 101 or more and probes again, and `a` ends.
  */
-import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/epoch.js";
+import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/node/epoch.js";
 import type { InitProbe } from "../../protocol/messages.js";
 import { rootSubject } from "../../protocol/subjects.js";
 import { type Carried, decodeCarried } from "../../session/frame-letter.js";

@@ -17,7 +17,7 @@
  * Had P2's clock been behind, at 900, C would have named [1000] in its announcement before any child used a session of P2:
  * P2 takes at least [1001] and offers again (Y1).
  */
-import { compareEpochs, type Epoch } from "../../../machines/epoch.js";
+import { compareEpochs, type Epoch } from "../../../machines/node/epoch.js";
 import { toError } from "../../mishaps.js";
 import type { NodeCore } from "../core/core.js";
 import type { EpochStore } from "../options/options.js";

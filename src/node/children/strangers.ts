@@ -2,7 +2,7 @@
  * Processes that speak outside of a present session: a child that was superseded, one that has left and waits for our last word,
  * one that obeys another parent, or one that we do not know. Made for the first of them: most nodes hear none.
  */
-import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/epoch.js";
+import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/node/epoch.js";
 import type { ErrorDuplicate, ErrorFenced, Frame, Message, UnknownMessage } from "../../protocol/messages.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { RateLimit } from "../../time/rate-limit.js";

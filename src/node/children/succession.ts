@@ -4,8 +4,14 @@
  * Example: `shop.orders` is deployed anew. The new process announces itself and gets an offer; once it uses that, the older one
  * is the predecessor. If that is heard again without leaving in order, the takeover counts as contested.
  */
-import type { Epoch } from "../../../machines/epoch.js";
-import { CONTESTED, isTakeoverAllowed, NO_TAKEOVERS, noteTakeover, ORDERLY } from "../../../machines/takeover-limit.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
+import {
+  CONTESTED,
+  isTakeoverAllowed,
+  NO_TAKEOVERS,
+  noteTakeover,
+  ORDERLY,
+} from "../../../machines/node/takeover-limit.js";
 import type { NodeCore } from "../core/core.js";
 import { isOfferOld, type Offer, offerLeftMs } from "./offer.js";
 

@@ -5,7 +5,7 @@
  * CD2. Every call of a client is known as its own, and is put to the root's `authorize`: requests too.
  * CD3. A client without a session is forgotten; if it lives, it comes back by itself.
  */
-import type { LinkState } from "../../../machines/link.js";
+import type { LinkState } from "../../../machines/node/link.js";
 import { CLIENTS_ID, clientName, clientsPath } from "../../protocol/client-path.js";
 import type { Message, StatusCall, StatusRequest, UnknownMessage } from "../../protocol/messages.js";
 import { isPath } from "../../protocol/path.js";

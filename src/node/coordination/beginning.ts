@@ -10,7 +10,7 @@ import {
   type CoordinationEvent,
   type CoordinationInput,
   coordinationMachine,
-} from "../../../machines/coordination.js";
+} from "../../../machines/node/coordination.js";
 
 export type Snapshot = SnapshotFrom<typeof coordinationMachine>;
 

@@ -12,7 +12,7 @@ import {
   type CoordinationInput,
   coordinationMachine,
   type CoordinationState,
-} from "../../../machines/coordination.js";
+} from "../../../machines/node/coordination.js";
 import { surface } from "../../mishaps.js";
 import type { Clock, Timer } from "../../time/clock.js";
 import type { Inspect, ResolvedNodeOptions } from "../options/options.js";

@@ -1,5 +1,5 @@
 /** Runs the node's coordination machine and turns what it emits into calls of the runtime. */
-import { nextBackoffMs } from "../../../machines/backoff.js";
+import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import {
   type CoordinationContext,
   type CoordinationEffect,
@@ -7,7 +7,7 @@ import {
   type CoordinationState,
   type DegradedReason,
   degradedReasons,
-} from "../../../machines/coordination.js";
+} from "../../../machines/node/coordination.js";
 import type { NodeCore } from "../core/core.js";
 import type { StateChange } from "../core/events.js";
 import { type CoordinationRun, coordinationRun } from "./coordination-run.js";

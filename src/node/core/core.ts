@@ -1,8 +1,8 @@
 /** What all parts of one node share. */
-import type { CoordinationEvent } from "../../../machines/coordination.js";
-import type { Epoch } from "../../../machines/epoch.js";
-import { createDetector, type Detector } from "../../../machines/failure-detector.js";
-import { improve, worsen } from "../../../machines/local-health.js";
+import type { CoordinationEvent } from "../../../machines/node/coordination.js";
+import type { Epoch } from "../../../machines/node/epoch.js";
+import { createDetector, type Detector } from "../../../machines/node/failure-detector.js";
+import { improve, worsen } from "../../../machines/node/local-health.js";
 import { codeOf, surface, textOf, toError } from "../../mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";

@@ -7,8 +7,8 @@
  * EN3. Descendants first: what was said of children lately is said again before the own end.
  * EN4. Of a child that the node started itself, its supervisor knows the end and the cause; of others, the link does.
  */
-import { compareEpochs, type Epoch } from "../../../machines/epoch.js";
-import type { SupervisedExit, SupervisionDecision } from "../../../machines/supervision.js";
+import { compareEpochs, type Epoch } from "../../../machines/node/epoch.js";
+import type { SupervisedExit, SupervisionDecision } from "../../../machines/supervision/supervision.js";
 import { encodeEndNotice, type EndNotice } from "../../protocol/end-notice.js";
 import { endSubject } from "../../protocol/subjects.js";
 import { exitOfEnd } from "../../supervision/exit.js";

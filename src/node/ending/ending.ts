@@ -2,7 +2,7 @@
  * How a node is over: by failure, because it was superseded, or at the end of its departure. In each case the children that
  * it started end first.
  */
-import { type Epoch, formatEpoch } from "../../../machines/epoch.js";
+import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
 import { DuplicatePathError, NodeFencedError } from "../../errors.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import type { EndReason, Fault } from "../core/events.js";

@@ -1,6 +1,6 @@
 /** Declared handlers made ready for the executor: input validated, context added. */
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
-import { type Epoch, formatEpoch } from "../../../machines/epoch.js";
+import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
 import { callable, known, record } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Calls } from "../options/calls.js";

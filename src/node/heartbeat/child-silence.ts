@@ -5,7 +5,7 @@ import {
   judge as judgeSilence,
   overdueAfterMs,
   type Verdict,
-} from "../../../machines/failure-detector.js";
+} from "../../../machines/node/failure-detector.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";
 

@@ -7,7 +7,7 @@
  * P3. While our own connection is down, and right after it came back, nobody is judged and nothing is sent.
  * P4. Between nodes of one thread the pulse is calm: it beats rarely while there is nothing to tell.
  */
-import { growInterval, jitteredMs } from "../../../machines/heartbeat-interval.js";
+import { growInterval, jitteredMs } from "../../../machines/node/heartbeat-interval.js";
 import type { Timer } from "../../time/clock.js";
 import { afterReading } from "../../time/late-timer.js";
 import type { Children } from "../children/children.js";

@@ -1,5 +1,5 @@
 /** What a node tells its parent of itself: its state, its load and the size of its subtree. */
-import type { DegradedReason } from "../../../machines/coordination.js";
+import type { DegradedReason } from "../../../machines/node/coordination.js";
 import {
   REASON_CHILDREN,
   REASON_DRAINING,

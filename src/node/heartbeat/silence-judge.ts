@@ -6,7 +6,7 @@
  * J3. Silence is counted in time during which this process ran: while it stood still it asked nobody and heard nothing.
  * J4. Before anybody is taken for dead the transport has found out whether its own connection is.
  */
-import { isMassSilence, probeIntervalMs, type Verdict } from "../../../machines/failure-detector.js";
+import { isMassSilence, probeIntervalMs, type Verdict } from "../../../machines/node/failure-detector.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import type { NodeCore } from "../core/core.js";

@@ -1,5 +1,5 @@
 /** What a parent does for operators: it restarts a child, which may hang or be down, and holds the next process of one that was held. */
-import type { SupervisionDecision } from "../../../machines/supervision.js";
+import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
 import type { Outcome } from "../../calls/call.js";
 import { randomId } from "../../time/clock.js";
 import { prepareCall } from "../caller/prepared-call.js";

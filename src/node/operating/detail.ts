@@ -1,5 +1,5 @@
 /** One node in detail, read from its parts when somebody asks. */
-import { formatEpoch } from "../../../machines/epoch.js";
+import { formatEpoch } from "../../../machines/node/epoch.js";
 import type { CallEntry } from "../../calls/call-entry.js";
 import { sendableText } from "../../protocol/fields.js";
 import { encodePayload } from "../../protocol/payload.js";

@@ -1,6 +1,6 @@
 /** What operators ask of any node, and what it answers. All of it is plain JSON. */
-import type { Strategy } from "../../../machines/child-spec.js";
-import type { LinkState } from "../../../machines/link.js";
+import type { Strategy } from "../../../machines/supervision/child-spec.js";
+import type { LinkState } from "../../../machines/node/link.js";
 import type { Incident } from "../../protocol/incident.js";
 import type { LoggedEvent } from "../core/last-events.js";
 import type { NodeHold } from "../handlers/hold.js";

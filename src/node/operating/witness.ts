@@ -1,6 +1,6 @@
 /** Which of the things that a node sees are incidents. A parent tells of its children; only a root tells of itself. */
-import { isFailure } from "../../../machines/supervised-child.js";
-import type { SupervisionDecision } from "../../../machines/supervision.js";
+import { isFailure } from "../../../machines/supervision/supervised-child.js";
+import type { SupervisionDecision } from "../../../machines/supervision/supervision.js";
 import type { IncidentKind } from "../../protocol/incident.js";
 import type { ChildLink } from "../children/child-link.js";
 import type { NodeCore } from "../core/core.js";

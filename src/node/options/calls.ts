@@ -1,6 +1,6 @@
 /** The calls that users make, from a node or from one of its handlers: what they say of them, and what they get. */
-import type { BackoffOptions } from "../../../machines/backoff.js";
-import type { CommandStatus } from "../../../machines/command.js";
+import type { BackoffOptions } from "../../../machines/supervision/backoff.js";
+import type { CommandStatus } from "../../../machines/node/command.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { FailedCall } from "./failures.js";
 import type { Callable, Given } from "./operation.js";

@@ -1,7 +1,13 @@
 /** What users declare of a node's children and of how they are supervised. */
-import type { BackoffOptions } from "../../../machines/backoff.js";
-import type { AutoShutdown, ChildPlan, RestartType, Shutdown, Strategy } from "../../../machines/child-spec.js";
-import type { FailureDirective, SupervisorOptions } from "../../../machines/supervision.js";
+import type { BackoffOptions } from "../../../machines/supervision/backoff.js";
+import type {
+  AutoShutdown,
+  ChildPlan,
+  RestartType,
+  Shutdown,
+  Strategy,
+} from "../../../machines/supervision/child-spec.js";
+import type { FailureDirective, SupervisorOptions } from "../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../errors.js";
 import { atLeast, callable, delay, flag, known, oneOf, record } from "../../option-checks.js";
 import { assertNotReserved } from "../../protocol/client-path.js";

@@ -1,9 +1,9 @@
 /** A node's options: what users may give, what they get otherwise, and the rules between them. */
 import type { InspectionEvent, Observer } from "xstate";
-import type { BackoffOptions } from "../../../machines/backoff.js";
-import type { DetectorOptions } from "../../../machines/failure-detector.js";
-import type { HeartbeatOptions } from "../../../machines/heartbeat-interval.js";
-import type { Threshold, Thresholds } from "../../../machines/thresholds.js";
+import type { BackoffOptions } from "../../../machines/supervision/backoff.js";
+import type { DetectorOptions } from "../../../machines/node/failure-detector.js";
+import type { HeartbeatOptions } from "../../../machines/node/heartbeat-interval.js";
+import type { Threshold, Thresholds } from "../../../machines/node/thresholds.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { Transport } from "../../transport/transport.js";
 import type { ChildSpec, ResolvedChildSpec, ResolvedSupervision, SupervisionOptions } from "./child-options.js";

@@ -1,6 +1,6 @@
 /** Checks a node's options and completes them, once, when the node is created. */
-import { localIntervalMs } from "../../../machines/heartbeat-interval.js";
-import type { Thresholds } from "../../../machines/thresholds.js";
+import { localIntervalMs } from "../../../machines/node/heartbeat-interval.js";
+import type { Thresholds } from "../../../machines/node/thresholds.js";
 import { InvalidOptionError } from "../../errors.js";
 import {
   assertThreshold,

@@ -1,6 +1,6 @@
 /** What users do with a node's children at run time, in OTP's words. */
-import type { RestartType } from "../../../machines/child-spec.js";
-import type { SupervisedChild, SupervisedState } from "../../../machines/supervised-child.js";
+import type { RestartType } from "../../../machines/supervision/child-spec.js";
+import type { SupervisedChild, SupervisedState } from "../../../machines/supervision/supervised-child.js";
 import {
   ChildExistsError,
   ChildNotFoundError,

@@ -1,5 +1,5 @@
 /** Asks the user what is to follow when a child has failed. */
-import type { FailureDirective, SupervisedFailure } from "../../../machines/supervision.js";
+import type { FailureDirective, SupervisedFailure } from "../../../machines/supervision/supervision.js";
 import { InvalidOptionError } from "../../errors.js";
 import { callUser, type Complain } from "../../mishaps.js";
 import type { OwnedChildSpec } from "../options/child-options.js";

@@ -2,14 +2,14 @@
  * The children that a node starts itself: brings together what the links see, what the supervisor decides and what the
  * starters do.
  */
-import { formatEpoch } from "../../../machines/epoch.js";
-import type { LinkState } from "../../../machines/link.js";
+import { formatEpoch } from "../../../machines/node/epoch.js";
+import type { LinkState } from "../../../machines/node/link.js";
 import type {
   FailureDirective,
   SupervisedExit,
   SupervisedFailure,
   SupervisionDecision,
-} from "../../../machines/supervision.js";
+} from "../../../machines/supervision/supervision.js";
 import { textOf, toError } from "../../mishaps.js";
 import { Supervision, type SupervisionPort } from "../../supervision/supervision.js";
 import type { ChildLink } from "../children/child-link.js";

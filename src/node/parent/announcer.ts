@@ -4,7 +4,7 @@
  * AN1. When its own timer was late, the answer may have arrived meanwhile: it is read before the next attempt, which would
  *     make it stale. Ten thousand nodes that start in one process would otherwise keep each other from getting through.
  */
-import { nextBackoffMs } from "../../../machines/backoff.js";
+import { nextBackoffMs } from "../../../machines/supervision/backoff.js";
 import type { Clock, Random, Timer } from "../../time/clock.js";
 import { readFirst } from "../../time/late-timer.js";
 

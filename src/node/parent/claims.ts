@@ -6,8 +6,8 @@
  *     limit after which a newer one is refused.
  * CL3. We are fenced by our own parent, or by nobody: the word of another one is checked with ours first.
  */
-import { compareEpochs, type Epoch, formatEpoch } from "../../../machines/epoch.js";
-import { CONTESTED, isTakeoverAllowed, NO_TAKEOVERS, noteTakeover } from "../../../machines/takeover-limit.js";
+import { compareEpochs, type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
+import { CONTESTED, isTakeoverAllowed, NO_TAKEOVERS, noteTakeover } from "../../../machines/node/takeover-limit.js";
 import type { InitOpen, InitProbe, UpMessage } from "../../protocol/messages.js";
 import type { Channel } from "../../session/channel.js";
 import { RateLimit } from "../../time/rate-limit.js";

@@ -6,7 +6,7 @@
  *
  * What happens when several processes claim to be the parent is in claims.ts.
  */
-import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/epoch.js";
+import { compareEpochs, type Epoch, isEpochPossible } from "../../../machines/node/epoch.js";
 import {
   createDetector,
   type Detector,
@@ -15,8 +15,8 @@ import {
   judge,
   overdueAfterMs,
   promise,
-} from "../../../machines/failure-detector.js";
-import { LOCAL_HEALTH_MAX } from "../../../machines/local-health.js";
+} from "../../../machines/node/failure-detector.js";
+import { LOCAL_HEALTH_MAX } from "../../../machines/node/local-health.js";
 import {
   type CommandRun,
   type Frame,

@@ -1,5 +1,5 @@
 /** Versions and what is served. Reports carry a number for both: of ten thousand nodes that are alike, one is asked what it means. */
-import { formatEpoch } from "../../../machines/epoch.js";
+import { formatEpoch } from "../../../machines/node/epoch.js";
 import { CommandError } from "../../errors.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { isProfile, PROFILE, type Profile, profileNumber, type ViewEntry } from "../../protocol/view.js";

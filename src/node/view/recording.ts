@@ -7,7 +7,7 @@
  * TP3. An answer is taken if its call was. Built-in operations, by which people look, never are.
  * TP4. Payloads leave the node only if its own options say so.
  */
-import type { CoordinationEvent } from "../../../machines/coordination.js";
+import type { CoordinationEvent } from "../../../machines/node/coordination.js";
 import { InvalidOptionError } from "../../errors.js";
 import { sendableText } from "../../protocol/fields.js";
 import type { Message, UnknownMessage } from "../../protocol/messages.js";

@@ -1,5 +1,5 @@
 /** The rows of one view, and which of them its reader has not seen. */
-import { formatEpoch } from "../../../machines/epoch.js";
+import { formatEpoch } from "../../../machines/node/epoch.js";
 import { REASON_DRAINING, REASON_HELD, REASON_LEAVING, STATES } from "../../protocol/messages.js";
 import type { Profile, ViewEntry } from "../../protocol/view.js";
 import { reasonsOf } from "../heartbeat/reporter.js";

@@ -1,6 +1,6 @@
 /** The whole tree at a glance, as users get it. */
-import type { CoordinationState, DegradedReason } from "../../../machines/coordination.js";
-import type { LinkState } from "../../../machines/link.js";
+import type { CoordinationState, DegradedReason } from "../../../machines/node/coordination.js";
+import type { LinkState } from "../../../machines/node/link.js";
 
 /** One node, as its parent knows it. The topmost one tells of itself: its `link` is alive; `restarts`, `pending` and `lagMs` are 0. */
 export interface TreeRow {

@@ -1,5 +1,5 @@
 /** A machine of the user's own at the host of a tree, for any node of it. */
-import type { LogMachine } from "../../../machines/log-machine.js";
+import type { LogMachine } from "../../../machines/state/log-machine.js";
 import { callUser, surface } from "../../mishaps.js";
 import { callable } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";

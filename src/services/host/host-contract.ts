@@ -1,6 +1,6 @@
 /** What a host and its clients say to each other: calls of the tree like any other. */
 import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
-import type { Refusal } from "../../../machines/log-machine.js";
+import type { Refusal } from "../../../machines/state/log-machine.js";
 import { contract, operation } from "../../node/options/contract.js";
 
 /** The host is not sure to be the only one, or has not begun: it answers nothing, and the same is asked again. */

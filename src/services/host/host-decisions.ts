@@ -17,7 +17,7 @@ import {
   type Told,
   untold,
 } from "../../../machines/leases/lease-tables.js";
-import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/log-machine.js";
+import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { MachineSteps, type Step } from "../../log/machine-steps.js";

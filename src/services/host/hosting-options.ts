@@ -1,7 +1,7 @@
 /** The services that a root hosts, and their limits. */
 import type { BarriersOptions } from "../../../machines/barriers/requests.js";
 import type { ElectionsOptions } from "../../../machines/elections/requests.js";
-import type { LogMachine } from "../../../machines/log-machine.js";
+import type { LogMachine } from "../../../machines/state/log-machine.js";
 import type { LocksOptions } from "../../../machines/locks/requests.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import { type TasksOptions, VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";

@@ -5,7 +5,7 @@
  * Pushes go with them, but only the latest are kept for whoever does not answer: their clients find out what is missing, and ask.
  */
 import type { Told } from "../../../machines/leases/lease-tables.js";
-import { bytesOfData } from "../../../machines/plain-data.js";
+import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";

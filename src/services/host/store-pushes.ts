@@ -1,6 +1,6 @@
 /** Tells clients what changes in the store, as their watches ask for: the part of the host that the log does not keep. */
-import { bytesOfData } from "../../../machines/plain-data.js";
-import type { Notice } from "../../../machines/log-machine.js";
+import { bytesOfData } from "../../../machines/state/plain-data.js";
+import type { Notice } from "../../../machines/state/log-machine.js";
 import type { StoreNotice, StoreOptions, StorePush, StoreWatch } from "../../../machines/store/requests.js";
 import { StoreWatches } from "../../../machines/store/watches.js";
 import type { Push } from "./host-contract.js";

@@ -1,5 +1,5 @@
 /** An attempt's heartbeats, and its answers to the guardian. */
-import { bytesOfData } from "../../../machines/plain-data.js";
+import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { type GuardianQuery, STATUS_BYTES_MAX } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError } from "../../errors.js";
 import { callUser, surface } from "../../mishaps.js";

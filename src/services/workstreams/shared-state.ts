@@ -1,5 +1,5 @@
 /** The state that the streams of a group share: keys of the store below a prefix of the group's, each with the stream that wrote it. */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { GroupSettings } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";

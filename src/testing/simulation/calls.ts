@@ -1,5 +1,5 @@
 /** One call that the workload made, and what must hold of how it ends. */
-import { compareEpochs } from "../../../machines/epoch.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
 import type { CommandError } from "../../errors.js";
 import type { CommandOutcome } from "../../node/options/calls.js";
 import type { HandlerRun } from "./journal.js";

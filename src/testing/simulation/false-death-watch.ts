@@ -2,7 +2,7 @@
  * Watches that nobody is declared dead who could have been heard: only a stall of its own that is longer than what is
  * forgiven, or a broken connection, makes a living child dead. The parent's own stalls are no excuse.
  */
-import { forgivenStallMs } from "../../../machines/failure-detector.js";
+import { forgivenStallMs } from "../../../machines/node/failure-detector.js";
 import type { ChildChange, StateChange } from "../../node/core/events.js";
 import { isLiving, pausedMs, type SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";

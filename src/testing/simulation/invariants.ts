@@ -1,5 +1,5 @@
 /** What must hold over a whole run, and of a tree at rest. */
-import { compareEpochs } from "../../../machines/epoch.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
 import { type IssuedCall, runsOf, toEpoch as parseEpoch } from "./calls.js";
 import type { HandlerRun } from "./journal.js";
 import type { SimulatedProcess } from "./process.js";

@@ -1,5 +1,5 @@
 /** What tree a seed stands for: its shape, who starts whom, who is critical, and how its nodes are set. */
-import type { Shutdown } from "../../../machines/child-spec.js";
+import type { Shutdown } from "../../../machines/supervision/child-spec.js";
 import type { Random } from "../../time/clock.js";
 import type { SupervisionOptions } from "../../node/options/child-options.js";
 import type { NodeOptions, OrphanPolicy } from "../../node/options/options.js";

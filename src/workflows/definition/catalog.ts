@@ -1,5 +1,5 @@
 /** Definitions by name and version. A version never changes, and a run has a copy of its own. */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StepDefinition, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import { OrchestrationError } from "../../errors.js";
 import { list } from "../../option-checks.js";

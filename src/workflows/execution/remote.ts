@@ -1,5 +1,5 @@
 /** Attempts that run elsewhere: at a node, at a worker, as a child workflow. Whatever goes wrong becomes an outcome. */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import { stepError } from "../../../machines/workflows/advance.js";
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";

@@ -3,7 +3,7 @@
  *
  * WL1. Whoever could not reach the state itself takes nobody for gone before a whole lease has passed: the others may have had the same outage.
  */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { Clock } from "../../time/clock.js";
 import { wallMs } from "../execution/waiting.js";
 import type { Peer, StateManager, Survey } from "../state/state-manager.js";

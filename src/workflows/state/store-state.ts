@@ -1,5 +1,5 @@
 /** Runs in the store of the tree: nothing to install, and as durable as the root's log. */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../errors.js";

@@ -1,5 +1,5 @@
 /** What a log says, read as it is written: what nobody who takes part in it can know. */
-import type { Tables } from "../../../machines/log-machine.js";
+import type { Tables } from "../../../machines/state/log-machine.js";
 import type { LogTables } from "../../../machines/log/log-tables.js";
 import { BEGINNING, follow, type Place, placeBefore, weigh } from "../../../machines/log/record.js";
 import { type Content, decodeRecord } from "../../../src/log/record-codec.js";

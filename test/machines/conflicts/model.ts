@@ -1,5 +1,5 @@
 /** The simplest replicas that could be: each knows a set of writes, and each write knows all that it was written over. */
-import { textOfData } from "../../../machines/plain-data.js";
+import { textOfData } from "../../../machines/state/plain-data.js";
 
 interface Write {
   readonly key: string;

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { addToCounter, type Counter, mapOf, mergers, counterTotal } from "../../../machines/conflicts/mergers.js";
 import type { ConflictStrategy, Merger } from "../../../machines/conflicts/strategies.js";
 import { compareClocks, knows, mergeClocks, type VectorClock } from "../../../machines/conflicts/vector-clock.js";
-import { textOfData } from "../../../machines/plain-data.js";
+import { textOfData } from "../../../machines/state/plain-data.js";
 import { same } from "../log-host.js";
 import { Group } from "./kit.js";
 import { type Known, ReplicasModel } from "./model.js";

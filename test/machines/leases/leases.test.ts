@@ -12,7 +12,7 @@ import {
   tell,
   untold,
 } from "../../../machines/leases/lease-tables.js";
-import type { Change, Facts } from "../../../machines/log-machine.js";
+import type { Change, Facts } from "../../../machines/state/log-machine.js";
 import { LogTables } from "../../../machines/log/log-tables.js";
 
 function book() {

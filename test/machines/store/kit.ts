@@ -1,5 +1,5 @@
 /** A store with its host and clients: short ways to ask, and what watchers are told. */
-import type { Notice } from "../../../machines/log-machine.js";
+import type { Notice } from "../../../machines/state/log-machine.js";
 import type {
   StoreAnswer,
   StoreChanges,

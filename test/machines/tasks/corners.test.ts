@@ -1,6 +1,6 @@
 /** Corners of the board: each test opens with what went wrong there. */
 import { expect, it } from "vitest";
-import { bytesOfData } from "../../../machines/plain-data.js";
+import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { judge } from "./judge.js";
 import { TaskBoard } from "./kit.js";
 

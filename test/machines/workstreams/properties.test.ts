@@ -1,7 +1,7 @@
 /** Any requests in any order: the machine keeps its promises, comes to an end, and leaves nothing behind. */
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { bytesOfData } from "../../../machines/plain-data.js";
+import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { type Demand, findDeadlocks } from "../../../machines/workstreams/holdings.js";
 import { CONVERGENCE_TYPES } from "../../../machines/workstreams/requests.js";
 import { hasResult } from "../../../machines/workstreams/workstream.js";

@@ -1,6 +1,6 @@
 /** Processes that are killed and started again: who lives on keeps its epoch, who starts anew gets a greater one. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { compareEpochs } from "../../../machines/epoch.js";
+import { compareEpochs } from "../../../machines/node/epoch.js";
 import {
   epochOf,
   eventually,

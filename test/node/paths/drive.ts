@@ -1,6 +1,6 @@
 /** Drives real nodes along paths of the model and compares after each step. */
 import { expect } from "vitest";
-import { degradedReasons } from "../../../machines/coordination.js";
+import { degradedReasons } from "../../../machines/node/coordination.js";
 import { causeOf, isLostAlready } from "./causes.js";
 import { Family, type Style, type Timing } from "./family.js";
 import { EDGES, type ModelPath, type ModelStep } from "./model.js";

@@ -1,7 +1,11 @@
 /** The model's side: paths that @xstate/graph derives from the coordination machine, and what each of their steps does. */
 import { getShortestPaths, getSimplePaths } from "@xstate/graph";
 import { getMicrosteps, initialTransition, type SnapshotFrom } from "xstate";
-import { type CoordinationEvent, type CoordinationInput, coordinationMachine } from "../../../machines/coordination.js";
+import {
+  type CoordinationEvent,
+  type CoordinationInput,
+  coordinationMachine,
+} from "../../../machines/node/coordination.js";
 import {
   census,
   changed,

@@ -8,7 +8,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 40,
     edits: [
       {
-        file: "machines/supervisor.ts",
+        file: "machines/supervision/supervisor.ts",
         find: "    this.#order.isHalted = true;\n    for (const child of this.#order.all()) {\n      child.cycling = false;\n",
         replace: "    for (const child of this.#order.all()) {\n      child.cycling = false;\n",
       },
@@ -20,7 +20,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 300,
     edits: [
       {
-        file: "machines/supervisor.ts",
+        file: "machines/supervision/supervisor.ts",
         find: "const excess = child.lacksDependency ? null",
         replace: 'const excess = child.lacksDependency || exit.reason.startsWith("start failed") ? null',
       },
@@ -32,12 +32,12 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 60,
     edits: [
       {
-        file: "machines/restart-intensity.ts",
+        file: "machines/supervision/restart-intensity.ts",
         find: "return history.length > options.intensity;",
         replace: "return history.length > options.intensity + 1;",
       },
       {
-        file: "machines/restart-intensity.ts",
+        file: "machines/supervision/restart-intensity.ts",
         find: "if (history.length > options.intensity + 1) history.shift();",
         replace: "if (history.length > options.intensity + 2) history.shift();",
       },
@@ -49,7 +49,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 300,
     edits: [
       {
-        file: "machines/supervisor.ts",
+        file: "machines/supervision/supervisor.ts",
         find: '    this.#actions.push({ type: "supervisor.failed", reason, exit });\n',
         replace: "",
       },
@@ -93,7 +93,7 @@ export const SUPERVISION_MUTATIONS: readonly Mutation[] = [
     withinSeeds: 100,
     edits: [
       {
-        file: "machines/supervisor.ts",
+        file: "machines/supervision/supervisor.ts",
         find: 'let isAfter = this.#options.strategy === "one_for_all";',
         replace: "let isAfter = false;",
       },

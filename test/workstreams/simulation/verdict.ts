@@ -1,5 +1,5 @@
 /** What must be true of a group that has ended. */
-import { isSameData } from "../../../machines/plain-data.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { GroupEvent, GroupStatus, StateChange } from "../../../src/services.js";
 import type { Outcome, Role, Workload } from "./workload.js";
 

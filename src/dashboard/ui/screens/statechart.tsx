@@ -1,5 +1,5 @@
 /** The machine that a node runs, its states on a ring. The active state is lit, and so are the ways out of it. */
-import { type Arrow, arrowsOf, type Statechart as Chart } from "../../../../machines/statechart.js";
+import { type Arrow, arrowsOf, type Statechart as Chart } from "../../../../machines/state/statechart.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
 import { toneOfNode } from "../../../observe/words.js";
 import { Card, Facts } from "../parts/layout.js";

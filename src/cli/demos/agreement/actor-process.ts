@@ -1,0 +1,42 @@
+/** One actor as a process: `node actor-process.js '<Part>'`, forked by the demo. */
+import { connectNats, jetStreamLog } from "../../../nats.js";
+import { type Report, stand, type Task, Writer } from "./actors.js";
+
+/** What it is told when it is started. */
+export interface Part {
+  readonly name: string;
+  /** Null for a candidate. */
+  readonly task: Task | null;
+  readonly servers: string;
+  readonly tree: string;
+  /** Of the counter. */
+  readonly url: string;
+}
+
+/** Silence after which the root is doubted, and how long a silent process keeps its locks, milliseconds. */
+const REMOTE_SILENCE_MS = 1_000;
+const REMOTE_LEASE_MS = 5_000;
+
+// The demo has ended, in whatever way: nobody needs this process any more.
+process.on("disconnect", () => process.exit());
+if (!process.connected) process.exit();
+// Ctrl-C reaches the whole process group; the demo ends its actors.
+process.on("SIGINT", () => {});
+
+const { name, task, servers, tree, url } = JSON.parse(process.argv[2] ?? "") as Part;
+const transport = await connectNats({ servers, tree });
+if (task === null) {
+  await stand({
+    name,
+    transport,
+    log: jetStreamLog(transport, { silenceMs: REMOTE_SILENCE_MS }),
+    leaseMs: REMOTE_LEASE_MS,
+    tell,
+  });
+} else {
+  await new Writer({ name, transport, url, task, tell }).run();
+}
+
+function tell(report: Report): void {
+  if (process.connected) process.send?.(report);
+}

@@ -1,0 +1,16 @@
+/** One actor as a process, forked by the demo: `node actor-process.js MEMBER DIR SERVERS TREE`. */
+import { connectNats } from "../../../nats.js";
+import { Actor, type Cues } from "./actor.js";
+
+process.on("disconnect", () => process.exit());
+if (!process.connected) process.exit();
+// Ctrl-C reaches the whole process group; the demo ends its actors.
+process.on("SIGINT", () => {});
+
+const [member = "", dir = "", servers = "", tree = ""] = process.argv.slice(2);
+const actor = connectNats({ servers, tree }).then((transport) => new Actor({ member, dir, transport }));
+
+process.on("message", async ({ id, cue }: { readonly id: number; readonly cue: keyof Cues }) => {
+  const answer = await (await actor).perform(cue);
+  if (process.connected) process.send?.({ id, answer });
+});

@@ -1,0 +1,69 @@
+/** `fractal-tree consensus`, also called `raft`: the demo, or with a verb an operator's tool. */
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Story } from "../agreement/story.js";
+import { interruptible } from "../../interruption.js";
+import { startNatsServer } from "../nats-server.js";
+import { parseOptions } from "../../usage.js";
+import { inProcesses, inThisProcess } from "./cast.js";
+import { operate, OPERATOR_HELP, OPERATOR_USAGE } from "./operate.js";
+import { Play, type PlayResult } from "./play.js";
+
+const USAGE = "usage: fractal-tree consensus [--processes] [--json] [--help]";
+
+const HELP = `${USAGE}
+${OPERATOR_USAGE}
+
+Without a verb, a demo: three members of Raft elect a leader and replicate writes. The leader is killed while it has a lock, which
+goes to another one. It comes back from its folder, and all meet at a barrier.
+
+  --processes       each member as a process over a real nats-server, which must be installed. Default: one process
+  --json            prints the result as one JSON line, and nothing else on stdout
+
+${OPERATOR_HELP}
+
+Exit codes: 0 done, 1 failed, refused or no leader, 2 bad arguments.`;
+
+const OPTIONS = { processes: { type: "boolean", default: false }, json: { type: "boolean", default: false } } as const;
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function consensus(args: readonly string[]): Promise<number> {
+  if (args.includes("--help") || args.includes("-h")) {
+    console.log(HELP);
+    return 0;
+  }
+  if (args[0]?.startsWith("-") === false) return operate(args);
+  const { processes, json } = parseOptions(args, OPTIONS, USAGE);
+  const { signal, exitCode, end } = interruptible();
+  const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
+  const result = await show({ processes, story, signal }).finally(end);
+  if (result === null) return exitCode();
+  console.log(json ? JSON.stringify(result) : toText(result));
+  return result.ok ? 0 : 1;
+}
+
+/** Null if it was interrupted. */
+async function show({
+  processes,
+  story,
+  signal,
+}: {
+  readonly processes: boolean;
+  readonly story: Story;
+  readonly signal: AbortSignal;
+}): Promise<PlayResult | null> {
+  const interrupted = once(signal, "abort").then(() => null);
+  const tree = `fractal-tree-demo-${process.pid}`;
+  const folder = await mkdtemp(join(tmpdir(), `${tree}-`));
+  await using _ = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) };
+  await using server = processes ? await startNatsServer(tree) : null;
+  const cast = server === null ? inThisProcess() : inProcesses({ servers: server.url, tree });
+  await using play = new Play({ cast, folder, story });
+  return await Promise.race([play.run(), interrupted]);
+}
+
+function toText({ ok, electionMs, failoverMs, lockHandoverMs }: PlayResult): string {
+  return `\n  election ${electionMs} ms, failover ${failoverMs} ms, lock handed over after ${lockHandoverMs} ms: ${ok ? "ok" : "NOT ok"}`;
+}

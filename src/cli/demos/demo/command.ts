@@ -1,0 +1,57 @@
+/** `fractal-tree demo`: its arguments, its output and its exit code. */
+import { folderOf } from "../folder.js";
+import { interruptible } from "../../interruption.js";
+import { parseOptions } from "../../usage.js";
+import { play, type PlayResult } from "./play.js";
+import { Progress } from "./progress.js";
+import { isOk, toJson, toText } from "./summary.js";
+
+const USAGE = "usage: fractal-tree demo [--dir <folder>] [--processes] [--stay] [--json] [--help]";
+
+const HELP = `${USAGE}
+
+A three-level tree digests (SHA-256) every file under a folder by commands to its leaves. On the way one mid-level node is
+killed and a moment later started again; its leaves survive and attach again. The result is compared with a plain
+single-process digest of the same folder.
+
+Options
+  --dir <folder>  the folder; default: node_modules in this folder, or else that of fractal-tree itself
+  --processes     every node as an operating-system process over a real nats-server, which must be installed;
+                  the killed node dies by SIGKILL. Default: one process, memory
+  --stay          keeps the tree and its dashboard, with actions allowed, until it is interrupted
+  --json          prints the summary as one JSON line, and nothing else on stdout
+  --help, -h      prints this
+
+Exit codes: 0 the results are the same, 1 they differ or the demo failed, 2 bad arguments.`;
+
+const OPTIONS = {
+  dir: { type: "string" },
+  processes: { type: "boolean", default: false },
+  stay: { type: "boolean", default: false },
+  json: { type: "boolean", default: false },
+  help: { type: "boolean", short: "h", default: false },
+} as const;
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function demo(args: readonly string[]): Promise<number> {
+  const { dir, processes, stay, json, help } = parseOptions(args, OPTIONS, USAGE);
+  if (help) {
+    console.log(HELP);
+    return 0;
+  }
+  const folder = folderOf(dir, USAGE);
+  const interruption = interruptible();
+  const progress = new Progress(process.stderr);
+  try {
+    const onResult = (result: PlayResult): void => console.log(json ? toJson(result) : toText(result));
+    const result = await play({ folder, processes, stay, onResult, progress, signal: interruption.signal });
+    return isOk(result) ? 0 : 1;
+  } catch (error) {
+    progress.clear();
+    if (!interruption.signal.aborted) throw error;
+    console.error("fractal-tree: interrupted");
+    return interruption.exitCode();
+  } finally {
+    interruption.end();
+  }
+}
