@@ -1,5 +1,5 @@
 /**
- * Writes `docs/machines.md` from the machines themselves, so that the pictures cannot lie.
+ * Writes `docs/reference/machines.md` from the machines themselves, so that the pictures cannot lie.
  *
  * `npm run docs:machines` writes it; with `-- --check` it only compares and exits 1 when the file is stale.
  */
@@ -9,7 +9,7 @@ import { type Statechart, statechartOf } from "../machines/state/statechart.js";
 import { MACHINES } from "../src/cli/machines/catalogue.js";
 import { toMermaid } from "../src/cli/machines/mermaid.js";
 
-const FILE = new URL("machines.md", import.meta.url);
+const FILE = new URL("reference/machines.md", import.meta.url);
 
 // The tables
 
@@ -93,7 +93,7 @@ function section(file: string, machine: AnyStateMachine): string {
   const chart = statechartOf(machine);
   return `## ${machine.id}
 
-${machine.root.description ?? ""} Source: [\`${file}\`](../${file}).
+${machine.root.description ?? ""} Source: [\`${file}\`](../../${file}).
 
 \`\`\`mermaid
 ${toMermaid(chart)}
@@ -121,7 +121,7 @@ if (!process.argv.includes("--check")) {
   writeFileSync(FILE, text);
 } else if (readExisting() !== text) {
   console.error(
-    "docs/machines.md is stale: the machines have changed. Run `npm run docs:machines` and commit the file.",
+    "docs/reference/machines.md is stale: the machines have changed. Run `npm run docs:machines` and commit the file.",
   );
   process.exitCode = 1;
 }

@@ -1,5 +1,5 @@
 /**
- * Writes the generated parts of `docs/protocol.md`: the table of all kinds, from the layouts, and below each example's
+ * Writes the generated parts of `docs/reference/protocol.md`: the table of all kinds, from the layouts, and below each example's
  * value its bytes, annotated. Everything else in that file is written by hand; `test/protocol/examples.test.ts` holds it
  * true.
  *
@@ -12,7 +12,7 @@ import { type Field, type FieldType, LAYOUTS, UNSEQUENCED } from "../src/protoco
 import { type Frame, type Message, Type } from "../src/protocol/messages.js";
 import { decodePayload } from "../src/protocol/payload.js";
 
-const FILE = new URL("protocol.md", import.meta.url);
+const FILE = new URL("reference/protocol.md", import.meta.url);
 
 const KINDS = Object.keys(LAYOUTS) as Message["kind"][];
 
@@ -170,6 +170,8 @@ const after = render(before);
 if (!process.argv.includes("--check")) {
   writeFileSync(FILE, after);
 } else if (before !== after) {
-  console.error("docs/protocol.md is stale. Run `npx tsx docs/generate-protocol-tables.ts` and commit the file.");
+  console.error(
+    "docs/reference/protocol.md is stale. Run `npx tsx docs/generate-protocol-tables.ts` and commit the file.",
+  );
   process.exitCode = 1;
 }

@@ -4,15 +4,18 @@ import { join, posix } from "node:path";
 import { codeBlock, writeMarkdown } from "./markdown.js";
 import { escaped, Page } from "./page.js";
 
-/** In the order of reading. A guide that is not named here is listed under "More". */
-const GROUPS: Readonly<Record<string, string>> = {
-  "The tree": "supervision pools clients failure-detection testing best-practices",
-  Agreement: "log locks barriers elections store raft guarantees",
-  Work: "tasks workstreams workflows handoff",
-  Operating:
-    "operating deploying dashboard inspector terminal telemetry log-events credentials security troubleshooting",
-  Inside: "architecture machines protocol otp",
-};
+/** The folders of `docs/` with their titles, and the pages that come first in each. Other pages follow by name. */
+const GROUPS: readonly { readonly folder: string; readonly title: string; readonly first: string }[] = [
+  {
+    folder: "guides",
+    title: "Guides",
+    first: "choosing-a-tool calls supervision pools clients locks elections barriers store tasks workflows",
+  },
+  { folder: "operations", title: "Operations", first: "deploying operating credentials" },
+  { folder: "concepts", title: "Concepts", first: "overview guarantees" },
+  { folder: "reference", title: "Reference", first: "glossary errors" },
+  { folder: "internals", title: "Internals", first: "architecture" },
+];
 
 const PICTURE = /\.(?:svg|png|jpe?g|gif|webp)$/;
 
@@ -26,9 +29,13 @@ export class Guides {
   constructor(root: string) {
     this.#root = root;
     this.#add("README.md", "Start");
-    for (const [group, names] of Object.entries(GROUPS))
-      for (const name of names.split(" ")) this.#add(`docs/${name}.md`, group);
-    for (const name of readdirSync(join(root, "docs"))) if (name.endsWith(".md")) this.#add(`docs/${name}`, "More");
+    for (const name of readdirSync(join(root, "docs"))) if (name.endsWith(".md")) this.#add(`docs/${name}`, "Start");
+    for (const { folder, title, first } of GROUPS) {
+      const path = join(root, "docs", folder);
+      const all = existsSync(path) ? readdirSync(path).filter((name) => name.endsWith(".md")) : [];
+      for (const name of [...first.split(" ").map((each) => `${each}.md`), ...all])
+        this.#add(`docs/${folder}/${name}`, title);
+    }
     for (const file of ["benchmarks/RESULTS.md", "CHANGELOG.md", "CONTRIBUTING.md"]) this.#add(file, "More");
     // The map grows by what is linked meanwhile.
     for (const [file, page] of this.pages) this.#write(file, page);

@@ -8,7 +8,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No process is the root"
-          runbook: docs/troubleshooting.md#no-root-leads
+          runbook: docs/operations/troubleshooting.md#no-root-leads
 
       - alert: FractalTreeHostDown
         expr: max by (job, node) (fractal_tree_host_up) == 0
@@ -16,14 +16,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The services of {{ $labels.node }} do not answer"
-          runbook: docs/troubleshooting.md#no-root-leads
+          runbook: docs/operations/troubleshooting.md#no-root-leads
 
       - alert: FractalTreeRootFlapping
         expr: changes(max by (job, node) (fractal_tree_root_epoch)[15m:30s]) > 4
         labels: { severity: warning }
         annotations:
           summary: "The root {{ $labels.node }} keeps being taken over"
-          runbook: docs/troubleshooting.md#healthy-nodes-are-declared-dead
+          runbook: docs/operations/troubleshooting.md#healthy-nodes-are-declared-dead
 
       - alert: FractalTreeDisconnected
         expr: fractal_tree_nodes_disconnected > 0
@@ -31,7 +31,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.node }} cannot reach NATS"
-          runbook: docs/troubleshooting.md#the-connection-fails-or-times-out
+          runbook: docs/operations/troubleshooting.md#the-connection-fails-or-times-out
 
       - alert: FractalTreeNodeUnwell
         expr: sum by (job, node) (fractal_tree_nodes{state=~"CONNECTING|DEGRADED|FAILED"}) > 0
@@ -39,14 +39,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.node }} misses a child, members or its parent"
-          runbook: docs/troubleshooting.md#a-node-does-not-become-synchronized
+          runbook: docs/operations/troubleshooting.md#a-node-does-not-become-synchronized
 
       - alert: FractalTreeRestartLoop
         expr: increase(fractal_tree_restarts_total[10m]) > 5
         labels: { severity: warning }
         annotations:
           summary: "Children of {{ $labels.node }} keep restarting"
-          runbook: docs/troubleshooting.md#a-child-keeps-restarting
+          runbook: docs/operations/troubleshooting.md#a-child-keeps-restarting
 
       - alert: FractalTreeCallsFailing
         expr: |
@@ -56,7 +56,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "More than 5 % of the calls of {{ $labels.name }} fail"
-          runbook: docs/troubleshooting.md#calls-are-refused-or-end-as-unknown
+          runbook: docs/operations/troubleshooting.md#calls-are-refused-or-end-as-unknown
 
       - alert: FractalTreeHandlersQueueing
         expr: histogram_quantile(0.99, sum by (job, node, le) (rate(fractal_tree_handler_wait_seconds_bucket[5m]))) > 1
@@ -64,7 +64,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Calls wait more than a second for a handler at {{ $labels.node }}"
-          runbook: docs/troubleshooting.md#claims-locks-or-calls-are-slow
+          runbook: docs/operations/troubleshooting.md#claims-locks-or-calls-are-slow
 
       - alert: FractalTreeTasksUnrunnable
         expr: fractal_tree_tasks_unrunnable > 0
@@ -72,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "No worker can run {{ $value }} tasks"
-          runbook: docs/troubleshooting.md#a-task-does-not-reach-its-worker
+          runbook: docs/operations/troubleshooting.md#a-task-does-not-reach-its-worker
 
       - alert: FractalTreeTasksWaiting
         expr: fractal_tree_tasks_longest_wait_seconds > 300
@@ -80,4 +80,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A task has waited for {{ $value | humanizeDuration }}"
-          runbook: docs/troubleshooting.md#a-task-does-not-reach-its-worker
+          runbook: docs/operations/troubleshooting.md#a-task-does-not-reach-its-worker

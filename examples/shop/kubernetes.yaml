@@ -1,4 +1,4 @@
-# The shop on Kubernetes: see docs/deploying.md. The image holds the three programs of this folder, and node_modules.
+# The shop on Kubernetes: see docs/operations/deploying.md. The image holds the three programs of this folder, and node_modules.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: shop }

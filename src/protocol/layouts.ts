@@ -1,6 +1,6 @@
 /**
  * The wire layout of every message: type, kind number, direction, and its fields in order. The codec, its validation and
- * the tables of `docs/protocol.md` all follow from here.
+ * the tables of `docs/reference/protocol.md` all follow from here.
  */
 import { type DownMessage, type Message, Type, type UpMessage } from "./messages.js";
 

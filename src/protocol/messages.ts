@@ -1,5 +1,5 @@
 /**
- * The ten COORD_* messages and their kinds. `docs/protocol.md` is the normative text; this file is its types.
+ * The ten COORD_* messages and their kinds. `docs/reference/protocol.md` is the normative text; this file is its types.
  *
  * Field order on the wire is the order of the layouts in `layouts.ts`.
  */

@@ -1,6 +1,6 @@
 /**
  * What a NATS user needs for a node, and nothing beyond it: with one user for each node, nobody can speak as somebody
- * else. docs/security.md says what that prevents and what it does not.
+ * else. docs/concepts/security.md says what that prevents and what it does not.
  */
 import { InvalidOptionError } from "../errors.js";
 import { flag, known, list, record } from "../option-checks.js";

@@ -1,4 +1,4 @@
-/** `fractal-tree doctor` against real servers, one of which is set up by the very commands of docs/credentials.md. */
+/** `fractal-tree doctor` against real servers, one of which is set up by the very commands of docs/operations/credentials.md. */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,7 +34,7 @@ async function examined(env: Record<string, string>, ...args: readonly string[])
 }
 
 describe("the server of the guide", () => {
-  const guide = readFileSync(join(ROOT, "docs/credentials.md"), "utf8");
+  const guide = readFileSync(join(ROOT, "docs/operations/credentials.md"), "utf8");
   const [certificates = "", users = "", checks = ""] = guide.match(/(?<=```(?:sh|js)\n).*?(?=```)/gs) ?? [];
   const env = { ...process.env, ROOT_PASSWORD: "root-pw", ORDERS_PASSWORD: "orders-pw", CLI_PASSWORD: "cli-pw" };
   const shell = async (script: string) =>
@@ -65,7 +65,7 @@ describe("the server of the guide", () => {
   });
 
   test("passes the check that troubleshooting.md gives for the root's credentials", async () => {
-    const troubles = readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8");
+    const troubles = readFileSync(join(ROOT, "docs/operations/troubleshooting.md"), "utf8");
     const [, flags = ""] = /## No root leads.*?`fractal-tree doctor(.*?)`/s.exec(troubles) ?? [];
     const root = { ...as("root"), NATS_INBOX_PREFIX: "" };
     expect(await examined(root, ...flags.split(" ").filter(Boolean))).toMatch(/^exit 0.*permissions ok/s);

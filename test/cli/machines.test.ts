@@ -1,4 +1,4 @@
-/** `fractal-tree machines export`. That the Mermaid text is right, docs/machines.md shows, which is made of it. */
+/** `fractal-tree machines export`. That the Mermaid text is right, docs/reference/machines.md shows, which is made of it. */
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

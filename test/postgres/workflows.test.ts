@@ -193,7 +193,9 @@ it("has each step's effect once, at whichever statement the orchestrator is kill
 });
 
 it("the guides print what they say", async () => {
-  const { printed, promised } = await runGuides(["workflows.md", "handoff.md"], { DATABASE_URL: connectionString });
+  const { printed, promised } = await runGuides(["guides/workflows.md", "guides/handoff.md"], {
+    DATABASE_URL: connectionString,
+  });
   expect(printed).toEqual({ stdout: promised, stderr: "" });
   expect((await pool.query("select cents from charges")).rows).toEqual([{ cents: 500 }]);
 });

@@ -1,4 +1,4 @@
-/** Reads `docs/protocol.md`: the layouts and examples of all kinds, and its tables. */
+/** Reads `docs/reference/protocol.md`: the layouts and examples of all kinds, and its tables. */
 import { existsSync, readFileSync } from "node:fs";
 import { LAYOUTS } from "../../src/protocol/layouts.js";
 import type { Message } from "../../src/protocol/messages.js";
@@ -22,7 +22,7 @@ export interface Example {
   readonly bytes: Uint8Array;
 }
 
-const FILE = new URL("../../docs/protocol.md", import.meta.url);
+const FILE = new URL("../../docs/reference/protocol.md", import.meta.url);
 const TEXT = readFileSync(FILE, "utf8");
 
 export function kindSections(): readonly KindSection[] {

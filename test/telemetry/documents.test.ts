@@ -27,17 +27,17 @@ function loggedIn(source: string): readonly string[] {
   });
 }
 
-test("docs/log-events.md has every event that is logged, with its levels, and no other", () => {
+test("docs/reference/log-events.md has every event that is logged, with its levels, and no other", () => {
   const files = readdirSync(new URL("src", ROOT), { recursive: true, encoding: "utf8" });
   const logged = files.filter((file) => file.endsWith(".ts")).flatMap((file) => loggedIn(read(`src/${file}`)));
-  const listed = rowsOf("docs/log-events.md").flatMap(([event, levels = ""]) =>
+  const listed = rowsOf("docs/reference/log-events.md").flatMap(([event, levels = ""]) =>
     levels.split(", ").map((level) => `${event} ${level}`),
   );
   expect(listed.toSorted()).toEqual([...new Set(logged)].toSorted());
 });
 
-test("docs/telemetry.md has every metric", () => {
-  expect(rowsOf("docs/telemetry.md").filter(([name]) => name?.startsWith("fractal_tree_"))).toEqual(
+test("docs/operations/telemetry.md has every metric", () => {
+  expect(rowsOf("docs/operations/telemetry.md").filter(([name]) => name?.startsWith("fractal_tree_"))).toEqual(
     METRIC_NAMES.map((name) => [
       prometheusName(name),
       METRICS[name].type,
@@ -88,8 +88,10 @@ test("the board asks only for what is there", () => {
 test("each alert asks for what is there, and names a section of the guide", () => {
   type Rule = { expr: string; annotations: { runbook: string } };
   const [{ rules }] = (parse(read("examples/monitoring/alerts.yaml")) as { groups: [{ rules: Rule[] }] }).groups;
-  const headings = read("docs/troubleshooting.md").match(/(?<=^## ).*/gm) ?? [];
-  const sections = headings.map((title) => `docs/troubleshooting.md#${title.toLowerCase().replaceAll(/,? /g, "-")}`);
+  const headings = read("docs/operations/troubleshooting.md").match(/(?<=^## ).*/gm) ?? [];
+  const sections = headings.map(
+    (title) => `docs/operations/troubleshooting.md#${title.toLowerCase().replaceAll(/,? /g, "-")}`,
+  );
   expect(rules.flatMap(({ expr }) => unknownIn(expr))).toEqual([]);
   for (const { annotations } of rules) expect(sections).toContain(annotations.runbook);
 });

@@ -87,7 +87,7 @@ describe("natsPermissions", () => {
   });
 });
 
-test("docs/security.md shows what formatNatsPermissions writes", () => {
-  const text = readFileSync(new URL("../../docs/security.md", import.meta.url), "utf8");
+test("docs/concepts/security.md shows what formatNatsPermissions writes", () => {
+  const text = readFileSync(new URL("../../docs/concepts/security.md", import.meta.url), "utf8");
   expect(text).toContain(formatNatsPermissions(natsPermissions("shop.orders", { tree: "prod" })));
 });

@@ -86,7 +86,7 @@ describe("trigger rules", () => {
 
   it.each(TRIGGER_RULES)("%s does what the guide's table says", (rule) => {
     const cells = (start: string) =>
-      docs("workflows.md")
+      docs("guides/workflows.md")
         .split("\n")
         .find((line) => line.startsWith(`| ${start} `))
         ?.split("|")

@@ -26,7 +26,7 @@ export interface Examination {
 }
 
 const CURES = {
-  server: "check the address, the credentials and the certificates: see docs/troubleshooting.md",
+  server: "check the address, the credentials and the certificates: see docs/operations/troubleshooting.md",
   monitor: "give the address of the server's http_port",
   tree: "start the root, and check --tree, --namespace, --root and --tree-id",
   postgres:

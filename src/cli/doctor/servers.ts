@@ -41,7 +41,7 @@ export function checkSecurity(address: string, info: Pick<ServerInfo, "tls_requi
   return judged("security", found, [
     !(hasTls && hasUsers) && !isLoopback(address.replace(/:\d+$/, "")),
     "warn",
-    "require both: see docs/credentials.md",
+    "require both: see docs/operations/credentials.md",
   ]);
 }
 
