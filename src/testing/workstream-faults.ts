@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { muteAttempt } from "../services/workstreams/attempt.js";
 import type { RunningWorkstream, WorkstreamHandler } from "../services/workstreams/running-workstream.js";
-import { Bell, unlessAborted } from "../services/workstreams/waiting.js";
+import { Bell } from "../services/workstreams/waiting.js";
+import { unlessAborted } from "../async/abort.js";
 
 export interface StreamFaultOptions {
   /** How many attempts have the fault; later ones are healthy. `Infinity` climbs the whole ladder. @default 1 */

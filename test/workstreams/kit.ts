@@ -11,7 +11,7 @@ import type {
   WorkstreamHandler,
   WorkstreamWorkOptions,
 } from "../../src/services.js";
-import { unlessAborted } from "../../src/services/workstreams/waiting.js";
+import { unlessAborted } from "../../src/async/abort.js";
 
 export type Handlers = Readonly<Record<string, WorkstreamHandler>>;
 

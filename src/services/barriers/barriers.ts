@@ -14,7 +14,7 @@ import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import { barrierOptions, text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
 
@@ -144,7 +144,7 @@ class OpenBarrier implements Barrier {
   /** Ends of generations that came while an arrival was not answered yet: it may have been in one of them. */
   readonly #early = new Map<number, BarrierNotice>();
   /** Ends the waits when it is closed. */
-  readonly #arrivals = new Set<Patience>();
+  readonly #arrivals = new Set<Deadline>();
   #isClosed = false;
   #unanswered = 0;
   /** Arrivals whose generation has not ended, also those that were given up. */
@@ -189,7 +189,7 @@ class OpenBarrier implements Barrier {
 
   close(): void {
     this.#isClosed = true;
-    for (const patience of this.#arrivals) patience.end(this.#closedError());
+    for (const deadline of this.#arrivals) deadline.end(this.#closedError());
     this.#awaited.delete(this);
   }
 
@@ -212,18 +212,18 @@ class OpenBarrier implements Barrier {
     text("participant", participant);
     if (this.#isClosed) throw this.#closedError();
     const { clock } = this.#client.node;
-    const patience = new Patience({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
-    this.#arrivals.add(patience);
+    const deadline = new Deadline({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    this.#arrivals.add(deadline);
     try {
       signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
-      const notice = await patience.for(this.#listenFor(request));
+      const notice = await deadline.race(this.#listenFor(request));
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };
     } finally {
-      this.#arrivals.delete(patience);
-      patience.close();
+      this.#arrivals.delete(deadline);
+      deadline.close();
     }
   }
 

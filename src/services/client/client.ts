@@ -7,7 +7,7 @@ import { delay, known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
 import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
 import { HostCalls } from "./host-calls.js";
-import { Patience } from "./patience.js";
+import { Deadline } from "../../async/deadline.js";
 import { UsedLease } from "./used-lease.js";
 
 /** How long a call waits while no host answers. */
@@ -122,16 +122,16 @@ export class ServiceClient {
     const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
     const timedOut = (): Error =>
       new WaitTimeoutError(`an answer of the host ${this.#host}`, limitMs ?? 0, "does it run, and reach its log?");
-    const patience = new Patience({ clock: this.node.clock, timeoutMs: limitMs, signal, timedOut });
+    const deadline = new Deadline({ clock: this.node.clock, timeoutMs: limitMs, signal, timedOut });
     const over = new AbortController();
     try {
       signal?.throwIfAborted();
-      return await patience.for(work(over.signal));
+      return await deadline.race(work(over.signal));
     } catch (error) {
       over.abort(error);
       throw error;
     } finally {
-      patience.close();
+      deadline.close();
     }
   }
 

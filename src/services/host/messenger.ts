@@ -4,6 +4,7 @@
  *
  * Pushes go with them, but only the latest are kept for whoever does not answer: their clients find out what is missing, and ask.
  */
+import { sleep } from "../../async/sleep.js";
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../mishaps.js";
@@ -102,7 +103,7 @@ export class Messenger {
     await Promise.resolve();
     while (recipient.notices.length + recipient.pushes.length > 0 && this.#isAwaited(recipient)) {
       if (!(await this.#tell(recipient))) {
-        await new Promise<void>((resolve) => void this.#port.clock.setTimeout(resolve, REPEAT_NOTICE_MS));
+        await sleep(this.#port.clock, REPEAT_NOTICE_MS);
       }
     }
     recipient.isBusy = false;

@@ -14,11 +14,11 @@ import { delay, known, positiveInteger } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
-import { Lines } from "../client/lines.js";
+import { SerialQueue } from "../../async/serial-queue.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { GrantedLock, type HeldLock } from "./held-lock.js";
 import { LOCKS, LockWait } from "./lock-wait.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import { prefixOf, text, wantedLocks } from "../client/request-checks.js";
 
 export interface AcquireOptions {
@@ -83,7 +83,7 @@ class LocksOfNode implements Locks {
   readonly #client: ServiceClient;
   readonly #waits = new Map<number, LockWait>();
   /** Waits that were given up, by their owners, until the host knows that. */
-  readonly #abandoned = new Lines();
+  readonly #abandoned = new SerialQueue();
   #ids = 0;
 
   constructor(client: ServiceClient) {
@@ -145,21 +145,21 @@ class LocksOfNode implements Locks {
       const names = wanted.map(({ name }) => name).join(", ");
       return new WaitTimeoutError(`the grant of ${names}`, timeoutMs ?? 0, wait?.obstacle ?? "no host has answered");
     };
-    const patience = new Patience({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
+    const deadline = new Deadline({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
     try {
-      const former = this.#abandoned.endOf(flow);
-      if (former !== undefined) await patience.for(former);
-      const lease = await patience.for(this.#client.lease());
+      const former = this.#abandoned.drained(flow);
+      if (former !== undefined) await deadline.race(former);
+      const lease = await deadline.race(this.#client.lease());
       wait = this.#begin(new LockWait({ lease, id, owner: flow, locks: wanted, isTry }), id);
-      const grant = await patience.for(wait.outcome);
+      const grant = await deadline.race(wait.outcome);
       const held = grant === null ? null : new GrantedLock({ lease, grant, first: wanted[0]?.name ?? "" });
       wait.close();
       return held;
     } catch (error) {
-      void this.#abandoned.join(flow, async () => wait?.abandon());
+      void this.#abandoned.run(async () => wait?.abandon(), flow);
       throw error;
     } finally {
-      patience.close();
+      deadline.close();
     }
   }
 

@@ -10,7 +10,7 @@ import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import { STORE } from "../host/store-pushes.js";
 import type { UsedLease } from "../client/used-lease.js";
 
@@ -76,10 +76,10 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     const forget = signal === undefined ? () => {} : onAbort(signal, () => this.#over.abort());
     if (signal?.aborted === true) this.#over.abort();
     const options = { clock: client.node.clock, timeoutMs: null, timedOut: () => new Error() };
-    const patience = new Patience({ ...options, signal: this.#over.signal });
+    const deadline = new Deadline({ ...options, signal: this.#over.signal });
     try {
       while (!this.#over.signal.aborted) {
-        for (const change of await patience.for(this.#next())) {
+        for (const change of await deadline.race(this.#next())) {
           if (this.#over.signal.aborted) return;
           yield change;
         }
@@ -89,7 +89,7 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     } finally {
       unlisten();
       forget();
-      patience.close();
+      deadline.close();
       this.#close();
     }
   }

@@ -14,7 +14,7 @@ import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
-import { Lines } from "../client/lines.js";
+import { SerialQueue } from "../../async/serial-queue.js";
 import { LeasedKeys } from "./leased-keys.js";
 import { prefixOf, storeCompare, storeOperation } from "../client/request-checks.js";
 import { STORE } from "../host/store-pushes.js";
@@ -160,7 +160,7 @@ class StoreOfNode implements Store {
   readonly #client: ServiceClient;
   readonly #leased = new LeasedKeys();
   readonly #watches = new Map<number, Listener>();
-  readonly #collided = new Lines();
+  readonly #collided = new SerialQueue();
   #ids = 0;
 
   constructor(client: ServiceClient) {
@@ -209,7 +209,7 @@ class StoreOfNode implements Store {
       let written = await attempt(wait);
       // Of those that try together only one wins.
       while (written === null)
-        written = await this.#collided.join(key, () => this.#client.within(wait, () => attempt(wait)));
+        written = await this.#collided.run(() => this.#client.within(wait, () => attempt(wait)), key);
       return written.value;
     });
   }

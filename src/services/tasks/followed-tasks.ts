@@ -11,7 +11,7 @@ import { codeOf } from "../../mishaps.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { delay, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { unpackValue } from "./task-values.js";
@@ -81,11 +81,11 @@ export class FollowedTasks {
     const timeoutMs = options.timeoutMs === undefined ? null : delay("timeoutMs", options.timeoutMs);
     const timedOut = (): Error =>
       new WaitTimeoutError(`the end of task ${id}`, timeoutMs ?? 0, "explain() tells what it waits for");
-    const patience = new Patience({ clock: this.#board.clock, timeoutMs, signal: options.signal, timedOut });
+    const deadline = new Deadline({ clock: this.#board.clock, timeoutMs, signal: options.signal, timedOut });
     const follower = this.add(id);
     void this.follow(follower);
-    return patience.for(follower.result).finally(() => {
-      patience.close();
+    return deadline.race(follower.result).finally(() => {
+      deadline.close();
       this.forget(follower);
     });
   }

@@ -9,7 +9,7 @@ import { InvalidOptionError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { abortSignal, flag, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 
@@ -46,11 +46,11 @@ export class TaskTrail {
 
   /** Without `isLive` it ends where the trail ended when it began: a busy board would keep it going for ever. */
   async *pages({ after = 0, what = "", isLive = false, signal }: TrailOptions): AsyncGenerator<TrailPage, undefined> {
-    const patience = new Patience({ clock: this.#board.clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    const deadline = new Deadline({ clock: this.#board.clock, timeoutMs: null, signal, timedOut: () => new Error() });
     const pageAfter = (last: number): Promise<TrailPage> =>
-      patience.for(this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, signal));
+      deadline.race(this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, signal));
     try {
-      const latest = isLive && after !== "now" ? 0 : await patience.for(this.#latest());
+      const latest = isLive && after !== "now" ? 0 : await deadline.race(this.#latest());
       const end = isLive ? Infinity : latest;
       for (let last = after === "now" ? latest : after; last < end;) {
         const page = await pageAfter(last);
@@ -61,7 +61,7 @@ export class TaskTrail {
     } catch (error) {
       if (signal?.aborted !== true && !(isLive && codeOf(error) === "NODE_ENDED")) throw error;
     } finally {
-      patience.close();
+      deadline.close();
     }
   }
 

@@ -11,7 +11,7 @@ import { codeOf, surface } from "../../mishaps.js";
 import { delay, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
-import { Patience } from "../client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
@@ -107,14 +107,14 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   async next(options: NextTaskOptions = {}): Promise<ClaimedTask> {
     known("options", record("options", options), ["timeoutMs", "signal"]);
     if (!this.#wish.isPulling) throw new WrongStateError(`worker ${this.id} has handlers: next() is for one without`);
-    const patience = this.#patience(options, `a task for ${this.id}`, "none is waiting");
+    const deadline = this.#deadline(options, `a task for ${this.id}`, "none is waiting");
     const waiter: Waiter = { resolve: () => {}, reject: () => {} };
     const claimed = new Promise<Claim>((resolve, reject) =>
       this.#waiters.add(Object.assign(waiter, { resolve, reject })),
     );
     this.#ask(1);
     try {
-      return await within(patience, claimed);
+      return await within(deadline, claimed);
     } finally {
       if (this.#waiters.delete(waiter)) this.#ask(-1);
     }
@@ -123,9 +123,9 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   async claim(id: string, options: { readonly timeoutMs?: number } = {}): Promise<ClaimedTask | null> {
     known("options", record("options", options), ["timeoutMs"]);
     const { timeoutMs = this.#claimTimeoutMs } = options;
-    const patience = this.#patience({ timeoutMs }, `the claim of ${taskName("id", id)}`, "the board has not answered");
+    const deadline = this.#deadline({ timeoutMs }, `the claim of ${taskName("id", id)}`, "the board has not answered");
     return await within(
-      patience,
+      deadline,
       this.#crew.board.withLine((line) => this.#claim(line, id)),
     );
   }
@@ -198,11 +198,11 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (this.#end !== null) throw this.#end.reason;
   }
 
-  #patience({ timeoutMs, signal }: NextTaskOptions, what: string, why: string): Patience {
+  #deadline({ timeoutMs, signal }: NextTaskOptions, what: string, why: string): Deadline {
     this.#assertOpen();
     const ms = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
     const timedOut = (): Error => new WaitTimeoutError(what, ms ?? 0, why);
-    return new Patience({ clock: this.#crew.board.clock, timeoutMs: ms, signal, timedOut });
+    return new Deadline({ clock: this.#crew.board.clock, timeoutMs: ms, signal, timedOut });
   }
 
   /** Each registration asks anew for all who wait. */
@@ -275,13 +275,13 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
 }
 
 /** A claim that comes too late is given back (TW2). */
-async function within<Claimed extends Claim | null>(patience: Patience, claimed: Promise<Claimed>): Promise<Claimed> {
+async function within<Claimed extends Claim | null>(deadline: Deadline, claimed: Promise<Claimed>): Promise<Claimed> {
   try {
-    return await patience.for(claimed);
+    return await deadline.race(claimed);
   } catch (error) {
     claimed.then((claim) => claim?.giveBack()).catch(() => {});
     throw error;
   } finally {
-    patience.close();
+    deadline.close();
   }
 }

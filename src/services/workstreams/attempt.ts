@@ -23,7 +23,9 @@ import { isOver, type Line, propose, surfaceUnlessOver } from "./line.js";
 import { Mailbox } from "./mailbox.js";
 import type { RunningWorkstream, WorkstreamHandler } from "./running-workstream.js";
 import { StateInStore } from "./shared-state.js";
-import { Bell, repeat, Turnstile, unlessAborted } from "./waiting.js";
+import { Bell, repeat } from "./waiting.js";
+import { SerialQueue } from "../../async/serial-queue.js";
+import { unlessAborted } from "../../async/abort.js";
 
 interface AttemptOptions {
   readonly line: Line;
@@ -53,7 +55,7 @@ export class Attempt {
   readonly #grants: Grants;
   readonly #state: StateInStore;
   readonly #workspace: Workspace | null;
-  readonly #saves = new Turnstile();
+  readonly #saves = new SerialQueue();
   readonly #checkpointPassed = new Bell();
   /** What it has proposed, and the root has not answered. */
   readonly #underWay = new Set<Promise<unknown>>();
@@ -116,7 +118,7 @@ export class Attempt {
    * just then, the handler may only be waiting, too: it gets that time once more after the answer.
    */
   async #stop(working: Promise<unknown>): Promise<AttemptEnd> {
-    const ended = working.then(() => this.#saves.pass(async () => {}));
+    const ended = working.then(() => this.#saves.run(async () => {}));
     if ((await this.#endsInGrace(ended)) || this.#underWay.size === 0) return STOPPED;
     await Promise.allSettled(this.#underWay);
     await this.#endsInGrace(ended);
@@ -149,7 +151,7 @@ export class Attempt {
     const result = await handler(this.#handle(dependencies));
     await this.#mailbox.flush();
     this.#throwIfAborted();
-    return { kind: "returned", result, changes: await this.#saves.pass(() => this.#pack()) };
+    return { kind: "returned", result, changes: await this.#saves.run(() => this.#pack()) };
   }
 
   /** To look at the lease ends it if its time is up: after a stall no timer has told yet. */
@@ -214,7 +216,7 @@ export class Attempt {
 
   async #save(value: unknown, { isCheckpoint }: { readonly isCheckpoint: boolean }): Promise<boolean> {
     const [{ read }, partial] = [this.#mailbox, copyOf("partial", value)];
-    return this.#saves.pass(async () => {
+    return this.#saves.run(async () => {
       if (this.#hasEnded) this.#throwIfAborted();
       await this.#mailbox.flush();
       const [changes, passed] = [await this.#pack(), this.#checkpointPassed.next()];

@@ -1,4 +1,5 @@
 /** What a worker does for the machine besides running streams: it creates their tasks, merges their files, and cleans up. */
+import { sleep } from "../../async/sleep.js";
 import { clip } from "../../../machines/workstreams/desk.js";
 import type { FileConflict } from "../../../machines/workstreams/file-changes.js";
 import { type Chore, hasWorkspaces } from "../../../machines/workstreams/requests.js";
@@ -10,7 +11,8 @@ import { tasks } from "../tasks/tasks.js";
 import { Target } from "./files/target.js";
 import { type Line, propose, surfaceUnlessOver } from "./line.js";
 import { statePrefix } from "./shared-state.js";
-import { Turnstile, unlessAborted, whenAborted } from "./waiting.js";
+import { SerialQueue } from "../../async/serial-queue.js";
+import { unlessAborted, whenAborted } from "../../async/abort.js";
 
 /** The input of a stream's task. */
 export interface StreamOfTask {
@@ -30,7 +32,7 @@ export class Chores {
   readonly #line: Line;
   /** The types of each worker of this node. */
   readonly #workers = new Set<readonly string[]>();
-  readonly #attendances = new Turnstile();
+  readonly #attendances = new SerialQueue();
   /** Chores on files and keys: they end by themselves. */
   readonly #underWay = new Set<Promise<void>>();
   #lease: UsedLease | null = null;
@@ -59,7 +61,7 @@ export class Chores {
       await propose(lease, "worker.attend", { types });
       if (types.length === 0) this.#letGo();
     };
-    return this.#attendances.pass(() => this.#line.underAnyLease(tell));
+    return this.#attendances.run(() => this.#line.underAnyLease(tell));
   }
 
   #keep(lease: UsedLease): void {
@@ -113,7 +115,7 @@ export class Chores {
         return;
       } catch (error) {
         if (propertyOf(error, "reason") !== "TOO_MANY_TASKS") throw error;
-        await unlessAborted(new Promise<void>((resolve) => void node.clock.setTimeout(resolve, BOARD_FULL_MS)), signal);
+        await unlessAborted(sleep(node.clock, BOARD_FULL_MS, signal), signal);
       }
     }
   }

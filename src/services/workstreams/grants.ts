@@ -5,7 +5,9 @@ import type { AttemptPort } from "./attempt-port.js";
 import { amounts as checkAmounts } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { FileLock, RunningWorkstream } from "./running-workstream.js";
-import { deadlineOf, unlessAborted, type WorkstreamWaitOptions } from "./waiting.js";
+import { deadlineOf } from "../../async/deadline.js";
+import { unlessAborted } from "../../async/abort.js";
+import { type WorkstreamWaitOptions } from "./waiting.js";
 
 export class Grants {
   readonly #port: AttemptPort;

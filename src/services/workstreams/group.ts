@@ -17,7 +17,10 @@ import { count, toLetter, toStreamWishes, type WorkstreamOptions } from "./group
 import { type Line, propose } from "./line.js";
 import type { SendOptions } from "./running-workstream.js";
 import { type SharedState, StateInStore } from "./shared-state.js";
-import { deadlineOf, Turnstile, unlessAborted, type WorkstreamWaitOptions } from "./waiting.js";
+import { deadlineOf } from "../../async/deadline.js";
+import { SerialQueue } from "../../async/serial-queue.js";
+import { unlessAborted } from "../../async/abort.js";
+import { type WorkstreamWaitOptions } from "./waiting.js";
 
 type ByStream<Value> = Readonly<Record<string, Value>>;
 
@@ -82,7 +85,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   readonly #line: Line;
   readonly #group: string;
   /** A seal must not overtake a registration, nor a message the one before it. */
-  readonly #changes = new Turnstile();
+  readonly #changes = new SerialQueue();
 
   constructor(line: Line, name: string, { id, isNew, settings }: OpenedGroup) {
     this.name = name;
@@ -94,7 +97,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
 
   async register(...streams: readonly WorkstreamOptions[]): Promise<void> {
     const registration = { group: this.#group, streams: toStreamWishes(streams) };
-    await this.#changes.pass(() => this.#line.insist("group.register", registration));
+    await this.#changes.run(() => this.#line.insist("group.register", registration));
   }
 
   async converge(options: WorkstreamWaitOptions = {}): Promise<ByStream<Result>> {
@@ -116,7 +119,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     using deadline = deadlineOf(options, wait);
     const [{ signal }, group] = [deadline, this.#group];
     await unlessAborted(
-      this.#changes.pass(() => this.#line.insist("group.seal", { group })),
+      this.#changes.run(() => this.#line.insist("group.seal", { group })),
       signal,
     );
     for (let last: Convergence<Result> | undefined; ;) {
@@ -179,7 +182,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   }
 
   #post(letter: Letter): Promise<readonly string[]> {
-    return this.#changes.pass(async () =>
+    return this.#changes.run(async () =>
       propose(await this.#line.lease(), "group.send", { ...letter, group: this.#group }),
     );
   }

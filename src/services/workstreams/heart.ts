@@ -8,7 +8,8 @@ import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { RunningWorkstream } from "./running-workstream.js";
-import { repeat, Turnstile } from "./waiting.js";
+import { repeat } from "./waiting.js";
+import { SerialQueue } from "../../async/serial-queue.js";
 
 export class Heart {
   /** The latest that was reported. */
@@ -16,7 +17,7 @@ export class Heart {
   /** It says nothing by itself. */
   isMuted = false;
   readonly #port: AttemptPort;
-  readonly #beats = new Turnstile();
+  readonly #beats = new SerialQueue();
   #hasProgressed = false;
   /** The guardian waits to hear of progress. */
   #isAsked = false;
@@ -66,7 +67,7 @@ export class Heart {
   #beat(told: { readonly status?: unknown } = { status: this.status }): Promise<unknown> {
     const beat = { ...told, hasProgressed: this.#hasProgressed };
     this.#hasProgressed = false;
-    return this.#beats.pass(() => this.#port.say("attempt.beat", beat));
+    return this.#beats.run(() => this.#port.say("attempt.beat", beat));
   }
 }
 

@@ -5,7 +5,8 @@ import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
 import { clientOf, type ServiceClient } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
-import { Bell, unlessAborted } from "./waiting.js";
+import { Bell } from "./waiting.js";
+import { unlessAborted } from "../../async/abort.js";
 
 const SERVICE = "workstreams";
 

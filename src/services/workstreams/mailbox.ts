@@ -5,7 +5,10 @@ import type { AttemptPort } from "./attempt-port.js";
 import { toLetter } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { RunningWorkstream } from "./running-workstream.js";
-import { Bell, deadlineOf, Turnstile, unlessAborted } from "./waiting.js";
+import { Bell } from "./waiting.js";
+import { deadlineOf } from "../../async/deadline.js";
+import { SerialQueue } from "../../async/serial-queue.js";
+import { unlessAborted } from "../../async/abort.js";
 
 export class Mailbox {
   /** Rings when a message has come. */
@@ -13,8 +16,8 @@ export class Mailbox {
   /** The number of the last message that the handler has got. */
   read = 0;
   readonly #port: AttemptPort;
-  readonly #sends = new Turnstile();
-  readonly #looks = new Turnstile();
+  readonly #sends = new SerialQueue();
+  readonly #looks = new SerialQueue();
   #receivers = 0;
 
   constructor(port: AttemptPort) {
@@ -42,7 +45,7 @@ export class Mailbox {
 
   /** Resolves when all that was sent so far is decided. */
   flush(): Promise<void> {
-    return this.#sends.pass(async () => {});
+    return this.#sends.run(async () => {});
   }
 
   async #next(signal: AbortSignal): Promise<WorkstreamMessage> {
@@ -58,12 +61,12 @@ export class Mailbox {
   }
 
   #look(): Promise<WorkstreamMessage | null> {
-    return this.#looks.pass(() =>
+    return this.#looks.run(() =>
       this.#port.say("attempt.receive", { read: this.read, isWaiting: this.#receivers > 0 }),
     );
   }
 
   #post(letter: Letter): Promise<readonly string[]> {
-    return this.#sends.pass(() => this.#port.say("attempt.send", letter));
+    return this.#sends.run(() => this.#port.say("attempt.send", letter));
   }
 }

@@ -13,7 +13,7 @@ import { GroupHandle, type WorkstreamGroup } from "./group.js";
 import { amounts, type GroupOptions, resolveGroupOptions, shortName, toStreamWishes } from "./group-options.js";
 import { Line, propose } from "./line.js";
 import type { WorkstreamHandler } from "./running-workstream.js";
-import { whenAborted } from "./waiting.js";
+import { whenAborted } from "../../async/abort.js";
 
 export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" | "metadata"> {
   /** How many streams it runs at a time. Streams that wait for each other's messages need a slot each. @default 16 */

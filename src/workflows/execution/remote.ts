@@ -13,7 +13,8 @@ import { shortText } from "../definition/json.js";
 import { stepsContract, taskTypeOf } from "./agents.js";
 import type { Attempt } from "./attempt.js";
 import { completed, failedForGood, toStepError } from "./executor.js";
-import { pauseAfterMs, sleep } from "./waiting.js";
+import { pauseAfterMs } from "./waiting.js";
+import { sleep } from "../../async/sleep.js";
 
 /** A call has a deadline; the step's own timeouts end it by its signal. */
 const CALL_MS = 2_000_000_000;

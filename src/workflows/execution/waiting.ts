@@ -1,20 +1,5 @@
-/** Waits by a node's clock. */
-import { onAbort } from "../../shared-listeners.js";
+/** Retry delays and timestamps of workflows. */
 import type { Clock } from "../../time/clock.js";
-
-/** Resolves after so long, or when the signal aborts. */
-export function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = (): void => {
-      forget();
-      clock.clearTimeout(timer);
-      resolve();
-    };
-    const timer = clock.setTimeout(end, delayMs);
-    const forget = onAbort(signal, end);
-  });
-}
 
 /** The pause after so many failures in a row, milliseconds. */
 export function pauseAfterMs(failures: number): number {

@@ -11,7 +11,7 @@ import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import type { WaitOptions } from "../../node/wait.js";
 import type { Meta } from "../../protocol/messages.js";
-import { Patience } from "../../services/client/patience.js";
+import { Deadline } from "../../async/deadline.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
@@ -20,7 +20,8 @@ import type { Attempt } from "../execution/attempt.js";
 import { execute, type Executor } from "../execution/executor.js";
 import { endOfStep, stepActivity } from "../execution/measured-steps.js";
 import { type Children, runAsChild, runAsTask, runAtNode } from "../execution/remote.js";
-import { sleep, wallMs } from "../execution/waiting.js";
+import { sleep } from "../../async/sleep.js";
+import { wallMs } from "../execution/waiting.js";
 import type { StateManager } from "../state/state-manager.js";
 import { childCreation } from "./creation.js";
 import { Endings, type Waiter } from "./endings.js";
@@ -108,17 +109,17 @@ export class Orchestrator implements DriverPort, Children {
   async ended(id: string, { signal, timeoutMs }: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
     let why = "its start is not written yet, and may still be: the state does not answer";
     const timedOut = (): Error => new WaitTimeoutError(`the end of run ${id}`, timeoutMs ?? 0, why);
-    const patience = new Patience({ clock: this.clock, timeoutMs: timeoutMs ?? null, signal, timedOut });
+    const deadline = new Deadline({ clock: this.clock, timeoutMs: timeoutMs ?? null, signal, timedOut });
     let forget: (() => void) | undefined;
     try {
-      if (start !== undefined) await patience.for(start());
+      if (start !== undefined) await deadline.race(start());
       this.signal.throwIfAborted();
       why = "it goes on; explain() tells what it waits for";
-      return await patience.for(
+      return await deadline.race(
         new Promise<WorkflowState>((resolve, reject) => (forget = this.#waitFor(id, { resolve, reject }))),
       );
     } finally {
-      patience.close();
+      deadline.close();
       forget?.();
     }
   }

@@ -25,7 +25,8 @@ import { Alarm } from "../../time/alarm.js";
 import { attemptId } from "../execution/assignment.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import { toStepError } from "../execution/executor.js";
-import { pauseAfterMs, sleep, wallMs } from "../execution/waiting.js";
+import { pauseAfterMs, wallMs } from "../execution/waiting.js";
+import { sleep } from "../../async/sleep.js";
 import { type Operation, RunWriter, type WriterListener, type WriterPort } from "./run-writer.js";
 
 export interface DriverPort extends WriterPort {

@@ -14,7 +14,8 @@ import { Run } from "../../../machines/workflows/run.js";
 import { OrchestrationError, StateManagerError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
-import { pauseAfterMs, sleep, wallMs } from "../execution/waiting.js";
+import { pauseAfterMs, wallMs } from "../execution/waiting.js";
+import { sleep } from "../../async/sleep.js";
 import type { Commit, CommitOutcome, StateManager, UserWrite } from "../state/state-manager.js";
 
 export interface Operation {

@@ -3,7 +3,7 @@ import { CONVERGENCE_TYPES } from "../../../machines/workstreams/requests.js";
 import { codeOf } from "../../../src/mishaps.js";
 import type { GroupOptions, RunningWorkstream, WorkstreamHandler } from "../../../src/services.js";
 import { clientOf } from "../../../src/services/client/client.js";
-import { unlessAborted } from "../../../src/services/workstreams/waiting.js";
+import { unlessAborted } from "../../../src/async/abort.js";
 import { blockConvergence, silenceStream } from "../../../src/testing/index.js";
 import { type Leaf, pick, type Stage } from "../../services/simulation/stage.js";
 
