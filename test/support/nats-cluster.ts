@@ -92,16 +92,17 @@ cluster { name: test, listen: "127.0.0.1:${port}", advertise: "127.0.0.1:1", rou
 async function untilWhole(servers: readonly NatsServer[]): Promise<void> {
   let counts: readonly number[] = [];
   for (const untilMs = Date.now() + PATIENCE_MS; Date.now() < untilMs; await sleep(POLL_MS)) {
-    counts = await Promise.all(servers.map(countRoutes));
+    counts = await Promise.all(servers.map(countPeers));
     if (counts.every((count) => count === servers.length - 1)) return;
   }
-  throw new Error(`the servers have ${counts.join(", ")} routes after ${PATIENCE_MS} ms`);
+  throw new Error(`the servers have routes to ${counts.join(", ")} others after ${PATIENCE_MS} ms`);
 }
 
-async function countRoutes({ monitoringUrl }: NatsServer): Promise<number> {
+/** Counts the other servers that this one has a route to. From version 2.10 on, each of them has several routes. */
+async function countPeers({ monitoringUrl }: NatsServer): Promise<number> {
   try {
-    const routes = (await (await fetch(`${monitoringUrl}/routez`)).json()) as { num_routes: number };
-    return routes.num_routes;
+    const { routes } = (await (await fetch(`${monitoringUrl}/routez`)).json()) as { routes: { remote_id: string }[] };
+    return new Set(routes.map((route) => route.remote_id)).size;
   } catch {
     return 0;
   }
