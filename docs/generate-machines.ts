@@ -93,7 +93,7 @@ function section(file: string, machine: AnyStateMachine): string {
   const chart = statechartOf(machine);
   return `## ${machine.id}
 
-${machine.root.description ?? ""} Source: [\`${file}\`](../../${file}).
+${machine.root.description ?? ""} Source: \`${file}\`.
 
 \`\`\`mermaid
 ${toMermaid(chart)}

@@ -1,13 +1,12 @@
 /**
  * Teaches: tests for your own service, generated instead of written. The coordination machine that every node runs is a
- * pure XState machine, so it serves as the model: @xstate/graph finds a path to every edge between the situations that
+ * pure XState machine, so it serves as the model: xstate/graph finds a path to every edge between the situations that
  * matter to us, and each path is driven through a real node, which must be where the model says after every step.
  *
- *   npm install --save-dev @xstate/graph
  *   npm run build && npx tsx examples/model-based-test.ts
  */
 import { setImmediate as turn } from "node:timers/promises";
-import { getShortestPaths } from "@xstate/graph";
+import { getShortestPaths } from "xstate/graph";
 import { createNode, memoryTransport, type Node } from "fractal-tree";
 import { type ChildCounts, type CoordinationEvent, coordinationMachine, NO_CHILDREN } from "fractal-tree/machines";
 import type { SnapshotFrom } from "xstate";

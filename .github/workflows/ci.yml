@@ -15,7 +15,7 @@ concurrency:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 75
     strategy:
       fail-fast: false
       matrix:
@@ -29,6 +29,6 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
       - run: npm ci
       - run: npm run ${{ matrix.run }}

@@ -20,7 +20,7 @@ import { workflows } from "../../src/workflows.js";
 import { explainedAt, printedLink } from "../dashboard/link.js";
 import { authorization, type LiveTree, startTree, TREE } from "../nats/permission-stage.js";
 import { gate } from "../node/kit.js";
-import { installed, onPath } from "../support/debian-package.js";
+import { requiredProgram } from "../support/required-programs.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
@@ -33,7 +33,7 @@ let env: NodeJS.ProcessEnv;
 let tmuxProgram: string;
 
 beforeAll(async () => {
-  tmuxProgram = onPath("tmux") ?? (await installed("tmux", () => onPath("tmux"), "tmux is missing: install it"));
+  tmuxProgram = await requiredProgram("tmux");
   const cli = clientPermissions({ tree: TREE, root: "shop", name: "cli" });
   server = await startNatsServer({ config: authorization({ admin: null, cli }) });
   env = {

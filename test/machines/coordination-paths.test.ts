@@ -1,8 +1,8 @@
 /**
- * Paths that @xstate/graph derives from the machine: a few representative events reach every state and take every
+ * Paths that xstate/graph derives from the machine: a few representative events reach every state and take every
  * transition of the definition.
  */
-import { getShortestPaths, getSimplePaths } from "@xstate/graph";
+import { getShortestPaths, getSimplePaths } from "xstate/graph";
 import { getMicrosteps, initialTransition } from "xstate";
 import { describe, expect, it } from "vitest";
 import {

@@ -1,5 +1,5 @@
 /** Each event after each path of the drawn election and key, by real requests: the service then is what the machine says. */
-import { getSimplePaths } from "@xstate/graph";
+import { getSimplePaths } from "xstate/graph";
 import { expect, test } from "vitest";
 import { type AnyMachineSnapshot, type AnyStateMachine, transition } from "xstate";
 import { electionMachine } from "../../machines/elections/election.js";

@@ -1,5 +1,5 @@
 /** The tables of the flat machines are their machines, proved for every state and event; what a table cannot mirror is refused. */
-import { getShortestPaths, getSimplePaths } from "@xstate/graph";
+import { getShortestPaths, getSimplePaths } from "xstate/graph";
 import { type AnyStateMachine, createMachine, getNextSnapshot } from "xstate";
 import { describe, expect, it } from "vitest";
 import { barrierMachine, barrierTable } from "../../machines/barriers/barrier.js";

@@ -1,5 +1,5 @@
 /**
- * Every path that @xstate/graph derives from the coordination machine, driven by real causes against real nodes in
+ * Every path that xstate/graph derives from the coordination machine, driven by real causes against real nodes in
  * virtual time: after each step the node is where the machine says.
  */
 import { describe, expect, it } from "vitest";

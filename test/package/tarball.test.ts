@@ -1,14 +1,10 @@
 /** What is published works for whoever installs it: packed, installed into an empty project, imported, typechecked, run. */
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+import { copyOfCheckout, ROOT, runAsUser } from "./user-shell.js";
 
 const PROGRAM = `
 import { createNode, memoryTransport } from "fractal-tree";
@@ -99,30 +95,35 @@ function linksIn(text: string): readonly string[] {
   return links.filter((link) => !/^[a-z]+:/.test(link));
 }
 
-const run = promisify(execFile);
-
-/** npm as a user's shell has it, not as a script of this package. */
-const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_ENV$)/i.test(name)));
+interface Tarball {
+  readonly filename: string;
+  readonly files: readonly { readonly path: string }[];
+}
 
 let project = "";
 let packed: readonly string[] = [];
 
 /** Runs a program in the project. */
-const inProject = (program: string, ...args: readonly string[]) => run(program, args, { cwd: project, env });
+const inProject = (program: string, ...args: readonly string[]) => runAsUser(project, program, ...args);
 const tool = (name: string): string => join(ROOT, "node_modules/.bin", name);
 
-/** What the README has there. */
-async function inReadme(place: RegExp): Promise<string> {
-  const [, found = ""] = place.exec(await readFile(join(ROOT, "README.md"), "utf8")) ?? [];
+/** The first group that `pattern` matches in a page. */
+async function inPage(page: string, pattern: RegExp): Promise<string> {
+  const [, found = ""] = pattern.exec(await readFile(join(ROOT, page), "utf8")) ?? [];
   return found;
+}
+
+/** Packs a copy: packing rebuilds dist, which other tests are using. */
+async function pack(destination: string): Promise<Tarball> {
+  await using source = await copyOfCheckout();
+  await symlink(join(ROOT, "node_modules"), join(source.folder, "node_modules"));
+  const { stdout } = await runAsUser(source.folder, "npm", "pack", "--json", "--pack-destination", destination);
+  return (JSON.parse(stdout) as [Tarball])[0];
 }
 
 beforeAll(async () => {
   project = await mkdtemp(join(tmpdir(), "fractal-tree-tarball-"));
-  // Without its scripts: they would rebuild dist under the feet of the tests that run beside this one.
-  const pack = ["pack", "--ignore-scripts", "--json", "--pack-destination", project];
-  const { stdout } = await run("npm", pack, { cwd: ROOT, env });
-  const [{ filename, files }] = JSON.parse(stdout) as [{ filename: string; files: readonly { path: string }[] }];
+  const { filename, files } = await pack(project);
   packed = files.map(({ path }) => path);
   await inProject("npm", "init", "-y");
   await writeFile(join(project, "program.mjs"), PROGRAM);
@@ -140,11 +141,10 @@ afterAll(async () => {
 });
 
 describe("the tarball", () => {
-  it("holds what was built and what there is to read, no more", () => {
-    const folders = /^(?:dist|src|machines|examples|test\/scenarios|benchmarks\/charts)\//;
-    const texts =
-      /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|benchmarks\/RESULTS\.md|(?:README|CHANGELOG|CONTRIBUTING)\.md|LICENSE|package\.json)$/;
-    const strangers = packed.filter((path) => !folders.test(path) && !texts.test(path));
+  it("holds the built code, the docs and the examples, and nothing else", () => {
+    const code = /^dist\/(?:dashboard\/|.*\.(?:js|d\.ts)$)|^examples\/|^package\.json$/;
+    const texts = /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|test\/scenarios\/.*\.txt|[A-Z]+\.md|LICENSE)$/;
+    const strangers = packed.filter((path) => !code.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
     expect(packed).toEqual(expect.arrayContaining(["LICENSE", "README.md", "CHANGELOG.md", "dist/src/index.d.ts"]));
   });
@@ -153,32 +153,20 @@ describe("the tarball", () => {
     const texts = packed.filter((path) => path.endsWith(".md"));
     const targets = texts.map(async (path) => {
       const links = linksIn(await readFile(join(ROOT, path), "utf8"));
-      return links.map((link) => posix.join(posix.dirname(path), link));
+      return links.map((link) => ({ page: path, target: posix.join(posix.dirname(path), link).replace(/\/$/, "") }));
     });
     const isPacked = (target: string) => packed.some((path) => path === target || path.startsWith(`${target}/`));
-    expect((await Promise.all(targets)).flat().filter((target) => !isPacked(target))).toEqual([]);
+    expect((await Promise.all(targets)).flat().filter(({ target }) => !isPacked(target))).toEqual([]);
   });
 
-  it("has source maps that find their sources", async () => {
-    const maps = packed.filter((path) => path.endsWith(".map"));
-    const sources = maps.map(async (path) => {
-      const map = JSON.parse(await readFile(join(ROOT, path), "utf8")) as { readonly sources: readonly string[] };
-      return map.sources.map((source) => posix.join(posix.dirname(path), source));
-    });
-    // A build leaves what an earlier one made of files that are gone; `npm pack` begins with an empty dist.
-    const present = (await Promise.all(sources)).flat().filter((source) => existsSync(join(ROOT, source)));
-    expect(present).toContain("src/index.ts");
-    expect(present.filter((source) => !packed.includes(source))).toEqual([]);
-  });
-
-  it("runs the README's ten lines in a folder that npm init -y made", async () => {
-    await writeFile(join(project, "shop.mts"), await inReadme(/## Ten lines\n+```ts\n([\s\S]*?)```/));
+  it("runs the README's example in a folder that npm init -y made", async () => {
+    await writeFile(join(project, "shop.mts"), await inPage("README.md", /## Example\n[\s\S]*?```ts\n([\s\S]*?)```/));
     const { stdout } = await inProject(tool("tsx"), "shop.mts");
     expect(stdout).toBe("{ reserved: 2 }\n");
   });
 
-  it("runs as one bundle, with the banner that the README gives", async () => {
-    const banner = await inReadme(/--banner:js='([^']+)'/);
+  it("runs as one bundle, with the banner that the setup guide gives", async () => {
+    const banner = await inPage("docs/guides/setup.md", /--banner:js='([^']+)'/);
     const options = [
       "--bundle",
       "--platform=node",

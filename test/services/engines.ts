@@ -19,7 +19,8 @@ export const inMemory: Engine = { name: "memory", open: async ({ clock }) => mem
 
 export const ENGINES: readonly Engine[] = [
   inMemory,
-  { name: "JetStream", open: onJetStream },
+  // `npm run test:fast` starts no server.
+  ...(process.env["TEST_WITHOUT_SERVERS"] === "1" ? [] : [{ name: "JetStream", open: onJetStream }]),
   { name: "Raft", open: onRaft },
 ];
 

@@ -28,9 +28,14 @@ export function isExecutable(file: string): boolean {
   }
 }
 
+/** Whether this process may install packages. */
+export function canInstall(): boolean {
+  return process.getuid?.() === 0 && onPath("apt-get") !== undefined;
+}
+
 /** What `find` finds after the package was installed. Otherwise it fails, and `howTo` says what to do. */
 export async function installed(name: string, find: () => string | undefined, howTo: string): Promise<string> {
-  if (process.getuid?.() !== 0 || onPath("apt-get") === undefined) throw new Error(howTo);
+  if (!canInstall()) throw new Error(howTo);
   // Test workers run in parallel: one installs, the others wait for it.
   for (const deadline = Date.now() + INSTALL_LIMIT_MS; Date.now() < deadline; await sleep(500)) {
     const found = find();

@@ -1,29 +1,20 @@
 /** A real PostgreSQL server for tests, reached by a socket in its own folder; each client is a `psql` process. */
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { SqlClient } from "../../src/services.js";
-import { installed } from "./debian-package.js";
+import { requiredProgram } from "./required-programs.js";
 
-const DEBIAN = "/usr/lib/postgresql";
-
-const HOW_TO = `PostgreSQL was not found. The tests in test/postgres need its programs: install them (Debian, Ubuntu: apt-get install postgresql).`;
-
-/** The folder of its programs: `POSTGRES_BIN`, or those of Debian, which are installed where that is possible. */
-export async function findPostgres(): Promise<string> {
-  return process.env["POSTGRES_BIN"] ?? onDisk() ?? (await installed("postgresql", onDisk, HOW_TO));
-}
-
-function onDisk(): string | undefined {
-  const folders = existsSync(DEBIAN) ? readdirSync(DEBIAN).map((version) => join(DEBIAN, version, "bin")) : [];
-  return folders.findLast((folder) => existsSync(join(folder, "initdb")));
+/** The folder of PostgreSQL's programs: `POSTGRES_BIN`, the one on the `PATH`, or Debian's or Homebrew's. */
+export function findPostgres(): Promise<string> {
+  return requiredProgram("PostgreSQL");
 }
 
 export interface Postgres extends AsyncDisposable {
-  /** Of its socket: `new PsqlClient(folder)` connects from any process. */
+  /** The folder of its socket. */
   readonly folder: string;
   /** For `pg`. */
   readonly connectionString: string;
@@ -36,13 +27,15 @@ export async function startPostgres(programs: string): Promise<Postgres> {
   if (user.uid !== undefined) chownSync(folder, user.uid, user.gid ?? user.uid);
   const data = join(folder, "data");
   execFileSync(join(programs, "initdb"), ["-D", data, "-A", "trust", "-U", "test", "-N"], { ...user, stdio: "ignore" });
-  const server = spawn(join(programs, "postgres"), ["-D", data, "-k", folder, "-c", "listen_addresses="], { ...user });
+  // The next line waits for an English message.
+  const settings = ["-c", "listen_addresses=", "-c", "lc_messages=C"];
+  const server = spawn(join(programs, "postgres"), ["-D", data, "-k", folder, ...settings], { ...user });
   for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
   server.stderr.resume(); // a server whose log nobody reads stands still
   return {
     folder,
     connectionString: `postgresql://test@localhost/postgres?host=${folder}`,
-    connect: () => new PsqlClient(folder),
+    connect: () => new PsqlClient(programs, folder),
     [Symbol.asyncDispose]: async () => {
       const exited = once(server, "exit");
       server.kill("SIGQUIT");
@@ -55,7 +48,8 @@ export async function startPostgres(programs: string): Promise<Postgres> {
 /** PostgreSQL refuses to run as root. */
 function serverUser(): { readonly uid?: number; readonly gid?: number } {
   if (process.getuid?.() !== 0) return {};
-  const idOf = (flag: string): number => Number(execFileSync("id", [flag, "postgres"], { encoding: "utf8" }));
+  const name = spawnSync("id", ["postgres"]).status === 0 ? "postgres" : "nobody";
+  const idOf = (flag: string): number => Number(execFileSync("id", [flag, name], { encoding: "utf8" }));
   return { uid: idOf("-u"), gid: idOf("-g") };
 }
 
@@ -66,8 +60,8 @@ export class PsqlClient implements SqlClient {
   readonly #psql: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncIterator<string>;
 
-  constructor(folder: string) {
-    this.#psql = spawn("psql", ["-h", folder, "-U", "test", "-d", "postgres", "-qAtX"]);
+  constructor(programs: string, folder: string) {
+    this.#psql = spawn(join(programs, "psql"), ["-h", folder, "-U", "test", "-d", "postgres", "-qAtX"]);
     this.#lines = createInterface({ input: this.#psql.stdout })[Symbol.asyncIterator]();
   }
 

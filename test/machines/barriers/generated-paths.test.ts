@@ -1,8 +1,8 @@
 /**
- * Every path that @xstate/graph derives from the drawn barrier, driven by real causes at a barrier below another one: after
+ * Every path that xstate/graph derives from the drawn barrier, driven by real causes at a barrier below another one: after
  * each step its generation is in the state that the machine says.
  */
-import { getSimplePaths } from "@xstate/graph";
+import { getSimplePaths } from "xstate/graph";
 import { describe, expect, it } from "vitest";
 import {
   type BarrierEvent,

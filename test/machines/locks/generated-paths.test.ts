@@ -1,8 +1,8 @@
 /**
- * Every path that @xstate/graph derives from the drawn lock, driven by real causes: after each step the lock is, for its
+ * Every path that xstate/graph derives from the drawn lock, driven by real causes: after each step the lock is, for its
  * owner, what the machine says.
  */
-import { getSimplePaths } from "@xstate/graph";
+import { getSimplePaths } from "xstate/graph";
 import { describe, expect, it } from "vitest";
 import { type LockEvent, lockMachine, type LockState, lockTable } from "../../../machines/locks/lock.js";
 import { edgesOf, eventsOf } from "../definition.js";

@@ -1,5 +1,5 @@
-/** The model's side: paths that @xstate/graph derives from the coordination machine, and what each of their steps does. */
-import { getShortestPaths, getSimplePaths } from "@xstate/graph";
+/** The model's side: paths that xstate/graph derives from the coordination machine, and what each of their steps does. */
+import { getShortestPaths, getSimplePaths } from "xstate/graph";
 import { getMicrosteps, initialTransition, type SnapshotFrom } from "xstate";
 import {
   type CoordinationEvent,
