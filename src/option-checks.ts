@@ -1,10 +1,10 @@
 /** The rules that single options obey. Each check names the option, its value and the rule. */
 import type { Threshold } from "../machines/node/thresholds.js";
 import { InvalidOptionError } from "./errors.js";
-import { isAbortSignal } from "./realms.js";
+import { isAbortSignal, isDate } from "./realms.js";
 
 /** Timer delays above this wrap around in Node. */
-const DELAY_MAX_MS = 2 ** 31 - 1;
+export const DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** @throws InvalidOptionError, like all below */
 export function positiveInteger(option: string, value: number): number {
@@ -18,6 +18,34 @@ export function delay(option: string, value: number): number {
     throw new InvalidOptionError(option, value, `a number of milliseconds from 1 to ${DELAY_MAX_MS}`);
   }
   return value;
+}
+
+/** The longest delay or retention: 100 years. */
+export const DURATION_MAX_MS = 36_525 * 86_400_000;
+
+/** A delay or retention in milliseconds, up to 100 years. Wait for it on a `Clock`: Node's own timers end at 24 days. */
+export function duration(option: string, value: number, minMs: 0 | 1 = 1): number {
+  if (!(Number.isFinite(value) && value >= minMs && value <= DURATION_MAX_MS)) {
+    const rule = `a number of milliseconds from ${minMs} to ${DURATION_MAX_MS} (100 years)`;
+    throw new InvalidOptionError(option, value, rule);
+  }
+  return value;
+}
+
+/** The first of January 2200. A later time is probably given in microseconds. */
+const INSTANT_MAX_MS = 7_258_118_400_000;
+
+/** A point in time, given as a Date or in milliseconds since 1970. Returns the milliseconds. */
+export function instant(option: string, value: Date | number): number {
+  const ms = isDate(value) ? value.getTime() : value;
+  if (Number.isFinite(ms) && ms >= 0 && ms < INSTANT_MAX_MS) return ms;
+  throw new InvalidOptionError(option, value, "a valid Date, or milliseconds since 1970, before the year 2200");
+}
+
+/** Rejects an option that is given in both its current and its deprecated spelling. */
+export function notBoth(option: string, value: unknown, oldOption: string, oldValue: unknown): void {
+  if (value === undefined || oldValue === undefined) return;
+  throw new InvalidOptionError(oldOption, oldValue, `left out when ${option} is given, which replaces it`);
 }
 
 /** Strict, because it travels as a boolean. */

@@ -50,7 +50,7 @@ export class Draft<Told> implements Tables {
     this.#alarms.set(key, atMs === undefined ? { key, afterMs } : { key, afterMs, atMs });
   }
 
-  get effects(): Required<Effects<Told>> {
+  get effects(): Required<Omit<Effects<Told>, "version">> {
     const alarms = [...this.#alarms.values()];
     return { changes: this.#changes(), notices: this.#notices, alarms };
   }

@@ -51,14 +51,14 @@ export class MachineSteps<Request, Answer, Told> {
    * @throws LogUnavailableError when an earlier one has, and the machine cannot read them
    */
   begin(log: string, tables: Tables, { nowMs }: Facts): Decided<readonly AlarmChange[]> {
-    const { name, version } = this.#machine;
+    const { name, version, latestVersion = version } = this.#machine;
     const present = Number(tables.get(VERSIONS, name) ?? 0);
-    if (present > version) throw new LogTooNewError(log, name, present);
+    if (present > latestVersion) throw new LogTooNewError(log, name, present);
     if (present > 0 && present < version && this.#machine.canRead?.(this.#own(tables), present) === false) {
       const reason = `it has ${name} of version ${present}, which version ${version} cannot read`;
       throw new LogUnavailableError(log, reason, "finish its work with the earlier version, then begin a new log");
     }
-    const changes = present === version ? NONE : [{ table: VERSIONS, key: name, value: version }];
+    const changes = present >= version ? NONE : [{ table: VERSIONS, key: name, value: version }];
     const alarms = Array.from(tables.entries(this.#nameOf(ALARMS)), ([key, when]) => ({
       key,
       afterMs: typeof when === "number" ? when : Math.max(0, (when as { readonly atMs: number }).atMs - nowMs),
@@ -70,33 +70,36 @@ export class MachineSteps<Request, Answer, Told> {
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decided<Step<Answer, Told>> {
     const decision = this.#machine.decide(this.#own(tables), proposal, facts);
     if ("refusal" in decision) return { result: { refusal: decision.refusal, notices: NONE, alarms: NONE } };
-    return this.#carryOut(decision, decision.answer);
+    return this.#carryOut(tables, decision, decision.answer);
   }
 
   /** A lease has ended. */
   left(tables: Tables, lease: string, facts: Facts): Decided<Step<Answer, Told>> {
-    return this.#carryOut(this.#machine.left(this.#own(tables), lease, facts));
+    return this.#carryOut(tables, this.#machine.left(this.#own(tables), lease, facts));
   }
 
   /** The tree takes the client of a lease for dead. */
   doubted(tables: Tables, lease: string, facts: Facts): Decided<Step<Answer, Told>> {
-    return this.#carryOut(this.#machine.doubted?.(this.#own(tables), lease, facts) ?? {});
+    return this.#carryOut(tables, this.#machine.doubted?.(this.#own(tables), lease, facts) ?? {});
   }
 
   /** An alarm's time has come; nothing happens if it was taken back meanwhile. */
   rang(tables: Tables, key: string, facts: Facts): Decided<Step<Answer, Told>> {
     const table = this.#nameOf(ALARMS);
-    if (tables.get(table, key) === undefined) return this.#carryOut({});
-    const decided = this.#carryOut(this.#machine.rang(this.#own(tables), key, facts));
+    if (tables.get(table, key) === undefined) return this.#carryOut(tables, {});
+    const decided = this.#carryOut(tables, this.#machine.rang(this.#own(tables), key, facts));
     return { ...decided, changes: [{ table, key }, ...(decided.changes ?? NONE)] };
   }
 
   #carryOut(
-    { changes = NONE, notices = NONE, alarms = NONE }: Effects<Told>,
+    tables: Tables,
+    { changes = NONE, notices = NONE, alarms = NONE, version }: Effects<Told>,
     answer?: Answer,
   ): Decided<Step<Answer, Told>> {
     const all = changes.map((change) => this.#inLog(change));
     for (const alarm of alarms) all.push(this.#alarmInLog(alarm));
+    if (version !== undefined && version > Number(tables.get(VERSIONS, this.#machine.name) ?? 0))
+      all.push({ table: VERSIONS, key: this.#machine.name, value: version });
     return { changes: all, maySpanRecords: this.#machine.maySpanRecords === true, result: { answer, notices, alarms } };
   }
 

@@ -6,6 +6,7 @@ export interface Clock {
   now(): number;
   /** Wall-clock time, milliseconds since 1970; used for epochs only, never compared between hosts. */
   wallNow(): number;
+  /** The runtime's clocks accept any delay. A clock that a user gives is never asked for more than 2^31 - 1 at once. */
   setTimeout(callback: () => void, delayMs: number): Timer;
   clearTimeout(timer: Timer): void;
   /** Runs after the messages that have already arrived were handled: the end of this turn of the event loop. */

@@ -3,6 +3,7 @@
  * goes on in its place.
  */
 import { surface } from "../mishaps.js";
+import { DELAY_MAX_MS } from "../option-checks.js";
 import type { Clock, Timer } from "./clock.js";
 import { realClock } from "./real-clock.js";
 
@@ -13,6 +14,11 @@ export function steadyClock(clock: Clock): Clock {
   let found = steady.get(clock);
   if (found === undefined) steady.set(clock, (found = new SteadyClock(clock)));
   return found;
+}
+
+/** A timeout beyond the range of Node's timers, on which a user's clock may be built. It runs in parts. */
+class LongTimer {
+  part: Timer = {};
 }
 
 class SteadyClock implements Clock {
@@ -44,6 +50,7 @@ class SteadyClock implements Clock {
   }
 
   setTimeout(callback: () => void, delayMs: number): Timer {
+    if (delayMs > DELAY_MAX_MS) return this.#setLong(new LongTimer(), callback, delayMs);
     const given = this.#try(() => this.#clock.setTimeout(callback, delayMs));
     if (given !== null) return given;
     const own = realClock.setTimeout(callback, delayMs);
@@ -51,8 +58,15 @@ class SteadyClock implements Clock {
     return own;
   }
 
+  #setLong(timer: LongTimer, callback: () => void, leftMs: number): Timer {
+    const next = leftMs > DELAY_MAX_MS ? () => void this.#setLong(timer, callback, leftMs - DELAY_MAX_MS) : callback;
+    timer.part = this.setTimeout(next, Math.min(leftMs, DELAY_MAX_MS));
+    return timer;
+  }
+
   clearTimeout(timer: Timer): void {
-    if (this.#own.delete(timer)) realClock.clearTimeout(timer);
+    if (timer instanceof LongTimer) this.clearTimeout(timer.part);
+    else if (this.#own.delete(timer)) realClock.clearTimeout(timer);
     else this.#try(() => this.#clock.clearTimeout(timer));
   }
 

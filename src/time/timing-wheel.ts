@@ -4,6 +4,9 @@
  * Arming and clearing cost the same whatever the number of timeouts; the price is that a timeout fires up to one tick
  * late, never early, and a long one up to sixteen. The native timer is armed for the next occupied slot only, so an idle
  * process is not woken; long timeouts share one slot in sixteen, or ten thousand of them would wake it at every tick.
+ *
+ * Timeouts of more than two minutes wait outside the wheel, in one bucket for each minute, and move into it when their
+ * minute is near. So they may be years long, and cost an idle process nothing.
  */
 import { surface } from "../mishaps.js";
 
@@ -11,6 +14,10 @@ const TICK_MS = 10;
 const SLOTS = 512;
 /** Ticks to which a timeout of more than one turn of the wheel is rounded up; divides SLOTS. */
 const LONG_TICKS = 16;
+/** Ticks that one bucket of distant timeouts covers. */
+const BUCKET_TICKS = 6_000;
+/** A day: within the range of a native timer. */
+const ARMED_TICKS_MAX = 8_640_000;
 
 interface Entry {
   callback: () => void;
@@ -22,6 +29,10 @@ interface Entry {
 
 export class TimingWheel {
   readonly #slots: Set<Entry>[] = Array.from({ length: SLOTS }, () => new Set<Entry>());
+  /** Distant timeouts, by the tick at which they move into the wheel. */
+  readonly #buckets = new Map<number, Set<Entry>>();
+  /** No bucket is earlier than this tick. */
+  #nextBucket = Infinity;
   readonly #startMs = performance.now();
   #tick = 0;
   #count = 0;
@@ -37,11 +48,13 @@ export class TimingWheel {
     const nowTick = (performance.now() - this.#startMs) / TICK_MS;
     if (this.#count === 0) this.#tick = Math.floor(nowTick);
     const dueTick = Math.max(this.#tick + 1, roundedUp(Math.ceil(nowTick + delayMs / TICK_MS), delayMs));
-    const slot = this.#slots[dueTick % SLOTS] as Set<Entry>;
+    const isDistant = delayMs > 2 * BUCKET_TICKS * TICK_MS;
+    const wakeTick = isDistant ? bucketOf(dueTick) : dueTick;
+    const slot = isDistant ? this.#bucket(wakeTick) : (this.#slots[dueTick % SLOTS] as Set<Entry>);
     const entry: Entry = { callback, dueTick, slot };
     slot.add(entry);
     this.#count++;
-    if (dueTick < this.#armedTick) this.#arm(dueTick);
+    if (wakeTick < this.#armedTick) this.#arm(wakeTick);
     return entry;
   }
 
@@ -49,12 +62,32 @@ export class TimingWheel {
     const entry = timer as Entry;
     if (entry.slot === null) return;
     entry.slot.delete(entry);
+    if (entry.slot.size === 0 && this.#buckets.get(bucketOf(entry.dueTick)) === entry.slot)
+      this.#buckets.delete(bucketOf(entry.dueTick));
     entry.slot = null;
     this.#count--;
     if (this.#count === 0) this.#disarm();
   }
 
-  #arm(tick: number): void {
+  #bucket(tick: number): Set<Entry> {
+    let bucket = this.#buckets.get(tick);
+    if (bucket === undefined) this.#buckets.set(tick, (bucket = new Set()));
+    this.#nextBucket = Math.min(this.#nextBucket, tick);
+    return bucket;
+  }
+
+  /** Moves the buckets whose time has come into the wheel. */
+  #promote(nowTick: number): void {
+    this.#nextBucket = Infinity;
+    for (const [tick, bucket] of this.#buckets) {
+      if (tick > nowTick) this.#nextBucket = Math.min(this.#nextBucket, tick);
+      else if (this.#buckets.delete(tick))
+        for (const entry of bucket) entry.slot = (this.#slots[entry.dueTick % SLOTS] as Set<Entry>).add(entry);
+    }
+  }
+
+  #arm(wanted: number): void {
+    const tick = Math.min(wanted, this.#tick + ARMED_TICKS_MAX);
     clearTimeout(this.#native);
     this.#armedTick = tick;
     const dueMs = this.#startMs + tick * TICK_MS;
@@ -69,6 +102,7 @@ export class TimingWheel {
   #turn(): void {
     const nowTick = Math.floor((performance.now() - this.#startMs) / TICK_MS);
     this.#armedTick = Infinity;
+    if (this.#nextBucket <= nowTick) this.#promote(nowTick);
     for (const entry of this.#collect(nowTick)) this.#fire(entry);
     if (this.#count > 0) this.#armNext();
   }
@@ -99,13 +133,20 @@ export class TimingWheel {
   }
 
   #armNext(): void {
-    for (let tick = this.#tick + 1; tick <= this.#tick + SLOTS; tick++) {
-      if ((this.#slots[tick % SLOTS] as Set<Entry>).size > 0) {
-        if (tick < this.#armedTick) this.#arm(tick);
-        return;
-      }
-    }
+    const tick = Math.min(this.#nextOccupied(), this.#nextBucket);
+    if (tick < this.#armedTick) this.#arm(tick);
   }
+
+  #nextOccupied(): number {
+    for (let tick = this.#tick + 1; tick <= this.#tick + SLOTS; tick++) {
+      if ((this.#slots[tick % SLOTS] as Set<Entry>).size > 0) return tick;
+    }
+    return Infinity;
+  }
+}
+
+function bucketOf(dueTick: number): number {
+  return Math.floor(dueTick / BUCKET_TICKS) * BUCKET_TICKS;
 }
 
 function roundedUp(dueTick: number, delayMs: number): number {

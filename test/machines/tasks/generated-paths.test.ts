@@ -1,5 +1,5 @@
-/** Every path that @xstate/graph derives from the drawn task, driven by real causes at a board. */
-import { getSimplePaths } from "@xstate/graph";
+/** Every path that xstate/graph derives from the drawn task, driven by real causes at a board. */
+import { getSimplePaths } from "xstate/graph";
 import { expect, it } from "vitest";
 import { type TaskEvent, taskMachine, type TaskState, taskTable } from "../../../machines/tasks/task.js";
 import { edgesOf, eventsOf } from "../definition.js";

@@ -1,0 +1,15 @@
+/** What is kept of a thrown value: plain JSON of bounded size. Tasks and workflow steps store their failures in this form. */
+export interface StoredError {
+  /** The error's `name`. Absent if the thrown value had none. */
+  readonly name?: string;
+  readonly message: string;
+  /** The error's `code`, if it had one. */
+  readonly code?: string;
+  /** The first lines of the stack trace. */
+  readonly stack?: string;
+  /** The `details` of a `HandlerError`, or the fields of a thrown object that is not an `Error`. */
+  readonly details?: unknown;
+  readonly cause?: StoredError;
+  /** The first parts of an `AggregateError`. */
+  readonly errors?: readonly StoredError[];
+}
