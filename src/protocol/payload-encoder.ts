@@ -5,6 +5,7 @@
  * JSON does not have, it encodes the dates and the bigints.
  */
 import { isBytes, isDate, isPlainPrototype } from "../realms.js";
+import { expandsTooFar } from "./expanded-size.js";
 import { packr } from "./msgpack.js";
 import { DEPTH_MAX } from "./well-formed.js";
 import { Writer } from "./writer.js";
@@ -15,6 +16,10 @@ const PAYLOAD_DEPTH_MAX = DEPTH_MAX - 1;
 const INT64_MIN = -(2n ** 63n);
 const UINT64_MAX = 2n ** 64n - 1n;
 
+/** A payload that grows past this size is measured before more of it is written. Smaller ones pay nothing. */
+const MEASURED_BYTES = 1_048_576;
+const EXPANDS_TOO_FAR = new RangeError("is too large, because parts that it refers to many times are sent each time");
+
 /** What keeps a value from travelling. */
 export interface Fault {
   /** Where in the value: ".a[1]"; empty for the value itself. */
@@ -24,20 +29,34 @@ export interface Fault {
 
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
-  readonly #writer = new Writer();
+  readonly #writer = new Writer(undefined, (bytes) => this.#checkSize(bytes));
   #isWriting = false;
+  /** The value that is being written, until it has been measured. */
+  #unmeasured: unknown;
 
   /** The bytes of a value, or the first fault in it. */
   encode(value: unknown): Uint8Array | Fault {
     // A getter of the value may send something itself.
     if (this.#isWriting) return new PayloadEncoder().encode(value);
     this.#isWriting = true;
+    this.#unmeasured = value;
     try {
       return write(this.#writer, value, 0) ?? this.#writer.take();
+    } catch (error) {
+      if (error === EXPANDS_TOO_FAR) return fault(EXPANDS_TOO_FAR.message);
+      throw error;
     } finally {
+      this.#unmeasured = undefined;
       this.#writer.discard();
       this.#isWriting = false;
     }
+  }
+
+  #checkSize(bytes: number): void {
+    if (bytes <= MEASURED_BYTES) return;
+    const value = this.#unmeasured;
+    this.#unmeasured = undefined;
+    if (expandsTooFar(value)) throw EXPANDS_TOO_FAR;
   }
 }
 

@@ -24,6 +24,7 @@ const SHORT_MAP = 0x0f;
 
 export class Writer {
   readonly #slabBytes: number;
+  readonly #beforeGrowth: ((bytes: number) => void) | undefined;
   #bytes: Buffer = NOTHING;
   /** The same bytes, for numbers. */
   #view: DataView = new DataView(NOTHING.buffer);
@@ -33,7 +34,9 @@ export class Writer {
   #start = 0;
   #at = 0;
 
-  constructor(slabBytes = SLAB_BYTES) {
+  /** `beforeGrowth` gets the size of what is being written whenever that needs a new slab, and may throw. */
+  constructor(slabBytes = SLAB_BYTES, beforeGrowth?: (bytes: number) => void) {
+    this.#beforeGrowth = beforeGrowth;
     this.#slabBytes = slabBytes;
   }
 
@@ -219,6 +222,7 @@ export class Writer {
   #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#bytes.length) return;
     const written = this.#at - this.#start;
+    this.#beforeGrowth?.(written + bytes);
     const slab = Buffer.allocUnsafeSlow(Math.max(this.#slabBytes, 2 * written + bytes + TAIL_BYTES));
     slab.set(this.#bytes.subarray(this.#start, this.#at));
     this.#use(slab);
