@@ -54,3 +54,25 @@ function escaped(character: string): string {
   const hex = (character.codePointAt(0) ?? 0).toString(16);
   return hex.length > 4 ? `\\u{${hex}}` : `\\u${hex.padStart(4, "0")}`;
 }
+
+/** Splits a comma-separated list. Spaces around an entry and empty entries, as after a trailing comma, are dropped. */
+export function splitList(text: string): string[] {
+  return text
+    .split(",")
+    .map((entry) => entry.trim())
+    .filter((entry) => entry !== "");
+}
+
+const SECRETS: readonly (readonly [pattern: RegExp, replacement: string])[] = [
+  // Up to the last @ of the word, because passwords are often pasted into URLs without escaping.
+  [/(:\/\/)(?!\/)(?:(?!:\/\/)\S){1,2048}@/g, "$1***@"],
+  [/((?:password|passwd|pwd)=)(?:'[^']*'|[^\s&;]+)/gi, "$1***"],
+  [/\bS[ACNOUX][A-Z2-7]{56}\b/g, "***"],
+  [/\beyJ[\w-]+\.[\w-]+\.[\w-]+/g, "***"],
+  [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*/g, "$1***"],
+];
+
+/** Replaces what has the form of a secret with `***`: credentials in URLs, `password=…`, NKey seeds, JWTs and private keys. */
+export function redactSecrets(text: string): string {
+  return SECRETS.reduce((rest, [pattern, replacement]) => rest.replaceAll(pattern, replacement), text);
+}

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { codeOf, textOf } from "../mishaps.js";
+import { redactSecrets } from "../text-input.js";
 import { SECTIONS } from "./commands.js";
 import { parseOptions, UsageError } from "./usage.js";
 
@@ -39,14 +40,14 @@ function ownVersion(): string {
 }
 
 function failed(error: unknown): number {
+  const message = redactSecrets(textOf(error));
   // The arguments may be the very ones that could not be parsed.
-  if (process.argv.includes("--json"))
-    console.log(JSON.stringify({ error: { code: codeOf(error), message: textOf(error) } }));
+  if (process.argv.includes("--json")) console.log(JSON.stringify({ error: { code: codeOf(error), message } }));
   if (error instanceof UsageError) {
-    console.error(`fractal-tree: ${error.message}\n${error.usage}`);
+    console.error(`fractal-tree: ${message}\n${error.usage}`);
     return 2;
   }
-  console.error(`fractal-tree: ${textOf(error)}`);
+  console.error(`fractal-tree: ${message}`);
   return 1;
 }
 

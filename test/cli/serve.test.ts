@@ -110,7 +110,7 @@ test.for([
   ["log: { engine: etcd }", "log.engine must be one of jetstream, raft, memory"],
   ["services: { tasks: { maxWorkers: 0 } }", "tasks.maxWorkers must be an integer >= 1, got 0"],
   ["workflows: { pollMs: soon }", "pollMs must be"],
-  ["pools: [orders]", "pools must be an object"],
+  ["pools: 3", "pools must be an object"],
   ["http: { port: 70000 }", "http.port must be"],
   ["root: shop.orders", "root"],
   ["connection: { creds: /nowhere }", "--creds (or NATS_CREDS) must be a readable file"],

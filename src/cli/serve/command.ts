@@ -5,17 +5,20 @@ import {
   InvalidPathError,
   type Log,
   memoryLog,
+  memoryTransport,
   type Transport,
 } from "../../index.js";
 import { textOf, toError } from "../../mishaps.js";
 import { connectNats, jetStreamLog } from "../../nats.js";
 import { prometheusMetrics } from "../../prometheus.js";
 import { raftLog, type RaftLogOptions } from "../../raft.js";
+import { resolveRaftOptions } from "../../raft/options.js";
 import { postgresState } from "../../workflows.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, type ConnectionFlags, natsOptionsOf } from "../connection.js";
 import { interruptible } from "../interruption.js";
 import { parseOptions, UsageError } from "../usage.js";
-import { readConfig, type ServeConfig, USAGE } from "./config.js";
+import type { ConfigFile } from "./config-file.js";
+import { ignoredSettings, openConfigFile, readConfig, type ServeConfig, USAGE } from "./config.js";
 import { RootDashboard } from "./dashboard.js";
 import { openPort } from "./http.js";
 import { jsonLogger } from "./json-logger.js";
@@ -29,7 +32,7 @@ the leader shows /dashboard.
 
   --config FILE        FRACTAL_TREE_CONFIG     YAML or JSON: see docs/operations/operating.md. Variables override it
   --root NAME          FRACTAL_TREE_ROOT       the root's path. Default: the tree's name
-  --check                                      checks the settings, but for the engine's, and connects to nothing
+  --check                                      checks the settings without connecting
   --json                                       the answer of --check, and any failure, as JSON
 
   FRACTAL_TREE_ENGINE            where the log is kept: jetstream (default), raft, or memory for one process
@@ -40,9 +43,9 @@ the leader shows /dashboard.
   FRACTAL_TREE_POOLS             pools below the root, separated by commas
   FRACTAL_TREE_POSTGRES_URL      keeps workflows there; needs the package pg. Default: in the tree's store
   FRACTAL_TREE_POSTGRES_SCHEMA   of their tables. Default: fractal_tree
-  FRACTAL_TREE_MAX_WORKERS       workers that the task board takes. Default: 10000
-  FRACTAL_TREE_CLAIM_TIMEOUT_MS  how long a claim waits for the board's answer. Default: 5000
-  FRACTAL_TREE_PUSH_TIMEOUT_MS   how long a pushed task waits for room at its worker. Default: 10000
+  FRACTAL_TREE_MAX_WORKERS       most workers that the task queue accepts. Default: 10000
+  FRACTAL_TREE_CLAIM_TIMEOUT_MS  how long a claim waits for the task queue's answer. Default: 5000
+  FRACTAL_TREE_PUSH_TIMEOUT_MS   how long a pushed task waits for capacity at its worker. Default: 10000
   FRACTAL_TREE_HTTP_HOST         default: 127.0.0.1
   FRACTAL_TREE_HTTP_PORT         default: 9464; 0 for any free one
   FRACTAL_TREE_DASHBOARD_TOKEN   default: a random one, in the link that is logged
@@ -66,27 +69,72 @@ const OPTIONS = {
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function serve(args: readonly string[]): Promise<number> {
   const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) {
+    console.log(HELP);
+    return 0;
+  }
+  const file = openConfigFile(flags.config);
+  file.warnings.forEach(warn);
   const { signal, end } = interruptible();
   try {
-    if (flags.help === true) console.log(HELP);
-    else if (flags.check === true) console.log(verdictOn(prepare(flags).path, flags));
-    else await run(prepare(flags), signal);
+    const prepared = prepareFrom(file, flags);
+    const warnings = [...ignoredSettings(prepared.config)];
+    const engineError = engineErrorOf(prepared.config.log);
+    // A check may run where the engine's variables, such as the Raft folder, are not set.
+    if (engineError !== null && flags.check !== true) throw engineError;
+    if (engineError !== null) warnings.push(`the root would not start: ${file.explain(engineError)}`);
+    warnings.forEach(warn);
+    if (flags.check === true) console.log(verdictOn(prepared.path, [...file.warnings, ...warnings], flags));
+    else await run(prepared, signal);
     return 0;
   } catch (error) {
-    const isSetting = error instanceof InvalidOptionError || error instanceof InvalidPathError;
-    throw isSetting ? new UsageError(error.message, USAGE) : error;
+    throw isSettingError(error) ? new UsageError(file.explain(error), USAGE) : error;
   } finally {
     end();
   }
 }
 
-function verdictOn(root: string, { json }: { readonly json?: boolean }): string {
-  return json === true ? JSON.stringify({ ok: true, root }) : `the settings of the root ${root} are valid`;
+function warn(warning: string): void {
+  console.error(`fractal-tree: warning: ${warning}`);
+}
+
+function isSettingError(error: unknown): error is InvalidOptionError | InvalidPathError {
+  return error instanceof InvalidOptionError || error instanceof InvalidPathError;
+}
+
+function verdictOn(root: string, warnings: readonly string[], { json }: { readonly json?: boolean }): string {
+  if (json === true) return JSON.stringify({ ok: true, root, ...(warnings.length > 0 && { warnings }) });
+  return `the settings of the root ${root} are valid${warnings.length > 0 ? ", with warnings" : ""}`;
+}
+
+function engineErrorOf({ engine, ...options }: ServeConfig["log"]): InvalidOptionError | InvalidPathError | null {
+  const transport = memoryTransport();
+  try {
+    if (engine === "raft") resolveRaftOptions({ ...(options as RaftLogOptions), transport });
+    if (engine === "jetstream") jetStreamLog(transport, options);
+    return null;
+  } catch (error) {
+    if (!isSettingError(error)) throw error;
+    // JetStream rejects the stand-in transport after it has checked its options.
+    return error.value === transport ? null : error;
+  }
+}
+
+type Flags = ConnectionFlags & { readonly root?: string };
+
+/** Only the functions that take the options know which of them are sections, and may therefore be empty. */
+function prepareFrom(file: ConfigFile, flags: Flags): ReturnType<typeof prepare> {
+  for (;;) {
+    try {
+      return prepare(readConfig(file), flags);
+    } catch (error) {
+      if (!file.dropEmptySection(error)) throw error;
+    }
+  }
 }
 
 /** All that needs no connection. */
-function prepare(flags: ConnectionFlags & { readonly config?: string; readonly root?: string }) {
-  const config = readConfig(flags.config);
+function prepare(config: ServeConfig, flags: Flags) {
   const nats = natsOptionsOf(flags, USAGE, config.connection);
   const path = flags.root ?? config.root ?? nats.tree;
   checkRoot(config, path);

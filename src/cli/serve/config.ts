@@ -1,18 +1,18 @@
 /** The settings of `fractal-tree serve`: a file, overridden by environment variables. Its sections are the library's own options. */
-import { readFileSync } from "node:fs";
-import { parse } from "yaml";
+import { existsSync } from "node:fs";
 import type { DashboardOptions } from "../../dashboard.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { NodeOptions, PoolOptions } from "../../index.js";
-import { textOf } from "../../mishaps.js";
+import { propertyOf } from "../../mishaps.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { MetricsOptions } from "../../prometheus.js";
 import type { HostingOptions } from "../../services.js";
 import { text } from "../../services/client/request-checks.js";
+import { splitList } from "../../text-input.js";
 import type { PostgresStateOptions, WorkflowsOptions } from "../../workflows.js";
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "../connection.js";
-import { boardLimits, environment, integerVariable, postgresVariables, present } from "../environment.js";
-import { UsageError } from "../usage.js";
+import { boardLimits, environment, integerVariable, listVariable, postgresVariables, present } from "../environment.js";
+import { ConfigFile } from "./config-file.js";
 import { type Level, LEVELS } from "./json-logger.js";
 
 export const USAGE = "usage: fractal-tree serve [--config FILE] [--root NAME] [--check] [--json] [connection options]";
@@ -55,9 +55,14 @@ const DEFAULTS: Sections = {
 const SECTIONS = Object.keys(DEFAULTS) as readonly (keyof Sections)[];
 const PORT_MAX = 65_535;
 
-/** @throws UsageError, InvalidOptionError */
-export function readConfig(path = environment("FRACTAL_TREE_CONFIG")): ServeConfig {
-  const file = path === undefined ? {} : readFile(path);
+/** Opens the file that `--config` or its variable names. @throws UsageError */
+export function openConfigFile(path = environment("FRACTAL_TREE_CONFIG")): ConfigFile {
+  return new ConfigFile(path, USAGE);
+}
+
+/** Combines the defaults, the file and the variables. @throws UsageError, InvalidOptionError */
+export function readConfig({ data }: ConfigFile = openConfigFile()): ServeConfig {
+  const file = withLists(data);
   known("options", file, ["root", "logLevel", ...SECTIONS]);
   const overrides = fromEnvironment(file);
   const merged = (name: keyof Sections) => ({
@@ -72,13 +77,23 @@ export function readConfig(path = environment("FRACTAL_TREE_CONFIG")): ServeConf
   };
 }
 
-function readFile(path: string): Partial<ServeConfig> {
-  try {
-    return record("its content", (parse(readFileSync(path, "utf8")) ?? {}) as object);
-  } catch (error) {
-    // The further lines quote the file, which may hold passwords.
-    throw new UsageError(`${path} must be a file of YAML or JSON: ${textOf(error).split("\n", 1).join()}`, USAGE);
-  }
+/** Settings with several values take a list as well as a comma-separated string. */
+function withLists(data: Readonly<Record<string, unknown>>): Partial<ServeConfig> {
+  const file = { ...data };
+  const convert = (section: string, key: string, to: (value: unknown) => unknown): void => {
+    const value = propertyOf(file[section], key);
+    if (value !== undefined) file[section] = { ...(file[section] as object), [key]: to(value) };
+  };
+  convert("connection", "servers", (servers) => stringsOf(servers)?.join() ?? servers);
+  convert("log", "members", (members) => stringsOf(members) ?? members);
+  convert("dashboard", "origins", (origins) => stringsOf(origins) ?? origins);
+  const ids = stringsOf(file["pools"]);
+  return ids === undefined ? file : { ...file, pools: Object.fromEntries(ids.map((id) => [id, {}])) };
+}
+
+function stringsOf(value: unknown): readonly string[] | undefined {
+  if (typeof value === "string") return splitList(value);
+  return Array.isArray(value) && value.every((each) => typeof each === "string") ? value : undefined;
 }
 
 function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly [Name in keyof Sections]?: object } {
@@ -86,7 +101,7 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
     log: {
       engine: environment("FRACTAL_TREE_ENGINE"),
       replicas: integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
-      dir: environment("FRACTAL_TREE_RAFT_DIR"),
+      dir: raftFolder(),
       member: environment("FRACTAL_TREE_RAFT_MEMBER"),
       members: listVariable("FRACTAL_TREE_RAFT_MEMBERS"),
     },
@@ -101,10 +116,29 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
   };
 }
 
-function listVariable(variable: string): readonly string[] | undefined {
-  return environment(variable)
-    ?.trim()
-    .split(/\s*,\s*/);
+/** A folder that was created with the variable's stray characters in its name holds the member's data. */
+function raftFolder(): string | undefined {
+  const untrimmed = process.env["FRACTAL_TREE_RAFT_DIR"] ?? "";
+  return existsSync(untrimmed) ? untrimmed : environment("FRACTAL_TREE_RAFT_DIR");
+}
+
+/** Lists the settings that are accepted but have no effect. */
+export function ignoredSettings({ node, log }: ServeConfig): readonly string[] {
+  const ofNode = ["path", "transport", "logger", "telemetry"].filter((key) => key in node);
+  const ofLog = Object.keys(log).filter((key) => log.engine === "memory" && key !== "engine" && /^[a-z]+$/i.test(key));
+  return [
+    ...ofNode.map((key) => `node.${key} is ignored; use the settings root, connection, logLevel and metrics`),
+    ...ofLog.map((key) => `log.${key} is ignored, because the engine is memory`),
+  ];
+}
+
+/** The driver would take a part of the password for the host or the database, and name it in its errors. */
+function checkConnectionString(value: unknown): void {
+  if (typeof value !== "string") return;
+  const isUrl = /^(?:[\w+]+:\/\/|socket:|\/)/.test(value.trim());
+  if (isUrl && !/^\s*[\w+]+:\/\/[^/:?#]*:[^/?#]*(?:\/[^?]*|#.*|\?[^=]*)@/.test(value)) return;
+  const rule = "a URL that starts with postgresql://, with any / ? # in its password percent-encoded";
+  throw new InvalidOptionError("postgres.connectionString", value, rule);
 }
 
 /** The other sections are checked by the functions that take them. */
@@ -112,6 +146,7 @@ function checked(sections: Sections): Sections {
   const { connection, log, http } = sections;
   known("connection", connection, Object.keys(CONNECTION_OPTIONS));
   for (const [name, value = ""] of Object.entries(connection)) text(`connection.${name}`, value);
+  checkConnectionString(sections.postgres.connectionString);
   oneOf("log.engine", log.engine, ENGINES);
   known("http", http, ["host", "port"]);
   text("http.host", http.host);

@@ -2,6 +2,7 @@
 import { hostname } from "node:os";
 import type { Logger } from "../../index.js";
 import { codeOf } from "../../mishaps.js";
+import { redactSecrets } from "../../text-input.js";
 
 const NUMBERS = { debug: 20, info: 30, warn: 40, error: 50 } as const;
 
@@ -18,6 +19,7 @@ export function jsonLogger(least: Level): Logger {
 }
 
 function plain(_: string, value: unknown): unknown {
+  if (typeof value === "string") return redactSecrets(value);
   if (!(value instanceof Error)) return value;
   return { type: value.name, code: codeOf(value), message: value.message, stack: value.stack };
 }

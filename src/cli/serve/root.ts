@@ -30,7 +30,8 @@ interface NodeParts {
 /** Between two candidacies, so that a rival which no log has elected is not fought at full speed, milliseconds. */
 const PAUSE_MS = 1_000;
 
-const UNSURE = "the log confirms nothing, so the services wait: see that a majority of its servers or members runs";
+const UNSURE =
+  "the log confirms no writes, so the services are paused; check that a majority of its servers or members is running";
 
 /** Finds what is wrong with the settings now, and not when a standby takes over. @throws InvalidOptionError, InvalidPathError */
 export function checkRoot(config: ServeConfig, path: string): void {
@@ -82,7 +83,7 @@ export class Root {
     this.#isSure = true;
     await using node = rootNode(this.#config, this.#parts, { onSurety: (isSure) => this.#noteSurety(isSure) });
     using _ = { [Symbol.dispose]: onAbort(signal, () => void node.stop({ reason: "signal" })) };
-    logger.info({ event: "serve.standing", path }, `standing by until this process holds the log of ${path}`);
+    logger.info({ event: "serve.standing", path }, `standing by until this process is elected leader of ${path}`);
     await node.start();
     if (node.epoch === "") return;
     this.#leading = node;
@@ -91,13 +92,14 @@ export class Root {
     logger.info({ event: "serve.leading", path, epoch: node.epoch }, `this process is the root ${path}`);
     const reason = await node.ended;
     this.#leading = null;
-    if (reason === "transportClosed") throw new Error("the connection to NATS is closed for good");
+    if (reason === "transportClosed") throw new Error("the connection to NATS was closed and will not reconnect");
   }
 
   #noteSurety(isSure: boolean): void {
     const { logger, path } = this.#parts;
     this.#isSure = isSure;
-    if (isSure) logger.info({ event: "serve.sure", path }, "the log confirms again, and the services go on");
+    if (isSure)
+      logger.info({ event: "serve.sure", path }, "the log confirms writes again, and the services have resumed");
     else logger.warn({ event: "serve.unsure", path }, UNSURE);
   }
 }

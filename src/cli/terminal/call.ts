@@ -1,9 +1,9 @@
 /** `fractal-tree call`: one call to any node. */
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 import type { ServedOperation } from "../../index.js";
-import { textOf } from "../../mishaps.js";
 import { isOfApplication } from "../../observe/words.js";
 import { shapeOf } from "../../observe/schemas.js";
+import { parseJsonInput } from "../json-input.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, type Visit, VISIT_OPTIONS } from "./visit.js";
@@ -23,7 +23,8 @@ export async function call(args: readonly string[]): Promise<number> {
   const { idempotent = false, key, json = false } = flags;
   if (path === undefined) throw new UsageError("PATH is missing", USAGE);
   if (name === undefined) return visit({ flags, usage: USAGE, path }, (each) => printServed(each, { json }));
-  const input = inputOf(given === "-" ? await text(process.stdin) : given);
+  const input =
+    given === undefined ? undefined : parseJsonInput(given === "-" ? await buffer(process.stdin) : given, USAGE);
   return visit({ flags, usage: USAGE, path }, async ({ client, within }) => {
     const options = { ...within, idempotent, onProgress, ...(key !== undefined && { key }) };
     console.log(toJson(await client.call(path, name, input, options), json ? 0 : 2));
@@ -43,12 +44,4 @@ async function printServed({ client, path, within }: Visit, { json }: { readonly
         .filter(({ command }) => isOfApplication(command))
         .map(({ command, input }) => (input === null ? command : `${command}  ${shapeOf(input)}`)),
     );
-}
-
-function inputOf(json: string | undefined): unknown {
-  try {
-    return json === undefined ? undefined : JSON.parse(json);
-  } catch (error) {
-    throw new UsageError(`INPUT must be JSON, such as '{"sku":"A1"}' or '"text"': ${textOf(error)}`, USAGE);
-  }
 }

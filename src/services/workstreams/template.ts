@@ -1,5 +1,4 @@
 /** A group's options as YAML. */
-import type * as Yaml from "yaml";
 import {
   CONVERGENCE_TYPES,
   FALLBACKS,
@@ -10,8 +9,11 @@ import {
   WORKSPACE_TYPES,
 } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, InvalidTemplateError } from "../../errors.js";
-import { propertyOf, textOf } from "../../mishaps.js";
+import { propertyOf, WARNING_NAME } from "../../mishaps.js";
 import { flag, known, list, oneOf, record } from "../../option-checks.js";
+import { isBytes } from "../../realms.js";
+import { decodeText, splitList } from "../../text-input.js";
+import type { ParsedYaml, YamlField } from "../../yaml-input.js";
 import { text } from "../client/request-checks.js";
 import { count } from "./group-options.js";
 
@@ -21,30 +23,37 @@ type Field = (field: string, value: never) => Options;
 
 const SECONDS_MAX = 2_000_000;
 
-const FIELDS: Readonly<Record<string, Field>> = {
-  convergence_type: (field, value) => ({ convergence: oneOf(field, value, CONVERGENCE_TYPES) }),
-  checkpoint_interval: (field, value) => ({ checkpointIntervalMs: secondsToMs(field, value) }),
-  isolation: section({
+type Fields = Readonly<Record<string, Field>>;
+
+const SECTIONS = {
+  isolation: {
     workspace: (field, value) => ({ workspace: oneOf(field, value, WORKSPACE_TYPES) }),
     file_access: (field, value) => ({ fileAccess: oneOf(field, value, FILE_ACCESSES) }),
-  }),
-  state_management: section({
+  },
+  state_management: {
     type: (field, value) => ({ state: oneOf(field, value, STATE_TYPES) }),
     sync_interval: (field, value) => ({ syncIntervalMs: secondsToMs(field, value) }),
-  }),
-  protocols: (field, value) => ({
-    protocols: list<never>(field, value).map((each, place) => oneOf(`${field}.${place}`, each, GROUP_PROTOCOLS)),
-  }),
-  recovery: section({
+  },
+  recovery: {
     max_retries: (field, value) => ({ retriesMax: count(field, value) }),
     timeout: (field, value) => ({ timeoutMs: secondsToMs(field, value) }),
     require_progress: (field, value) => ({ requireProgress: flag(field, value) }),
     fallback: (field, value) => ({ fallback: oneOf(field, value, FALLBACKS) }),
-  }),
+  },
+} satisfies Record<string, Fields>;
+
+const FIELDS: Fields = {
+  convergence_type: (field, value) => ({ convergence: oneOf(field, value, CONVERGENCE_TYPES) }),
+  checkpoint_interval: (field, value) => ({ checkpointIntervalMs: secondsToMs(field, value) }),
+  isolation: section(SECTIONS.isolation),
+  state_management: section(SECTIONS.state_management),
+  protocols: protocolsOf,
+  recovery: section(SECTIONS.recovery),
 };
 
 /**
- * Reads the section `coordination` of a YAML text as options of a group; other sections are left to whoever owns the file. Its times are seconds.
+ * Reads the `coordination` section of a YAML template as the options of a group. Other sections are ignored, and times
+ * are in seconds. Pass the file's bytes if it may be UTF-16. A field that seems misplaced causes a process warning.
  *
  * @throws InvalidTemplateError, with line, field and rule
  * @example
@@ -53,49 +62,67 @@ const FIELDS: Readonly<Record<string, Field>> = {
  * await workstreams(node).open("docs", { ...options, streams: [{ id: "api" }, { id: "readme" }] });
  * ```
  */
-export async function parseTemplate(template: string): Promise<Partial<GroupSettings>> {
-  const yaml = await import("yaml");
-  const lineCounter = new yaml.LineCounter();
-  const document = yaml.parseDocument(text("template", template), { lineCounter, prettyErrors: false, merge: true });
+export async function parseTemplate(template: string | Uint8Array): Promise<Partial<GroupSettings>> {
+  const { parseYaml, YamlError } = await import("../../yaml-input.js");
+  const source = decodeText(isBytes(template) ? template : text("template", template));
+  let yaml: ParsedYaml | undefined;
   try {
-    return section(FIELDS)("coordination", coordinationOf(dataOf(document)) as never);
+    yaml = parseYaml(source);
+    const options = section(FIELDS)("coordination", coordinationOf(yaml, source) as never);
+    for (const warning of warningsOf(yaml)) process.emitWarning(`workstream template: ${warning}`, WARNING_NAME);
+    return options;
   } catch (error) {
-    if (!(error instanceof InvalidOptionError)) throw error;
-    const offset = document.errors[0]?.pos[0] ?? offsetOf(yaml, document.contents, error.option.split("."));
-    throw new InvalidTemplateError(lineCounter.linePos(offset).line, error);
+    if (error instanceof InvalidOptionError) throw new InvalidTemplateError(lineOf(yaml?.fields, error.option), error);
+    if (!(error instanceof YamlError)) throw error;
+    throw new InvalidTemplateError(error.line, new InvalidOptionError("template", error.message, "well-formed YAML"));
   }
 }
 
-/** One of its fields that lacks its indentation would be left out without a word. */
-function coordinationOf(data: unknown): unknown {
+/** A field that lacks its indentation would otherwise be left out silently. */
+function coordinationOf({ data, fields }: ParsedYaml, source: string): unknown {
   if (typeof data === "string") throw new InvalidOptionError("template", data, "the text of a YAML file, not its name");
   const stray = Object.keys(FIELDS).find((name) => propertyOf(data, name) !== undefined);
   if (stray !== undefined) throw new InvalidOptionError(stray, propertyOf(data, stray), "indented below coordination");
-  return propertyOf(data, "coordination");
+  const coordination = propertyOf(data, "coordination");
+  if (coordination !== undefined) return coordination;
+  const hasFields = fields.some(({ path }) => Object.hasOwn(FIELDS, path.at(-1) ?? ""));
+  if (/^#+ *coordination:/m.test(source) && !hasFields) return null;
+  throw new InvalidOptionError("coordination", undefined, "an object at the top level of the template");
 }
 
-function dataOf(document: Yaml.Document): unknown {
-  try {
-    if (document.errors[0] !== undefined) throw document.errors[0];
-    return document.toJS();
-  } catch (error) {
-    throw new InvalidOptionError("template", textOf(error), "well-formed YAML");
-  }
+function warningsOf({ data, fields, warnings }: ParsedYaml): readonly string[] {
+  const top = fields.filter(({ path }) => path.length === 1);
+  const misplaced = top.flatMap(({ path: [name = ""], line }, index) => {
+    const home = Object.entries(SECTIONS).find(([, names]) => Object.hasOwn(names, name))?.[0];
+    // The template's owner may use a common word such as `type` for a field of their own.
+    const isSuspect = name.includes("_") || top[index - 1]?.path[0] === "coordination";
+    if (home === undefined || !isSuspect) return [];
+    return [`line ${line}: ${name} is ignored here; indent it below coordination.${home} if it is meant for the group`];
+  });
+  const hasNoProtocols = propertyOf(propertyOf(data, "coordination"), "protocols") === null;
+  const empty = `line ${lineOf(fields, "coordination.protocols")}: protocols is empty, so all are on; write [] for none`;
+  return [...warnings, ...misplaced, ...(hasNoProtocols ? [empty] : [])];
 }
 
-/** Where a field is named, or else the nearest one above it. */
-function offsetOf(yaml: typeof Yaml, node: unknown, [name, ...rest]: readonly string[]): number {
-  const pair = yaml.isMap(node) ? node.items.find(({ key }) => String(key) === name) : undefined;
-  const found = yaml.isSeq(node) ? node.items[Number(name)] : pair?.key;
-  return yaml.isNode(found) ? Math.max(found.range?.[0] ?? 0, offsetOf(yaml, pair?.value, rest)) : 0;
+/** The line of a field, or else of the nearest one above it. */
+function lineOf(fields: readonly YamlField[] | undefined, field: string): number {
+  return fields?.findLast(({ path }) => `${field}.`.startsWith(`${path.join(".")}.`))?.line ?? 1;
 }
 
-function section(fields: Readonly<Record<string, Field>>): Field {
-  return (field, value) => {
-    known(field, record<object>(field, value), Object.keys(fields));
-    const parts = Object.entries<never>(value).map(([name, each]) => fields[name]?.(`${field}.${name}`, each));
+/** A section is null when all its lines are commented out. */
+function section(fields: Fields): Field {
+  return (field, value: unknown) => {
+    const given = record(field, (value ?? {}) as Record<string, never>);
+    known(field, given, Object.keys(fields));
+    const parts = Object.entries(given).map(([name, each]) => fields[name]?.(`${field}.${name}`, each));
     return Object.assign({}, ...parts) as Options;
   };
+}
+
+function protocolsOf(field: string, value: unknown): Options {
+  if (value === null) return {};
+  const names = list(field, (typeof value === "string" ? splitList(value) : value) as readonly never[]);
+  return { protocols: names.map((each, place) => oneOf(`${field}.${place}`, each, GROUP_PROTOCOLS)) };
 }
 
 function secondsToMs(field: string, value: number): number {

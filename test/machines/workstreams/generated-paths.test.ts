@@ -1,8 +1,8 @@
 /**
- * Every path that @xstate/graph derives from the drawn workstream, and every step from its end, brought about by a real cause: the group's
+ * Every path that xstate/graph derives from the drawn workstream, and every step from its end, brought about by a real cause: the group's
  * events say that the stream took just that step.
  */
-import { getSimplePaths } from "@xstate/graph";
+import { getSimplePaths } from "xstate/graph";
 import { expect, it } from "vitest";
 import {
   type WorkstreamEvent,

@@ -1,0 +1,169 @@
+/** Config files, variables and `call` input as users write them, and what a mistake in them may print. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, describe, expect, it, vi } from "vitest";
+import { environment } from "../../src/cli/environment.js";
+import { parseJsonInput } from "../../src/cli/json-input.js";
+import { serve } from "../../src/cli/serve/command.js";
+import { openConfigFile, readConfig } from "../../src/cli/serve/config.js";
+import { jsonLogger } from "../../src/cli/serve/json-logger.js";
+import { textOf } from "../../src/mishaps.js";
+import { runCli } from "./run-cli.js";
+
+const folder = mkdtempSync(join(tmpdir(), "fractal-tree-config-"));
+const file = join(folder, "config.yaml");
+afterAll(() => rmSync(folder, { recursive: true }));
+afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+
+const URL_WITH_SECRET = "postgresql://shop:hunter2secret@127.0.0.1/shop";
+
+/** Everything that `serve --check` prints, warns of or throws. */
+async function check(content: string | Uint8Array): Promise<string> {
+  writeFileSync(file, content);
+  const output: unknown[] = [];
+  for (const method of ["log", "error"] as const)
+    vi.spyOn(console, method).mockImplementation((line) => output.push(line));
+  vi.spyOn(process, "emitWarning").mockImplementation((warning) => void output.push(warning));
+  await serve(["--check", "--tree", "t", "--config", file]).catch((error: unknown) => output.push(textOf(error)));
+  return output.join("\n").replaceAll(file, "FILE");
+}
+
+describe("a mistake prints no secret", () => {
+  it.each([
+    [`root: shop\npostgres: ${URL_WITH_SECRET}`, "FILE, line 2: postgres must be an object, got a string (not shown)"],
+    [`postgres: { url: "${URL_WITH_SECRET}" }`, "postgres.url must be one of the options connectionString"],
+    ["postgres: { password: hunter2secret }", "postgres.password must be one of the options"],
+    ["postgres: { password:hunter2secret }", "is a space or a quote missing?"],
+    ["postgres: { connectionString: postgres://shop:a,hunter2secret@db/shop }", "is a space or a quote missing?"],
+    ["postgres: { connectionString: 'shop:hunter2secret@db/shop' }", "starts with postgresql://"],
+    ["postgres: { connectionString: 'postgres://shop:1/hunter2secret@db/shop' }", "percent-encoded"],
+    ["postgres: { schema: Hunter2secret }", "postgres.schema must be"],
+    ["postgres: { connectionString: 20252025 }", "got a number (not shown)"],
+    ["connection: { pass: 20252025 }", "connection.pass must be one of"],
+    ["dashboard: hunter2secret", "dashboard must be an object"],
+    ["dashboard: { token: hunter2secret }", "dashboard.token must be 16 or more"],
+    ["token: hunter2secret", "token must be one of the options root"],
+    [`logLevel: ${URL_WITH_SECRET}`, "logLevel must be one of"],
+    [`log: { servers: "nats://hunter2secret@a" }`, "log.servers must be one of the options"],
+    ["NATS_PASSWORD=hunter2secret", "contains only a string"],
+    ["dashboard:\n  token: *hunter2secret", "line 2, column 10: an alias (*) has no anchor"],
+    ["dashboard:\n  token: !hunter2secret", "line 2: a value starts with an unknown tag"],
+    ["dashboard:\n  token: |hunter2secret", "line 2"],
+    ['dashboard:\n  token: "a"hunter2secret', "line 2"],
+    ['dashboard:\n  token: "\\Uhunter2secret"', "backslash"],
+    ["dashboard:\n  token: {{hunter2secret}}", "line 2"],
+  ])("%j", async (content, message) => {
+    const output = await check(content);
+    expect(output).toContain(message);
+    expect(output).not.toMatch(/unter2|20252025/);
+  });
+
+  it.each(["MAX_WORKERS", "ENGINE", "ROOT", "POOLS", "LOG_LEVEL", "POSTGRES_SCHEMA", "DASHBOARD_ORIGINS"])(
+    "in FRACTAL_TREE_%s",
+    async (name) => {
+      vi.stubEnv(`FRACTAL_TREE_${name}`, URL_WITH_SECRET);
+      const output = await check("");
+      expect(output).toContain("must be");
+      expect(output).not.toContain("hunter2");
+    },
+  );
+
+  it("on the command line", async () => {
+    const { stdout, stderr } = await runCli(["serve", "--json", URL_WITH_SECRET], { code: 2 });
+    for (const output of [stdout, stderr]) expect(output).toContain("postgresql://***@127.0.0.1/shop");
+  });
+
+  it("in the log", () => {
+    const printed = vi.spyOn(console, "log").mockReturnValue();
+    jsonLogger("info").warn({ err: new Error(`cannot reach ${URL_WITH_SECRET}`) }, "password=hunter2secret");
+    expect(printed.mock.calls.join()).toContain("cannot reach postgresql://***@");
+    expect(printed.mock.calls.join()).not.toContain("hunter2");
+  });
+});
+
+describe("a config file", () => {
+  it.each([
+    Buffer.from("\uFEFFroot: depot\r\nlogLevel: warn\r\n", "utf16le"),
+    "logLevel: warn\rroot: depot\r",
+    '\uFEFF{ "root": "depot", }',
+    "root: depot\nservices:\n  store:\n    # keysMax: 5\nnode:\n  children:\n    # - id: a\npostgres:\n  # schema: a",
+  ])("is read from %j", async (content) => {
+    expect(await check(content)).toBe("the settings of the root depot are valid");
+  });
+
+  it("takes a list or a comma-separated string", () => {
+    writeFileSync(file, "connection: { servers: [a, b] }\nlog: { members: 'a, b,' }\npools: [orders]");
+    const config = { connection: { servers: "a,b" }, log: { members: ["a", "b"] }, pools: { orders: {} } };
+    expect(readConfig(openConfigFile(file))).toMatchObject(config);
+  });
+
+  it("does not take an empty connection string for none", async () => {
+    expect(await check("postgres:\n  connectionString:")).toContain("postgres.connectionString must be");
+  });
+
+  it.each([
+    ["node: { path: depot }", "node.path is ignored"],
+    ["log: { engine: memory, replicas: 3 }", "log.replicas is ignored"],
+    ["log:\n  pools: {}", "the root would not start: FILE, line 2: log.pools must be"],
+  ])("gets a warning for %j", async (content, warning) => {
+    expect(await check(content)).toMatch(new RegExp(`warning: ${warning}.*\n.* valid, with warnings`));
+  });
+
+  it.each(["[]", "{ a: 1 }"])("is rejected if aliases multiply %s", async (leaf) => {
+    const level = (parts: string): string => (leaf === "[]" ? `[${parts}]` : `{ <<: [${parts}] }`);
+    const lines = Array.from({ length: 50 }, (_, n) => `a${n + 1}: &a${n + 1} ${level(`*a${n}, *a${n}`)}`);
+    expect(await check([`a0: &a0 ${leaf}`, ...lines].join("\n"))).toContain("aliases (*) expand to more than");
+  });
+});
+
+describe("a variable", () => {
+  it("is read without the characters around it", () => {
+    vi.stubEnv("FRACTAL_TREE_MAX_WORKERS", "2500\r").stubEnv("FRACTAL_TREE_POOLS", "\uFEFFa, b, \r");
+    const { services, pools } = readConfig();
+    expect([services.tasks, pools]).toEqual([{ maxWorkers: 2_500 }, { a: {}, b: {} }]);
+  });
+
+  it("keeps the spaces of a password", () => {
+    vi.stubEnv("NATS_PASSWORD", " a b \r");
+    expect(environment("NATS_PASSWORD")).toBe(" a b ");
+  });
+
+  it("keeps using a Raft folder whose name ends in a carriage return", () => {
+    mkdirSync(join(folder, "raft\r"));
+    vi.stubEnv("FRACTAL_TREE_RAFT_DIR", join(folder, "raft\r"));
+    expect(readConfig().log).toMatchObject({ dir: join(folder, "raft\r") });
+  });
+
+  it("is shown when it is a mistyped number", async () => {
+    vi.stubEnv("FRACTAL_TREE_MAX_WORKERS", "2,500");
+    expect(await check("")).toContain('got "2,500"');
+  });
+});
+
+describe("the input of call", () => {
+  it.each(['\uFEFF{"a":[",]"]}\r\n', '{"a":[",]",\r\n],},', Buffer.from('{"a":[",]"]}', "utf16le")])(
+    "is read from %j",
+    (input) => {
+      expect(parseJsonInput(input, "")).toEqual({ a: [",]"] });
+    },
+  );
+
+  it.each([
+    ["", "it is empty"],
+    ["[,]", '"[,]"'],
+    ['{\n"a":1 "b":2}', "line 2, column 7"],
+    ["x".repeat(100_000), "(100000 characters)"],
+  ])("names the mistake %#", (input, message) => {
+    expect(() => parseJsonInput(input, "")).toThrow(message);
+  });
+
+  it.each([
+    ['{"id":9007199254740993}', "too large for an exact number"],
+    [Buffer.from('"café"', "latin1"), "not valid UTF-8"],
+  ])("warns of a value that changes %#", (input, warning) => {
+    const warned = vi.spyOn(console, "error").mockReturnValue();
+    parseJsonInput(input, "");
+    expect(warned.mock.calls.join()).toContain(warning);
+  });
+});
