@@ -29,6 +29,7 @@ export type ErrorCode =
   | "DEPENDENCY_DOWN"
   | "TRANSPORT_CLOSED"
   | "TRANSPORT_UNAVAILABLE"
+  | "TRANSPORT_REJECTED"
   | "PERMISSION_DENIED"
   | "TERM_OVER"
   | "REQUEST_REFUSED"
@@ -309,10 +310,33 @@ function whyUnavailable(servers: string, cause: unknown): string {
   const said = textOf(cause).trim();
   if (propertyOf(cause, "name") === "AuthorizationError")
     return `NATS at ${servers} refuses the user, password or token of this connection: ${said}`;
+  if (/authentication (expired|revoked)|maximum .*exceeded/i.test(said))
+    return `NATS at ${servers} rejects this connection: ${said}`;
   if (/certificate|SSL|'tls'/.test(said)) return `TLS with NATS at ${servers} fails: ${said}`;
   // With TLS 1.3 the client misses that its certificate was refused, and waits.
   const hint = said === "timeout" ? " Does it want a client certificate?" : "";
   return `cannot reach NATS at ${servers} (${said}); is nats-server running there?${hint}`;
+}
+
+const REJECTIONS = {
+  credentials: "rejects the credentials of this connection; check its user, password, token or JWT",
+  credentialsExpired: "rejects the credentials of this connection because they have expired; issue a new JWT",
+  credentialsRevoked: "rejects the credentials of this connection because they were revoked; issue a new JWT",
+  subscriptionLimit:
+    "allows this connection no more subscriptions, so messages are missed; raise max_subscriptions, or the limit of the account or user",
+  connectionLimit: "allows no more connections; raise max_connections, or the limit of the account",
+  other: "reports an error; see its log",
+} as const;
+
+/** The NATS server has sent this connection an error. The transport keeps trying, and recovers once the cause is fixed. */
+export class TransportRejectedError extends FractalTreeError {
+  override readonly name = "TransportRejectedError";
+  readonly reason: keyof typeof REJECTIONS;
+
+  constructor(reason: keyof typeof REJECTIONS, cause: unknown) {
+    super("TRANSPORT_REJECTED", `the NATS server ${REJECTIONS[reason]} (${textOf(cause)})`, { cause });
+    this.reason = reason;
+  }
 }
 
 /** The NATS server refuses this connection's user a subject: what goes over it is lost until the permissions change. */
@@ -437,10 +461,10 @@ export class LogDamagedError extends FractalTreeError {
   override readonly name = "LogDamagedError";
   readonly log: string;
 
-  constructor(log: string) {
+  constructor(log: string, where = "") {
     super(
       "LOG_DAMAGED",
-      `records of the log ${log} are missing, so that nobody knows its state; restore it from a backup, or delete it (a purge is not enough) to begin anew`,
+      `records of the log ${log} are missing${where === "" ? "" : ` ${where}`}, so its state is unknown; keep its files, and restore it from a backup`,
     );
     this.log = log;
   }

@@ -33,6 +33,7 @@ export {
   TaskRevokedError,
   TermOverError,
   TransportClosedError,
+  TransportRejectedError,
   TransportUnavailableError,
   UnsupportedPayloadError,
   WaitTimeoutError,

@@ -43,6 +43,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   NodeFencedError: () => new errors.NodeFencedError("shop", "7.1"),
   DuplicatePathError: () => new errors.DuplicatePathError("shop"),
   TransportClosedError: () => new errors.TransportClosedError(),
+  TransportRejectedError: () => new errors.TransportRejectedError("credentials", new Error("Authorization Violation")),
   TransportUnavailableError: () => new errors.TransportUnavailableError("nats://127.0.0.1:4222", new Error("refused")),
   PermissionDeniedError: () => new errors.PermissionDeniedError("publish", "ft.shop.up.shop.orders"),
   TermOverError: () => new errors.TermOverError("billing", "unknown"),

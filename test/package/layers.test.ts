@@ -28,7 +28,8 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "workflows/execution": ["workflows/handoff"],
   "workflows/handoff": ["workflows/definition"],
   "workflows/definition": ["workflows/state"],
-  "workflows/state": ["services"],
+  "workflows/state": ["services", "postgres"],
+  postgres: ["async"],
   services: [
     "services/locks",
     "services/barriers",
@@ -36,7 +37,9 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "services/store",
     "services/replicas",
     "services/tasks",
+    "services/schedules",
   ],
+  "services/schedules": ["services/tasks"],
   "services/locks": ["services/client"],
   "services/barriers": ["services/client"],
   "services/elections": ["services/client"],
@@ -92,6 +95,7 @@ const GROUND: ReadonlySet<string> = new Set([
   "option-checks.ts",
   "event-stream.ts",
   "realms.ts",
+  "text-input.ts",
   "shared-listeners.ts",
 ]);
 
