@@ -34,6 +34,7 @@ export type {
   StoreDecided,
   StoreHistory,
   StoreList,
+  StoreListOptions,
   StoreTransaction,
   StoreWatchOptions,
 } from "./services/store/store.js";

@@ -12,6 +12,7 @@
  * LE5. A client that has seen more outcomes or notices than the log knows of proves that the log has lost something.
  */
 import type { Change, Facts, Tables } from "../state/log-machine.js";
+import { resetSilence } from "./silence-tables.js";
 
 export interface Lease {
   /** Names the client's node among all that ever stood at its path. */
@@ -94,7 +95,7 @@ export function endLease(tables: Tables, lease: string): readonly Change[] {
   const isLatest = leaseOfBoot(tables, boot) === lease;
   const changes = [{ table: LEASES, key: lease }, ...(isLatest ? [{ table: BOOTS, key: boot }] : []), ...rows];
   const counted = [BELOW, KEPT, HEARD].filter((table) => tables.get(table, lease) !== undefined);
-  return [...changes, ...counted.map((table) => ({ table, key: lease }))];
+  return [...changes, ...resetSilence(tables, lease), ...counted.map((table) => ({ table, key: lease }))];
 }
 
 /** `known` the outcome of an earlier sending; `old` if the client has had it. */

@@ -39,7 +39,7 @@ type Limits = Required<LocksOptions>;
 type Of<Type extends LockRequest["type"]> = Extract<LockRequest, { readonly type: Type }>;
 type Outcome = LockAnswer | { readonly refusal: Refusal };
 
-const DEFAULTS: Limits = { locksMax: 256, queueMax: 64, lockDelayMs: 0, victim: "requester" };
+const DEFAULTS: Limits = { locksMax: 100_000, queueMax: 10_000, lockDelayMs: 0, victim: "requester" };
 
 export function createLocks(options: LocksOptions = {}): LogMachine<LockRequest, LockAnswer, LockNotice> {
   const limits: Limits = { ...DEFAULTS, ...options };

@@ -119,9 +119,9 @@ export interface LockDescription {
 }
 
 export interface LocksOptions {
-  /** Locks that are held or waited for at a time. @default 256 */
+  /** Locks that are held or waited for at a time. @default 100_000 */
   readonly locksMax?: number;
-  /** Owners that wait for one lock. @default 64 */
+  /** Owners that wait for one lock. @default 10_000 */
   readonly queueMax?: number;
   /** How long nobody gets what an owner held whose lease has ended: for resources that cannot check tokens. @default 0 */
   readonly lockDelayMs?: number;

@@ -1,21 +1,41 @@
 /**
- * What a host knows of the leases in its log: when each was last heard of, and which have come to their end.
+ * Tracks how long each lease has been silent, and reports those that have expired.
  *
- * L6. A client is sure of its lease until a little before its length is over, counted from when it first sent the request that
- *     was answered. The host counts from the arrival of each request, anew when it begins to hold the log, and after a stall or
- *     an outage of its own: so it never ends a lease of which its client is sure. What it has ended stays ended.
+ * Silence is measured in listening time: a counter that advances only while a confirmed host can receive requests. A host
+ * calls `inherit` once, then `open` and `hear` as requests arrive, and `look` at `wakeAtMs`. It writes `silence` to the log
+ * so that its successor continues the count.
+ *
+ * L6. A client trusts its lease until a little before its length is over, counted from when it sent the last request that
+ *     was answered. A host ends the lease only after a whole length of listening time since the last request arrived.
+ *     Listening time is measured on monotonic clocks, excludes stalls, outages and the gaps between hosts, and passes to
+ *     the next host only through the log. It never exceeds real time, so no host ends a lease that its client trusts.
+ *     An ended lease stays ended.
  */
 
 /** How much faster one clock may run than another. */
 const CLOCK_DRIFT = 0.02;
 
-/** How often `look` is due, milliseconds: who comes that much later stood still, and has not read what arrived. */
+/** The interval of `look`, in milliseconds. A host that is this much late has stalled, and has not read what arrived. */
 const LOOK_MS = 1_000;
+
+/** The first interval of a host that inherits leases. It doubles, so even a short-lived host logs most of its time. */
+const FIRST_LOOK_MS = 25;
 
 interface Lease {
   lengthMs: number;
-  heardMs: number;
+  /** The listening time at which its last request arrived. */
+  sinceMs: number;
+  /** True until this host receives a request for it. */
+  isInherited: boolean;
   isEnding: boolean;
+}
+
+/** The part of the count that the log keeps. */
+export interface Silence {
+  /** Listening time so far, in milliseconds. */
+  readonly listenedMs: number;
+  /** For each silent lease, the listening time at which its silence began. */
+  readonly sinceMs: ReadonlyMap<string, number>;
 }
 
 /** Until when a client is sure of its lease, by the clock that told when it first sent the request. */
@@ -26,6 +46,9 @@ export function leaseSureUntilMs(firstSentMs: number, lengthMs: number): number 
 export class LeaseBook {
   readonly #leases = new Map<string, Lease>();
   #lookedMs: number;
+  #intervalMs = LOOK_MS;
+  /** Listening time up to `#lookedMs`. */
+  #listenedMs = 0;
 
   constructor(nowMs: number) {
     this.#lookedMs = nowMs;
@@ -37,20 +60,41 @@ export class LeaseBook {
 
   /** When `look` is due, milliseconds; Infinity without leases. */
   get wakeAtMs(): number {
-    return this.#leases.size === 0 ? Infinity : this.#lookedMs + LOOK_MS;
+    return this.#leases.size === 0 ? Infinity : this.#lookedMs + this.#intervalMs;
   }
 
-  /** A lease that was opened, or that a new host finds in its log. */
+  /** The silence worth logging. Live clients renew after a third of the length, so they normally cause no write. */
+  get silence(): Silence {
+    const sinceMs = new Map<string, number>();
+    for (const [id, lease] of this.#leases) {
+      const isOverdue = this.#listenedMs - lease.sinceMs > lease.lengthMs / 2;
+      if (lease.isInherited || isOverdue) sinceMs.set(id, lease.sinceMs);
+    }
+    return { listenedMs: this.#listenedMs, sinceMs };
+  }
+
+  /** Takes over the leases in the log, given by id and length, and the silence that earlier hosts logged. */
+  inherit(lengths: ReadonlyMap<string, number>, { listenedMs, sinceMs }: Silence, nowMs: number): void {
+    this.#lookedMs = nowMs;
+    this.#listenedMs = listenedMs;
+    for (const [id, lengthMs] of lengths) {
+      this.#leases.set(id, { lengthMs, sinceMs: sinceMs.get(id) ?? listenedMs, isInherited: true, isEnding: false });
+    }
+    if (lengths.size > 0) this.#intervalMs = FIRST_LOOK_MS;
+  }
+
+  /** A lease was opened. */
   open(id: string, lengthMs: number, nowMs: number): void {
     if (this.#leases.size === 0) this.#lookedMs = nowMs;
-    this.#leases.set(id, { lengthMs, heardMs: nowMs, isEnding: false });
+    this.#leases.set(id, { lengthMs, sinceMs: this.#listenedAt(nowMs), isInherited: false, isEnding: false });
   }
 
   /** A request has arrived. Returns false for a lease that is unknown or has come to its end: the answer must say so. */
   hear(id: string, nowMs: number): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.isEnding) return false; // L6
-    lease.heardMs = nowMs;
+    lease.sinceMs = this.#listenedAt(nowMs);
+    lease.isInherited = false;
     return true;
   }
 
@@ -60,19 +104,20 @@ export class LeaseBook {
     if (lease !== undefined) lease.lengthMs = Math.max(lease.lengthMs, lengthMs);
   }
 
-  /** The host could not hear anybody until now, for example because it was unsure to hold the log. */
+  /** The host could not receive requests until now, so the time since the last look does not count. */
   excuse(nowMs: number): void {
-    for (const lease of this.#leases.values()) lease.heardMs = nowMs; // L6
+    this.#lookedMs = nowMs; // L6
   }
 
   /** Returns the leases whose time is over: from now on they are ended, whatever arrives. */
   look(nowMs: number): readonly string[] {
-    const hasStoodStill = nowMs - this.#lookedMs > 2 * LOOK_MS;
+    const hasStalled = nowMs - this.#lookedMs > 2 * LOOK_MS;
+    if (!hasStalled) this.#listenedMs += nowMs - this.#lookedMs; // L6
     this.#lookedMs = nowMs;
-    if (hasStoodStill) this.excuse(nowMs);
+    this.#intervalMs = Math.min(2 * this.#intervalMs, LOOK_MS);
     const over: string[] = [];
     for (const [id, lease] of this.#leases) {
-      if (lease.isEnding || nowMs - lease.heardMs <= lease.lengthMs) continue;
+      if (lease.isEnding || this.#listenedMs - lease.sinceMs <= lease.lengthMs) continue;
       lease.isEnding = true;
       over.push(id);
     }
@@ -82,5 +127,10 @@ export class LeaseBook {
   /** It is not in the log any more. */
   forget(id: string): void {
     this.#leases.delete(id);
+  }
+
+  /** If the next look discards the interval, the result lies in the future, which only delays an expiry. */
+  #listenedAt(nowMs: number): number {
+    return this.#listenedMs + Math.min(nowMs - this.#lookedMs, 2 * LOOK_MS);
   }
 }

@@ -14,6 +14,8 @@ export interface Place {
   readonly index: number;
   /** That of the last `lead` that counted; 0 before the first. */
   readonly term: number;
+  /** The term before that one; 0 or missing if the reader has not seen that `lead`. */
+  readonly follows?: number;
   /** Who holds the log; empty for nobody, before the first term and after a resignation. */
   readonly holder: string;
   /** Who is to follow a holder that has resigned; empty for whoever is first. */
@@ -93,7 +95,8 @@ export function follow(place: Place, record: Exclude<LogRecord, AskRecord>): Pla
   const index = place.index + 1;
   if (record.kind === "resign") return { ...place, index, holder: "", heir: record.heir };
   const { term, by: holder, token, wallMs } = record;
-  return { index, term, holder, heir: "", token, wallMs };
+  const follows = record.kind === "lead" ? record.over : (place.follows ?? 0);
+  return { index, term, follows, holder, heir: "", token, wallMs };
 }
 
 /** The place before a `write` that is the first of what is left of a log. */

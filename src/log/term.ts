@@ -13,6 +13,8 @@ export interface Term {
   readonly log: string;
   /** Grows from term to term, also when the log was lost and made anew: about the time at which it began, milliseconds since 1970. */
   readonly number: number;
+  /** The `number` of the term before this one; 0 for the first. */
+  readonly follows?: number;
   /** This term's fencing token: larger than all that were given out before. Whatever checks it is safe from former leaders. */
   readonly token: number;
   /** The `id` under which this process has stood for the log. */
@@ -23,7 +25,7 @@ export interface Term {
   readonly leaseMs: number;
   /**
    * Aborts as soon as this process is not sure any more to be the only one that leads; a little later others may. Pass it to
-   * whatever only a leader may do.
+   * whatever only a leader may do. It also aborts when the `signal` of `elect` does; the term then lasts until the loop body ends.
    */
   readonly signal: AbortSignal;
   /** Whether nobody else can lead at this moment. It may become true again after an outage, unlike `signal`. */
@@ -60,16 +62,24 @@ export interface ResignOptions {
   readonly to?: string;
 }
 
+/** Resolves when the term has ended, or earlier if its election's signal asks the leader to finish. */
+export function endRequested(term: Term): Promise<void> {
+  return term instanceof HeldTerm ? Promise.race([term.ended, term.endRequested]) : term.ended;
+}
+
 export class HeldTerm implements Term {
   readonly log: string;
   readonly number: number;
+  readonly follows: number;
   readonly token: number;
   readonly holder: string;
   readonly ended: Promise<void>;
+  readonly endRequested: Promise<void>;
   readonly #member: Member;
   readonly #controller = guardedController("a term");
   readonly #listeners = new Set<(isSure: boolean) => void>();
   #end!: () => void;
+  #requestEnd!: () => void;
   #wasSure = true;
   #isOver = false;
 
@@ -77,9 +87,11 @@ export class HeldTerm implements Term {
     this.log = log;
     this.#member = member;
     this.number = member.place.term;
+    this.follows = member.place.follows ?? 0;
     this.token = member.place.token;
     this.holder = member.candidate;
     this.ended = new Promise((resolve) => (this.#end = resolve));
+    this.endRequested = new Promise((resolve) => (this.#requestEnd = resolve));
   }
 
   get index(): number {
@@ -115,6 +127,12 @@ export class HeldTerm implements Term {
   resign({ to = "" }: ResignOptions = {}): void {
     if (to !== "") assertToken("to", to);
     if (this.#isHeld) this.#member.resign(to);
+  }
+
+  /** Asks the leader to finish its work. The term goes on. */
+  requestEnd(): void {
+    this.#controller.abort(new TermOverError(this.log));
+    this.#requestEnd();
   }
 
   /** Looks at what has become of it. */

@@ -17,7 +17,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
   entries: ["telemetry", "raft", "dashboard", "workflows", "testing"],
-  testing: ["testing/simulation"],
+  testing: ["testing/simulation", "workflows"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],
   "dashboard/ui": ["dashboard"],

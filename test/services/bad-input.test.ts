@@ -89,7 +89,7 @@ describe("requests that cannot be are refused, with what to do instead", () => {
     [
       "the token of a lock that was given back",
       "UNKNOWN_TOKEN",
-      "acquire it anew",
+      "acquire it again",
       async ({ a }) => {
         const held = await locks(a).acquire("back");
         await held.release();

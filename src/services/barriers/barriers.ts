@@ -12,15 +12,18 @@ import { known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
-import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
+import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS, waitOf } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
-import { Deadline } from "../../async/deadline.js";
+import { type Deadline, deadlineOf } from "../../async/deadline.js";
 import { barrierOptions, text } from "../client/request-checks.js";
+import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 export interface ArriveOptions {
   /** Who arrives; stays the same from one time to the next. @default the path of the node */
   readonly participant?: string;
+  /** How long this call waits before it rejects with `WaitTimeoutError`, in milliseconds. The arrival still counts. @default no limit */
+  readonly timeoutMs?: number;
   /** Ends the wait, which then rejects with the signal's reason. The arrival counts all the same. */
   readonly signal?: AbortSignal;
 }
@@ -50,13 +53,13 @@ export interface Barrier extends Disposable {
   /** At a double barrier: waits until enough are done. Throws as `arrive` does. */
   leave(options?: ArriveOptions): Promise<Passage>;
   /** One more is expected, from the present generation on. */
-  add(participant: string): Promise<void>;
+  add(participant: string, options?: HostWaitOptions): Promise<void>;
   /** One less is expected; the others may go on at once. Without participants the barrier is gone. */
-  drop(participant: string): Promise<void>;
+  drop(participant: string, options?: HostWaitOptions): Promise<void>;
   /** Who is there, and who is missing. */
   describe(options?: HostWaitOptions): Promise<BarrierDescription>;
   /** Whoever waits is told that it broke. */
-  remove(): Promise<void>;
+  remove(options?: HostWaitOptions): Promise<void>;
   /** Who still waits here gets a WrongStateError. The barrier stays, and so do the places of this node's participants: see `drop` and `remove`. */
   close(): void;
 }
@@ -117,8 +120,7 @@ class BarriersOfNode implements Barriers {
     known("wait", wait, WAIT_OPTIONS);
     const lease = await this.#client.within(wait, async (until) => {
       const opened = await this.#client.lease();
-      until?.throwIfAborted();
-      answerOf(await opened.propose({ service: BARRIERS, request }));
+      answerOf(await opened.propose({ service: BARRIERS, request }, { until }));
       return opened;
     });
     return new OpenBarrier(this.#client, name, lease, this.#awaited);
@@ -171,20 +173,26 @@ class OpenBarrier implements Barrier {
     return this.#arrive(options, "leave");
   }
 
-  async add(participant: string): Promise<void> {
-    await this.#propose({ type: "barrier.join", name: this.name, participant: text("participant", participant) });
+  async add(participant: string, options?: HostWaitOptions): Promise<void> {
+    await this.#change(
+      { type: "barrier.join", name: this.name, participant: text("participant", participant) },
+      options,
+    );
   }
 
-  async drop(participant: string): Promise<void> {
-    await this.#propose({ type: "barrier.leave", name: this.name, participant: text("participant", participant) });
+  async drop(participant: string, options?: HostWaitOptions): Promise<void> {
+    await this.#change(
+      { type: "barrier.leave", name: this.name, participant: text("participant", participant) },
+      options,
+    );
   }
 
   describe(options: HostWaitOptions = {}): Promise<BarrierDescription> {
     return describe(this.#client, this.name, options);
   }
 
-  async remove(): Promise<void> {
-    await this.#propose({ type: "barrier.remove", name: this.name });
+  async remove(options?: HostWaitOptions): Promise<void> {
+    await this.#change({ type: "barrier.remove", name: this.name }, options);
   }
 
   close(): void {
@@ -207,17 +215,17 @@ class OpenBarrier implements Barrier {
   }
 
   async #arrive(options: ArriveOptions, gate: Gate | null): Promise<Passage> {
-    known("options", options, ["participant", "signal"]);
-    const { participant = this.#client.node.path, signal } = options;
+    known("options", options, ["participant", ...WAIT_OPTIONS]);
+    const { participant = this.#client.node.path, ...wait } = options;
     text("participant", participant);
     if (this.#isClosed) throw this.#closedError();
     const { clock } = this.#client.node;
-    const deadline = new Deadline({ clock, timeoutMs: null, signal, timedOut: () => new Error() });
+    const deadline = deadlineOf(wait, { clock, what: `the release of the barrier ${this.name}` });
     this.#arrivals.add(deadline);
     try {
-      signal?.throwIfAborted();
+      wait.signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
-      const notice = await deadline.race(this.#listenFor(request));
+      const notice = await deadline.race(this.#listenFor(request, deadline));
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };
@@ -231,22 +239,25 @@ class OpenBarrier implements Barrier {
     return new WrongStateError(`the barrier ${this.name} was closed here; open it again`);
   }
 
-  async #listenFor(request: BarrierRequest): Promise<BarrierNotice> {
+  async #listenFor(request: BarrierRequest, deadline: Deadline): Promise<BarrierNotice> {
     this.#unended++;
     this.#awaited.add(this);
     try {
-      return await this.#released(request);
+      return await this.#released(request, deadline);
     } finally {
       if (--this.#unended === 0) this.#awaited.delete(this);
     }
   }
 
-  async #released(request: BarrierRequest): Promise<BarrierNotice> {
+  async #released(request: BarrierRequest, deadline: Deadline): Promise<BarrierNotice> {
     let early: BarrierNotice | undefined;
     let answer;
     this.#unanswered++;
     try {
-      answer = await this.#propose<"barrier.waiting" | "barrier.released">(request);
+      answer = await this.#propose<"barrier.waiting" | "barrier.released">(request, {
+        until: deadline.signal,
+        isCommitted: true,
+      });
       early = this.#early.get(answer.generation);
     } finally {
       if (--this.#unanswered === 0) this.#early.clear();
@@ -268,11 +279,16 @@ class OpenBarrier implements Barrier {
     });
   }
 
+  #change(request: BarrierRequest, options: HostWaitOptions | undefined): Promise<unknown> {
+    return this.#client.within(waitOf(options), (until) => this.#propose(request, { until }));
+  }
+
   async #propose<Type extends BarrierAnswer["type"]>(
     request: BarrierRequest,
+    options: ProposeOptions,
   ): Promise<Extract<BarrierAnswer, { readonly type: Type }>> {
     if (this.#lease.state === "lost") await this.#renew();
-    const outcome = await this.#lease.propose({ service: BARRIERS, request });
+    const outcome = await this.#lease.propose({ service: BARRIERS, request }, options);
     return answerOf(outcome) as Extract<BarrierAnswer, { readonly type: Type }>;
   }
 

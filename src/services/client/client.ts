@@ -1,18 +1,23 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
-import { NodeEndedError, WaitTimeoutError } from "../../errors.js";
+import { NodeEndedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
-import type { Callable, Given } from "../../node/options/operation.js";
-import { delay, known } from "../../option-checks.js";
+import { known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
 import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
+import { onOwnHostStop } from "../host/own-host.js";
+import { FlowWindow } from "./flow-window.js";
 import { HostCalls } from "./host-calls.js";
-import { Deadline } from "../../async/deadline.js";
+import { withDeadline } from "../../async/deadline.js";
+import { Reads } from "./reads.js";
 import { UsedLease } from "./used-lease.js";
 
 /** How long a call waits while no host answers. */
 export interface HostWaitOptions {
-  /** Milliseconds until a `WaitTimeoutError`. A write that was sent by then may still count. @default without limit */
+  /**
+   * Milliseconds until a `WaitTimeoutError`. A write that was sent by then may still take effect, but never after a
+   * later write of the same node. @default without limit
+   */
   readonly timeoutMs?: number;
   /** Ends the wait in the same way, with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -20,8 +25,17 @@ export interface HostWaitOptions {
 
 export const WAIT_OPTIONS = ["timeoutMs", "signal"];
 
+/** The wait options of a call that took none in an earlier release, and so may be passed to `map` or `forEach`. */
+export function waitOf(options: HostWaitOptions | undefined): HostWaitOptions {
+  if (typeof options !== "object" || options === null) return {};
+  known("options", options, WAIT_OPTIONS);
+  return options;
+}
+
 /** How long a node that ends waits for its host to take its lease back, milliseconds. Otherwise the lease runs out. */
 const LEAVE_MS = 1_000;
+
+const WHY_LATE = "does it run, and reach its log?";
 
 /** The clients of one node, by the paths of their hosts. */
 class Clients {
@@ -56,6 +70,8 @@ export function clientOf(node: Endpoint, host?: string): ServiceClient {
 export class ServiceClient {
   readonly node: Endpoint;
   readonly #calls: HostCalls;
+  readonly #window: FlowWindow;
+  readonly #reads: Reads;
   readonly #listeners = new Map<string, (content: unknown) => void>();
   readonly #host: string;
   /** Ends what is under way when the node ends. */
@@ -69,6 +85,9 @@ export class ServiceClient {
     this.node = node;
     this.#host = host;
     this.#calls = new HostCalls(node, host);
+    this.#window = new FlowWindow(node.clock);
+    this.#reads = new Reads(this.#calls, this.#window);
+    if (host === node.path) onOwnHostStop(node, (signal) => this.#leaveOwnHost(signal));
     node.onStop(host.includes(".") ? `services at ${host}` : "services", ({ signal }) => this.#leave(signal));
   }
 
@@ -90,18 +109,21 @@ export class ServiceClient {
 
   /** Asks what changes nothing. */
   ask(asked: Asked, until?: AbortSignal): Promise<Outcome> {
-    return this.#question(this.#calls.contract.ask, asked, until);
+    return this.#untilOver(until, (signal) => this.#reads.ask(asked, signal));
   }
 
   status(wait: HostWaitOptions): Promise<HostStatus> {
     known("options", wait, WAIT_OPTIONS);
-    return this.within(wait, (until) => this.#question(this.#calls.contract.status, null, until));
+    const ask = async (signal: AbortSignal): Promise<HostStatus> =>
+      (await this.#calls.untilAnswered(this.#calls.contract.status, () => null, { signal })).answer;
+    return this.within(wait, (until) => this.#untilOver(until, ask));
   }
 
-  async #question<Input, Output>(operation: Callable<Input, Output>, input: Given<Input>, until?: AbortSignal) {
+  /** Gives `work` a signal that aborts with `until`, or when the node ends. */
+  async #untilOver<Value>(until: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<Value>) {
     const both = until === undefined ? null : firstOf(until, this.#over.signal);
     try {
-      return (await this.#calls.untilAnswered(operation, () => input, both ?? this.#over)).answer;
+      return await work((both ?? this.#over).signal);
     } finally {
       both?.forget();
     }
@@ -119,32 +141,28 @@ export class ServiceClient {
     work: (until?: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
     if (timeoutMs === undefined && signal === undefined) return await work();
-    const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
-    const timedOut = (): Error =>
-      new WaitTimeoutError(`an answer of the host ${this.#host}`, limitMs ?? 0, "does it run, and reach its log?");
-    const deadline = new Deadline({ clock: this.node.clock, timeoutMs: limitMs, signal, timedOut });
-    const over = new AbortController();
-    try {
-      signal?.throwIfAborted();
-      return await deadline.race(work(over.signal));
-    } catch (error) {
-      over.abort(error);
-      throw error;
-    } finally {
-      deadline.close();
-    }
+    const wait = { clock: this.node.clock, what: `an answer of the host ${this.#host}`, why: () => WHY_LATE };
+    const options = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
+    return await withDeadline(options, wait, (deadline) => work(deadline.signal));
   }
 
   async #open(): Promise<UsedLease> {
+    if (this.#lease !== null) await this.#sendLateResults(this.#lease);
     for (;;) {
       const opening = { boot: this.node.boot, attempt: ++this.#attempt, wantedMs: this.#calls.leaseMs };
       const { signal } = this.#over;
       const { answer, sentMs } = await this.#calls.untilAnswered(this.#calls.contract.open, () => opening, { signal });
       if (answer.status === "gone") continue;
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
-      const port = { node: this.node, calls: this.#calls, notified };
+      const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
       return (this.#lease = new UsedLease(port, { ...answer, sentMs }));
     }
+  }
+
+  /** A handler that blocked the process proposes its result in the turn in which the lease is found to have expired. */
+  async #sendLateResults(expired: UsedLease): Promise<void> {
+    await new Promise<void>((resolve) => this.node.clock.defer(resolve));
+    await expired.lateAnswered();
   }
 
   /** Returns whether it is for the present lease. */
@@ -170,6 +188,12 @@ export class ServiceClient {
     // For the hooks that come after this one.
     this.#over = new AbortController();
     void this.node.ended.then(() => this.#close());
+  }
+
+  /** The host is about to free what this node holds, so the holders must know first. */
+  async #leaveOwnHost(signal: AbortSignal): Promise<void> {
+    if (!this.#isLeaving) await this.#leave(signal);
+    this.#lease?.end("its node ends");
   }
 
   #close(): void {

@@ -4,12 +4,12 @@
  * They go up as requests, which a root that ends answers to the last: whoever ends below it gives back what he holds.
  * Any other host is called by its path.
  */
+import { sleep } from "../../async/sleep.js";
 import { NotHostedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import type { RequestOptions } from "../../node/options/calls.js";
 import type { Callable, Given } from "../../node/options/operation.js";
-import { onAbort } from "../../shared-listeners.js";
 import { askOwnHost } from "../host/own-host.js";
 import { hostContractAt, type Unsure } from "../host/host-contract.js";
 
@@ -17,6 +17,8 @@ export interface Answered<Answer> {
   readonly answer: Answer;
   /** When the request was sent that was answered, milliseconds. */
   readonly sentMs: number;
+  /** True if an earlier attempt went unanswered. */
+  readonly isRepeated: boolean;
 }
 
 export interface HostCallOptions {
@@ -85,9 +87,10 @@ export class HostCalls {
         return this.#unlessHopeless(error);
       });
       this.#took(this.#node.clock.now() - sentMs);
-      if (!isUnsure(answer)) return { answer: answer as Exclude<Output, Unsure>, sentMs };
+      if (!isUnsure(answer))
+        return { answer: answer as Exclude<Output, Unsure>, sentMs, isRepeated: pauseMs > PAUSE_MIN_MS };
       if (isLast && this.#node.path === this.#host) throw new NotHostedError(this.#host);
-      await this.#pause(pauseMs, signal);
+      await sleep(this.#node.clock, pauseMs, signal);
     }
   }
 
@@ -130,19 +133,6 @@ export class HostCalls {
     const isOfCall = (error as { readonly name?: unknown }).name === "CommandError";
     if (!isOfCall || HOPELESS.has(code)) throw error;
     return { status: "unsure" };
-  }
-
-  #pause(ms: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#node.clock.setTimeout(() => {
-        forget();
-        resolve();
-      }, ms);
-      const forget = onAbort(signal, () => {
-        this.#node.clock.clearTimeout(timer);
-        resolve();
-      });
-    });
   }
 }
 

@@ -4,7 +4,7 @@ import { callUser, surface } from "../../mishaps.js";
 import { callable } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "./answers.js";
-import { clientOf, type ServiceClient } from "./client.js";
+import { clientOf, type HostWaitOptions, type ServiceClient, waitOf } from "./client.js";
 import type { UsedLease } from "./used-lease.js";
 
 /** One machine as a node uses it. */
@@ -14,11 +14,11 @@ export interface MachineService<Request, Answer, Told> extends Disposable {
   /**
    * Has the machine decide, under this node's lease: what it keeps for the node ends with that, which is renewed until `close`.
    *
-   * @throws RequestRefusedError, LeaseLostError, NotHostedError; CommandError for what the machine throws
+   * @throws RequestRefusedError, LeaseLostError, NotHostedError, WaitTimeoutError; CommandError for what the machine throws
    */
-  propose(request: Request): Promise<Answer>;
+  propose(request: Request, options?: HostWaitOptions): Promise<Answer>;
   /** Asks what changes nothing, without a lease. Throws as `propose` does. */
-  ask(request: Request): Promise<Answer>;
+  ask(request: Request, options?: HostWaitOptions): Promise<Answer>;
   /** Calls back with each notice to this node, in order, each once. It replaces the listener before it. */
   onNotice(listener: (content: Told) => void): void;
   /** Nothing that the machine keeps for this node is needed any more. */
@@ -67,14 +67,16 @@ class UsedMachine<Request, Answer, Told> implements MachineService<Request, Answ
     return this.#lease?.signal ?? null;
   }
 
-  async propose(request: Request): Promise<Answer> {
-    const lease = await this.#client.lease();
-    if (lease !== this.#lease) this.#keep(lease);
-    return answerOf(await lease.propose({ service: this.#service, request })) as Answer;
+  propose(request: Request, options?: HostWaitOptions): Promise<Answer> {
+    return this.#client.within(waitOf(options), async (until) => {
+      const lease = await this.#client.lease();
+      if (lease !== this.#lease) this.#keep(lease);
+      return answerOf(await lease.propose({ service: this.#service, request }, { until })) as Answer;
+    });
   }
 
-  async ask(request: Request): Promise<Answer> {
-    return answerOf(await this.#client.ask({ service: this.#service, request })) as Answer;
+  async ask(request: Request, options?: HostWaitOptions): Promise<Answer> {
+    return answerOf(await this.#client.askWithin(waitOf(options), { service: this.#service, request })) as Answer;
   }
 
   onNotice(listener: (content: Told) => void): void {

@@ -1,77 +1,183 @@
 /**
- * The proposals of one lease on their way: numbered, and those of one job in one call. So a busy client pays for few calls,
- * and one that proposes a single thing waits for nothing.
+ * Numbers the proposals of one lease, batches them into calls, and sends the calls as the flow window allows.
+ *
+ * PO1. A proposal that its caller gave up never takes effect after a later one. If it is still queued, it is dropped. If
+ *      it was sent, later proposals wait until the host has answered it and every proposal before it.
+ * PO2. The same barrier follows a repeated proposal that changed nothing. The host keeps no outcome for it, so only
+ *      `knownBelow` stops a delayed copy from being decided again.
  */
+import { whenAborted } from "../../async/abort.js";
 import { encodePayload } from "../../protocol/payload.js";
 import type { Asked, Outcome, Proposal } from "../host/host-contract.js";
+import type { FlowWindow, Permit } from "./flow-window.js";
 
-/** Has the host decide them; the client knows the outcomes of all below `knownBelow`. */
-export type Send = (proposals: readonly Proposal[], knownBelow: number) => Promise<readonly Outcome[]>;
-
-interface Waiting {
-  readonly proposal: Proposal;
-  readonly resolve: (outcome: Outcome) => void;
-  readonly reject: (error: unknown) => void;
+export interface Sent {
+  readonly outcomes: readonly Outcome[];
+  /** True if the call was sent more than once. */
+  readonly isRepeated: boolean;
 }
 
-/** Of one call: with several under way, client, host and log work at the same time. */
+export interface ProposalsPort {
+  readonly window: FlowWindow;
+  /** Rejects everything that is queued. */
+  readonly signal: AbortSignal;
+  /** Has the host decide the proposals. The client knows the outcomes of all below `knownBelow`. */
+  send(proposals: readonly Proposal[], knownBelow: number): Promise<Sent>;
+}
+
+export interface ProposeOptions {
+  /** Aborts when the caller gives up. Releases and cancels pass none, so they are resent until they are answered. */
+  readonly until?: AbortSignal | undefined;
+  /** Sends it even if the caller gives up while it is queued. It still precedes later proposals. @default false */
+  readonly isCommitted?: boolean;
+  /** Capacity to reserve for a large answer. @default 0 */
+  readonly answerBytes?: number;
+}
+
+interface Pending {
+  readonly proposal: Proposal;
+  /** Its share of the flow window. */
+  readonly bytes: number;
+  /** It is sent only after all proposals up to this number are answered. */
+  readonly barrier: number;
+  readonly resolve: (outcome: Outcome) => void;
+  readonly reject: (error: unknown) => void;
+  unsubscribe?: () => void;
+}
+
+/** Limits of one call. With several calls in flight, client, host and log work at the same time. */
 const PROPOSALS_MAX = 64;
 const PROPOSED_BYTES_MAX = 32_768;
 
-export class Proposals {
-  readonly #send: Send;
-  /** Numbers of those that are not answered, ascending. */
-  readonly #underWay = new Set<number>();
-  #latest = 0;
-  #unsent: Waiting[] = [];
-  #unsentBytes = 0;
+/** Covers a proposal's envelope and an ordinary answer. */
+const OVERHEAD_BYTES = 64;
 
-  constructor(send: Send) {
-    this.#send = send;
+export class Proposals {
+  readonly #port: ProposalsPort;
+  /** Numbers of the unanswered proposals, ascending. */
+  readonly #unanswered = new Set<number>();
+  readonly #queue = new Set<Pending>();
+  #latest: number;
+  /** The `barrier` of proposals that are added from now on. */
+  #barrier = 0;
+  /** True while a flush is scheduled or waits for the window. */
+  #isFlushing = false;
+
+  /** Numbering continues after `latest`. */
+  constructor(port: ProposalsPort, latest = 0) {
+    this.#port = port;
+    this.#latest = latest;
   }
 
   get isEmpty(): boolean {
-    return this.#underWay.size === 0;
+    return this.#unanswered.size === 0;
   }
 
-  /** Rejects with UnsupportedPayloadError, and with whatever sending this one alone does. */
-  add({ service, request }: Asked): Promise<Outcome> {
+  get latest(): number {
+    return this.#latest;
+  }
+
+  /** Rejects with UnsupportedPayloadError, or with the error that sending this proposal alone causes. */
+  add(
+    { service, request }: Asked,
+    { until, isCommitted = false, answerBytes = 0 }: ProposeOptions = {},
+  ): Promise<Outcome> {
     return new Promise((resolve, reject) => {
-      const bytes = encodePayload(request, "request");
-      if (this.#unsent.length === PROPOSALS_MAX || this.#unsentBytes + bytes.length > PROPOSED_BYTES_MAX) this.#flush();
-      if (this.#unsent.length === 0) void Promise.resolve().then(() => this.#flush());
-      this.#underWay.add(++this.#latest);
-      this.#unsent.push({ proposal: [this.#latest, service, bytes], resolve, reject });
-      this.#unsentBytes += bytes.length;
+      if (!isCommitted) until?.throwIfAborted();
+      const payload = encodePayload(request, "request");
+      const bytes = payload.length + OVERHEAD_BYTES + answerBytes;
+      const pending: Pending = {
+        proposal: [++this.#latest, service, payload],
+        bytes,
+        barrier: this.#barrier,
+        resolve,
+        reject,
+      };
+      this.#unanswered.add(this.#latest);
+      this.#queue.add(pending);
+      if (until !== undefined)
+        pending.unsubscribe = whenAborted(until, () => this.#giveUp(pending, until, isCommitted));
+      this.#flushSoon();
     });
   }
 
-  #flush(): void {
-    const together = this.#unsent;
-    this.#unsent = [];
-    this.#unsentBytes = 0;
-    if (together.length > 0) this.#call(together);
+  #giveUp(pending: Pending, until: AbortSignal, isCommitted: boolean): void {
+    if (!isCommitted && this.#queue.delete(pending)) this.#settle(pending).reject(until.reason);
+    else this.#barrier = Math.max(this.#barrier, pending.proposal[0]); // PO1
   }
 
-  #call(together: readonly Waiting[]): void {
-    const [knownBelow = 0] = this.#underWay;
-    const proposals = together.map(({ proposal }) => proposal);
-    this.#send(proposals, knownBelow).then(
-      (outcomes) => together.forEach((each, place) => this.#ended(each).resolve(outcomes[place] as Outcome)),
-      (error: unknown) => this.#failed(together, error),
+  get #oldest(): number {
+    const [oldest = Infinity] = this.#unanswered;
+    return oldest;
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushing || this.#queue.size === 0) return;
+    this.#isFlushing = true;
+    void Promise.resolve().then(() => this.#flush());
+  }
+
+  async #flush(): Promise<void> {
+    const { window, signal } = this.#port;
+    try {
+      for (let next = this.#nextBatch(); next.length > 0; next = this.#nextBatch()) {
+        const bytes = next.reduce((sum, each) => sum + each.bytes, 0);
+        const permit = window.tryAcquire(bytes) ?? (await window.acquire(bytes, signal));
+        // Callers may have given up during the wait.
+        const batch = next.filter((each) => this.#queue.delete(each));
+        if (batch.length > 0) void this.#send(batch, permit);
+        else window.release(permit);
+      }
+    } catch (error) {
+      for (const each of this.#queue) this.#settle(each).reject(error);
+      this.#queue.clear();
+    }
+    this.#isFlushing = false;
+  }
+
+  #nextBatch(): readonly Pending[] {
+    const batch: Pending[] = [];
+    const oldest = this.#oldest;
+    let bytes = 0;
+    for (const pending of this.#queue) {
+      bytes += pending.bytes;
+      if (pending.barrier >= oldest || batch.length === PROPOSALS_MAX) break; // PO1, PO2
+      if (batch.length > 0 && bytes > PROPOSED_BYTES_MAX) break;
+      batch.push(pending);
+    }
+    return batch;
+  }
+
+  async #send(batch: readonly Pending[], permit: Permit): Promise<void> {
+    try {
+      const proposals = batch.map(({ proposal }) => proposal);
+      const { outcomes, isRepeated } = await this.#port.send(proposals, this.#oldest);
+      for (const [place, pending] of batch.entries()) {
+        const outcome = outcomes[place] as Outcome;
+        if (isRepeated && !("isKept" in outcome)) this.#barrier = Math.max(this.#barrier, pending.proposal[0]); // PO2
+        this.#settle(pending).resolve(outcome);
+      }
+    } catch (error) {
+      for (const pending of batch) {
+        if (batch.length === 1) this.#settle(pending).reject(error);
+        else this.#sendAlone(pending);
+      }
+    }
+    this.#port.window.release(permit);
+  }
+
+  /** A batch fails if one proposal is faulty or the answers exceed a message. Neither may fail the others. */
+  #sendAlone(pending: Pending): void {
+    this.#port.window.acquire(pending.bytes, this.#port.signal).then(
+      (permit) => this.#send([pending], permit),
+      (error: unknown) => this.#settle(pending).reject(error),
     );
   }
 
-  /** None fails for another's fault, or because their answers do not fit into one message: each is sent again by itself. */
-  #failed(together: readonly Waiting[], error: unknown): void {
-    for (const each of together) {
-      if (together.length === 1) this.#ended(each).reject(error);
-      else this.#call([each]);
-    }
-  }
-
-  #ended(waiting: Waiting): Waiting {
-    this.#underWay.delete(waiting.proposal[0]);
-    return waiting;
+  #settle(pending: Pending): Pending {
+    pending.unsubscribe?.();
+    this.#unanswered.delete(pending.proposal[0]);
+    this.#flushSoon();
+    return pending;
   }
 }

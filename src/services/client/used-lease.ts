@@ -2,7 +2,8 @@
  * One lease of this process: renewed by itself while anything depends on it.
  *
  * UL1. Its signal aborts before anybody else can have what is held by it, and at once when the host says that it is gone.
- * UL2. Proposals are numbered, and repeated under the same number until they are answered. None outlives the lease.
+ * UL2. Proposals are numbered, and repeated under the same number until they are answered. None outlives the lease,
+ *      except those of `proposeLate`.
  */
 import { HeldLease, type LeaseState } from "../../../machines/leases/held-lease.js";
 import type { Seen, Told } from "../../../machines/leases/lease-tables.js";
@@ -12,13 +13,17 @@ import { callUser, surface } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Alarm } from "../../time/alarm.js";
-import type { Asked, Gone, Outcome, Outcomes, Proposal } from "../host/host-contract.js";
+import type { Asked, Gone, Outcome, Proposal } from "../host/host-contract.js";
+import type { FlowWindow } from "./flow-window.js";
 import type { HostCalls } from "./host-calls.js";
-import { Proposals } from "./proposals.js";
+import { Proposals, type ProposeOptions, type Sent } from "./proposals.js";
 
 export interface UsedLeasePort {
   readonly node: Endpoint;
   readonly calls: HostCalls;
+  readonly window: FlowWindow;
+  /** Aborts when the node ends. */
+  readonly signal: AbortSignal;
   /** Something that this process waits for has happened. */
   notified(notice: Told): void;
 }
@@ -39,7 +44,12 @@ export class UsedLease {
   readonly #over = new AbortController();
   readonly #alarm: Alarm;
   readonly #listeners = new Set<(state: LeaseState) => void>();
-  readonly #proposals = new Proposals((proposals, knownBelow) => this.#send(proposals, knownBelow));
+  readonly #proposals: Proposals;
+  /** Sends the proposals of `proposeLate`; created when the first one comes. */
+  #late: Proposals | null = null;
+  #lateAnswered: Promise<unknown> = Promise.resolve();
+  /** True once the host is known to have ended the lease, or it was given back. */
+  #isEnded = false;
   /** The number of the latest notice. */
   #told = 0;
   #outcomes = 0;
@@ -53,6 +63,7 @@ export class UsedLease {
   constructor(port: UsedLeasePort, { lease, leaseMs, sentMs }: Opening) {
     this.name = lease;
     this.#port = port;
+    this.#proposals = this.#newProposals(this.#over.signal, 0);
     this.#held = new HeldLease(leaseMs, sentMs);
     this.#alarm = new Alarm({ clock: port.node.clock, wake: (nowMs) => this.#wake(nowMs) });
     this.#alarm.coverUntil(this.#held.renewAtMs);
@@ -108,8 +119,45 @@ export class UsedLease {
   }
 
   /** @throws LeaseLostError; and what keeps the host from deciding it */
-  propose(asked: Asked): Promise<Outcome> {
-    return this.#proposals.add(asked); // UL2
+  propose(asked: Asked, options?: ProposeOptions): Promise<Outcome> {
+    if (this.#late !== null) return Promise.reject(this.#over.signal.reason as Error);
+    return this.#proposals.add(asked, options); // UL2
+  }
+
+  /**
+   * Like `propose`, but also after the lease has expired by this process's clock, for example after a blocked event loop.
+   * The host decides it unless the lease has ended in the log. Use it only for results that the machine fences by a token.
+   * A proposal in flight when the lease expires is sent again under a new number, so it must be safe to repeat.
+   *
+   * @throws LeaseLostError if the host has ended the lease
+   */
+  proposeLate(asked: Asked): Promise<Outcome> {
+    const outcome = this.state === "lost" ? this.#addLate(asked) : this.#proposeOrLate(asked);
+    this.#lateAnswered = Promise.all([this.#lateAnswered, outcome.catch(() => {})]).then(() => {});
+    return outcome;
+  }
+
+  /** Resolves once the proposals of `proposeLate` are answered. Opening the next lease ends this one in the log. */
+  lateAnswered(): Promise<unknown> {
+    return this.#lateAnswered;
+  }
+
+  #proposeOrLate(asked: Asked): Promise<Outcome> {
+    return this.propose(asked).catch((error: unknown) => {
+      if (this.state !== "lost") throw error;
+      return this.#addLate(asked);
+    });
+  }
+
+  #addLate(asked: Asked): Promise<Outcome> {
+    if (this.#isEnded) return Promise.reject(this.#over.signal.reason as Error);
+    this.#late ??= this.#newProposals(this.#port.signal, this.#proposals.latest);
+    return this.#late.add(asked);
+  }
+
+  #newProposals(signal: AbortSignal, latest: number): Proposals {
+    const send = (proposals: readonly Proposal[], knownBelow: number) => this.#send(proposals, knownBelow, signal);
+    return new Proposals({ window: this.#port.window, signal, send }, latest);
   }
 
   /** The host tells something, maybe again. */
@@ -134,22 +182,21 @@ export class UsedLease {
 
   /** It is not to be used any more. */
   end(why: string): void {
+    this.#isEnded = true;
     this.#held.end();
     this.#look(this.#port.node.clock.now(), why);
   }
 
-  async #send(proposals: readonly Proposal[], knownBelow: number): Promise<readonly Outcome[]> {
+  async #send(proposals: readonly Proposal[], knownBelow: number, signal: AbortSignal): Promise<Sent> {
+    const { calls } = this.#port;
     const proposed = () => ({ lease: this.name, proposals, knownBelow, told: this.#told, seen: this.#seen });
-    const { answer, sentMs } = await this.#port.calls.untilAnswered(
-      this.#port.calls.contract.propose,
-      proposed,
-      this.#over,
-    );
+    const { answer, sentMs, isRepeated } = await calls.untilAnswered(calls.contract.propose, proposed, { signal });
     this.#answered(answer, sentMs);
-    this.#over.signal.throwIfAborted();
-    const { outcomes } = answer as Outcomes;
+    if (answer.status === "gone") throw this.#over.signal.reason;
+    signal.throwIfAborted();
+    const { outcomes } = answer;
     for (const outcome of outcomes) if ("isKept" in outcome) this.#outcomes++;
-    return outcomes;
+    return { outcomes, isRepeated };
   }
 
   get #seen(): Seen {

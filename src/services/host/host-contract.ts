@@ -20,6 +20,23 @@ export interface Asked {
   readonly request: unknown;
 }
 
+/** A request that changes nothing, with the limits of its answer. */
+export interface Read extends Asked {
+  /** If the answer is larger, the host returns only its size. */
+  readonly answerBytesMax?: number;
+  /** Asks for the answer in encoded parts of this size, because it exceeds a message. */
+  readonly partBytes?: number;
+}
+
+/** The service name under which a client fetches the later parts of an answer, by `{ id, offset }`. */
+export const PARTS = "$parts";
+
+/** `bytes` is the approximate size of the outcome. */
+export type ReadAnswer =
+  | (Outcome & { readonly bytes?: number })
+  | { readonly status: "large"; readonly bytes: number }
+  | { readonly status: "part"; readonly id: string; readonly totalBytes: number; readonly part: Uint8Array };
+
 /** `number` counts the lease's proposals: one that is sent again has the same. The request is encoded as a payload. */
 export type Proposal = readonly [number: number, service: string, request: Uint8Array];
 
@@ -90,7 +107,7 @@ const OPERATIONS = {
   renew: operation<Renewal, Renewed | Gone | Unsure>(),
   propose: operation<Proposed, Outcomes | Gone | Unsure>(),
   /** Asks what changes nothing, without a lease. */
-  ask: operation<Asked, Outcome | Unsure>(),
+  ask: operation<Read, ReadAnswer | Unsure>(),
   /** Answered from memory, also by a host that is not sure. */
   status: operation<null, HostStatus>(),
   /** Gives the lease back with all that is held by it. */

@@ -17,6 +17,8 @@ import {
   type Told,
   untold,
 } from "../../../machines/leases/lease-tables.js";
+import { logSilence, resetSilence, type Succession, takeOverSilence } from "../../../machines/leases/silence-tables.js";
+import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
@@ -45,6 +47,8 @@ export interface ServiceAlarm extends AlarmChange {
 /** What a new holder finds. */
 export interface Estate {
   readonly leases: readonly (readonly [name: string, lease: Lease])[];
+  /** What earlier hosts measured of those leases. */
+  readonly silence: Silence;
   readonly consequences: Consequences;
   /** Who watches the store. */
   readonly watches: readonly StoreWatch[];
@@ -82,15 +86,17 @@ export class HostDecisions {
   }
 
   /** The first decision of a term. @throws LogTooNewError */
-  begin(log: string): Decide<Estate> {
+  begin(log: string, term: Succession): Decide<Estate> {
     return (tables, facts) => {
       const begun = Array.from(this.#services, ([service, steps]) => ({ service, ...steps.begin(log, tables, facts) }));
       const leases = Array.from(allLeases(tables));
       const notices = leases.flatMap(([lease]) => untold(tables, lease, 0).map((content) => ({ lease, content })));
       const alarms = begun.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));
-      const changes = begun.flatMap((each) => each.changes ?? []);
+      const { silence, changes: takenOver } = takeOverSilence(tables, term);
+      const changes = [...begun.flatMap((each) => each.changes ?? []), ...takenOver];
       const watches = this.#watches(tables, facts);
-      return { changes, result: { leases, watches, consequences: { ...NOTHING, notices, alarms } } };
+      const consequences = { ...NOTHING, notices, alarms };
+      return { changes, maySpanRecords: true, result: { leases, silence, watches, consequences } };
     };
   }
 
@@ -108,7 +114,7 @@ export class HostDecisions {
       const { changes, lease, leaseMs, replaced } = opened;
       const end = replaced === null ? only(null) : this.#end(tables, replaced, facts);
       return {
-        changes: [...(end.changes ?? []), ...changes],
+        changes: [...(end.changes ?? []), ...changes, ...resetSilence(tables, lease)],
         maySpanRecords: true,
         result: { consequences: end.result.consequences, result: { lease, leaseMs } },
       };
@@ -117,7 +123,7 @@ export class HostDecisions {
 
   /** What the client has not heard, and how long its lease is. */
   renew({ lease, told, seen, wantedMs }: Renewal, caller: string | null): Decide<Renewed | Gone> {
-    return (tables) => {
+    return heard<Renewed | Gone>(lease, (tables) => {
       const present = leaseOf(tables, lease);
       if (present?.path !== caller) return { result: GONE };
       if (isAhead(tables, lease, told, seen)) return { result: FORGOTTEN };
@@ -130,11 +136,11 @@ export class HostDecisions {
           leaseMs: Math.max(present.leaseMs, wantedMs),
         },
       };
-    };
+    });
   }
 
   propose(proposed: Proposed, proposal: Proposal, caller: string | null): Decide<With<Outcome | Gone>> {
-    return (tables, facts) => {
+    return heard(proposed.lease, (tables, facts) => {
       const { lease, knownBelow, told, seen } = proposed;
       const [number, service, bytes] = proposal;
       if (leaseOf(tables, lease)?.path !== caller) return only(GONE);
@@ -152,7 +158,7 @@ export class HostDecisions {
       const { changes: tells, consequences } = follow(tables, service, step, facts);
       const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
       return { changes: all, maySpanRecords, result: { consequences, result: outcome } };
-    };
+    });
   }
 
   /** The decision throws a TypeError for a request that changes something. */
@@ -179,11 +185,16 @@ export class HostDecisions {
     return (tables, facts) => (leaseOf(tables, lease)?.path === caller ? this.#end(tables, lease, facts) : only(null));
   }
 
-  /** The host's own node ends. */
-  leaveAll(path: string): Decide<With<null>> {
-    return (tables, facts) => {
-      const own = Array.from(allLeases(tables)).find(([, lease]) => lease.path === path);
-      return this.#end(tables, own?.[0] ?? "", facts);
+  /** The host's own node ends. Another process at the same path, such as a root that was cut off, keeps its lease. */
+  leaveOwn({ boot, path }: { readonly boot: string; readonly path: string }): Decide<With<null>> {
+    return (tables, facts) => this.leave(leaseOfBoot(tables, boot) ?? "", path)(tables, facts);
+  }
+
+  /** Logs the silence that the host of this term has measured. */
+  silent(silence: Silence, term: number): Decide<null> {
+    return (tables) => {
+      const isOpen = (lease: string): boolean => leaseOf(tables, lease) !== undefined;
+      return { changes: logSilence(tables, silence, { term, isOpen }), maySpanRecords: true, result: null };
     };
   }
 
@@ -248,6 +259,15 @@ export class HostDecisions {
     if (steps === undefined) throw new TypeError(`this host has no ${service}`);
     return steps;
   }
+}
+
+/** Decides a request of a lease, and restarts the count of its silence in the same decision. */
+function heard<Result>(lease: string, decide: Decide<Result>): Decide<Result> {
+  return (tables, facts) => {
+    const decided = decide(tables, facts);
+    const reset = resetSilence(tables, lease);
+    return reset.length === 0 ? decided : { ...decided, changes: [...(decided.changes ?? []), ...reset] };
+  };
 }
 
 /** What a service tells and wants to be woken for, beside its own changes. */

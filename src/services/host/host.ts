@@ -16,7 +16,19 @@ import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
-import type { Gone, hostContract, HostStatus, Opened, Opening, Outcome, Renewal, Unsure } from "./host-contract.js";
+import {
+  type Gone,
+  type hostContract,
+  type HostStatus,
+  type Opened,
+  type Opening,
+  type Outcome,
+  PARTS,
+  type Read,
+  type ReadAnswer,
+  type Renewal,
+  type Unsure,
+} from "./host-contract.js";
 import {
   type Consequences,
   GONE,
@@ -26,6 +38,7 @@ import {
   type With,
 } from "./host-decisions.js";
 import { Messenger } from "./messenger.js";
+import { ReadAnswers } from "./read-answers.js";
 import { StorePushes } from "./store-pushes.js";
 
 export interface HostPort {
@@ -49,10 +62,13 @@ export class Host {
   readonly #decisions: HostDecisions;
   readonly #messenger: Messenger;
   readonly #pushes: StorePushes;
+  readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
   readonly #look: Alarm;
   readonly #alarms: MachineAlarms<ServiceAlarm>;
   readonly #forget: (() => void)[] = [];
+  /** Leases that sent a request before the first decision counted; null from then on. */
+  #heardEarly: Set<string> | null = new Set();
   #isOpen = true;
 
   constructor(port: HostPort) {
@@ -60,6 +76,7 @@ export class Host {
     const isOpen = (): boolean => this.#isOpen;
     this.#port = port;
     this.#leases = new LeaseBook(node.clock.now());
+    this.#answers = new ReadAnswers(port.term.number);
     this.#decisions = new HostDecisions(port.machines);
     this.#messenger = new Messenger({
       clock: node.clock,
@@ -83,8 +100,13 @@ export class Host {
   /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
   async begin(): Promise<void> {
     const { node, term } = this.#port;
-    const estate = await this.#alarms.decide(this.#decisions.begin(term.log), alarmsOf);
-    for (const [name, { path, leaseMs }] of estate.leases) this.#add(name, path, leaseMs);
+    const estate = await this.#alarms.decide(this.#decisions.begin(term.log, term), alarmsOf);
+    const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
+    this.#leases.inherit(lengths, estate.silence, node.clock.now());
+    for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
+    this.#heardEarly = null;
+    for (const [name, { path }] of estate.leases) this.#messenger.add(name, path);
+    if (this.#isOpen) this.#look.coverUntil(this.#leases.wakeAtMs);
     this.#follow(estate.consequences);
     this.#pushes.begin(estate.watches);
     const excuse = (isBack: boolean): void => (isBack ? this.#leases.excuse(node.clock.now()) : undefined); // HS2
@@ -101,7 +123,7 @@ export class Host {
 
   /** What its own node held is given back: that is decided before the term is. */
   close(): void {
-    this.#end(this.#decisions.leaveAll(this.#port.node.path)).catch(unlessOver);
+    this.#end(this.#decisions.leaveOwn(this.#port.node)).catch(unlessOver);
     this.#isOpen = false;
     this.#look.stop();
     this.#alarms.close();
@@ -126,7 +148,7 @@ export class Host {
         const gone = outcomes.find((each) => each.status === "gone");
         return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
       }),
-    ask: (asked, { caller }) => this.#ifSure(() => this.#port.term.decide(this.#decisions.ask(asked, caller))),
+    ask: (read, { caller }) => this.#ifSure(() => this.#read(read, caller)),
     status: () => this.#status(),
     leave: ({ lease }, { caller }) => this.#ifSure(() => this.#end(this.#decisions.leave(lease, caller))),
   };
@@ -143,9 +165,20 @@ export class Host {
     return { path: node.path, hostname: hostname(), pid: process.pid, log, holder, term, index, isSure, leaseMs };
   }
 
+  async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
+    if (read.service === PARTS) return this.#answers.next(read, caller);
+    return this.#answers.fit(await this.#port.term.decide(this.#decisions.ask(read, caller)), read, caller);
+  }
+
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
     const leaseMs = this.#lengthFor(wantedMs);
-    const result = await this.#decide(this.#decisions.open({ boot, attempt, path, leaseMs }));
+    const open = this.#decisions.open({ boot, attempt, path, leaseMs });
+    const result = await this.#decide((tables, facts) => {
+      const decided = open(tables, facts);
+      // A repeated opening is a request of its lease. It must count before the next look logs that lease as silent.
+      if (decided.result.result !== null) this.#heard({ lease: decided.result.result.lease, told: 0 });
+      return decided;
+    });
     if (result === null) return GONE;
     this.#add(result.lease, path, result.leaseMs);
     return { status: "opened", ...result };
@@ -200,6 +233,7 @@ export class Host {
   }
 
   #heard({ lease, told }: Pick<Renewal, "lease" | "told">): void {
+    this.#heardEarly?.add(lease);
     this.#leases.hear(lease, this.#port.node.clock.now());
     this.#messenger.confirmed(lease, told);
   }
@@ -217,7 +251,18 @@ export class Host {
   #endSilent(nowMs: number): number {
     if (!this.#port.term.isSure || !this.#port.node.status.connected) return nowMs + DEAF_MS;
     for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
+    this.#logSilence();
     return this.#leases.wakeAtMs;
+  }
+
+  /** If the log is busy, the next look writes the count. */
+  #logSilence(): void {
+    const { term } = this.#port;
+    const { silence } = this.#leases;
+    if (silence.sinceMs.size === 0) return;
+    term.decide(this.#decisions.silent(silence, term.number)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
+    });
   }
 
   #expire(lease: string): void {

@@ -8,7 +8,7 @@ import { createWorkstreams } from "../../../machines/workstreams/workstreams.js"
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
-import type { Term } from "../../log/term.js";
+import { endRequested, type Term } from "../../log/term.js";
 import { codeOf } from "../../mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../../option-checks.js";
 import { exits } from "../../node/caller/exits.js";
@@ -19,7 +19,7 @@ import { Host } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
-import { setOwnHost } from "./own-host.js";
+import { releaseOwnLease, setOwnHost } from "./own-host.js";
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
@@ -61,7 +61,8 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
     const host = new Host({ node, term, machines, leaseMs, store: options.store ?? {} });
     setOwnHost(node, host.handlers);
     const surety = term.onSurety(onSurety);
-    node.onStop("host", async () => {
+    node.onStop("host", async (stop) => {
+      await releaseOwnLease(node, stop.signal);
       surety.unsubscribe();
       setOwnHost(node, null);
       host.close();
@@ -70,7 +71,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
     node.serve(hostContractAt(node.path), host.handlers);
     // Supervisors tell the nearest that serves it, and the root must hear them.
     if (!node.path.includes(".")) node.serve(exits, host.exits);
-    void term.ended.then(() => node.stop({ reason: "another process may hold the log" }));
+    void endRequested(term).then(() => node.stop({ reason: "another process may hold the log" }));
     // A node whose term ends while it starts ends as any other: its start does not fail.
     await host.begin().catch((error: unknown) => unlessOver(error));
   };

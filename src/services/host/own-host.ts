@@ -12,6 +12,18 @@ export function setOwnHost(node: Endpoint, handlers: Handlers | null): void {
   else hosts.set(node, handlers);
 }
 
+/** What ends the lease that a node has at its own host. */
+const releases = new WeakMap<Endpoint, (signal: AbortSignal) => Promise<void>>();
+
+export function onOwnHostStop(node: Endpoint, release: (signal: AbortSignal) => Promise<void>): void {
+  releases.set(node, release);
+}
+
+/** Stop hooks run in reverse order, so the hook of a client made before `start()` would run after the host had closed. */
+export function releaseOwnLease(node: Endpoint, signal: AbortSignal): Promise<void> | undefined {
+  return releases.get(node)?.(signal);
+}
+
 export function hasOwnHost(node: Endpoint): boolean {
   return hosts.has(node);
 }

@@ -5,6 +5,7 @@ import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { proposeLock } from "./lock-wait.js";
+import { type HostWaitOptions, type ServiceClient, waitOf } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 /** One lock, or several that were granted together. `await using` gives them back. */
@@ -26,12 +27,13 @@ export interface HeldLock extends AsyncDisposable {
   /** Calls back whenever the host has not answered for long, and when it answers again. The returned function forgets the listener. */
   onSuspended(listener: (isSuspended: boolean) => void): () => void;
   /** Lets readers in from now on, by the same token; whoever reads cannot write again before it has released. */
-  downgrade(): Promise<void>;
-  /** Gives it back; resolves when others can have it. Idempotent. */
-  release(): Promise<void>;
+  downgrade(options?: HostWaitOptions): Promise<void>;
+  /** Gives it back; resolves when others can have it. Idempotent. A timeout or signal ends the wait, not the release. */
+  release(options?: HostWaitOptions): Promise<void>;
 }
 
 export interface HeldLockOptions {
+  readonly client: ServiceClient;
   readonly lease: UsedLease;
   readonly grant: LockGrant;
   /** The name that was given first. */
@@ -41,6 +43,7 @@ export interface HeldLockOptions {
 export class GrantedLock implements HeldLock {
   readonly names: readonly string[];
   readonly token: number;
+  readonly #client: ServiceClient;
   readonly #lease: UsedLease;
   readonly #grant: LockGrant;
   readonly #unuse: () => void;
@@ -50,7 +53,8 @@ export class GrantedLock implements HeldLock {
   #lost: AbortController | null = null;
   #release: Promise<void> | null = null;
 
-  constructor({ lease, grant, first }: HeldLockOptions) {
+  constructor({ client, lease, grant, first }: HeldLockOptions) {
+    this.#client = client;
     this.#lease = lease;
     this.#grant = grant;
     this.#unuse = lease.use();
@@ -85,22 +89,30 @@ export class GrantedLock implements HeldLock {
     return forget;
   }
 
-  async downgrade(): Promise<void> {
+  async downgrade(options?: HostWaitOptions): Promise<void> {
     // The host would take it for another use of the same owner.
     if (this.#release !== null) {
-      const message = `${this.names.join(", ")} was released; acquire it anew`;
+      const message = `${this.names.join(", ")} was released; acquire it again`;
       throw new RequestRefusedError({ code: "UNKNOWN_TOKEN", message });
     }
     const { owner, locks } = this.#grant;
-    for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock });
+    await this.#client.within(waitOf(options), async (until) => {
+      for (const lock of locks) await proposeLock(this.#lease, { type: "lock.downgrade", owner, lock }, { until });
+    });
   }
 
-  release(): Promise<void> {
-    return (this.#release ??= this.#giveBack().finally(this.#unuse));
+  release(options?: HostWaitOptions): Promise<void> {
+    const released = (this.#release ??= this.#giveBack().finally(this.#unuse));
+    return options === undefined ? released : this.#waitFor(released, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  async #waitFor(released: Promise<void>, options: HostWaitOptions): Promise<void> {
+    released.catch(() => {});
+    await this.#client.within(waitOf(options), () => released);
   }
 
   #follow(signal: AbortSignal): AbortController {

@@ -15,6 +15,7 @@ import type {
 import { DeadlockError } from "../../errors.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
+import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 export const LOCKS = "locks";
@@ -23,8 +24,9 @@ export const LOCKS = "locks";
 export async function proposeLock<Type extends LockAnswer["type"]>(
   lease: UsedLease,
   request: LockRequest,
+  options?: ProposeOptions,
 ): Promise<Extract<LockAnswer, { readonly type: Type }>> {
-  const outcome = await lease.propose({ service: LOCKS, request });
+  const outcome = await lease.propose({ service: LOCKS, request }, options);
   return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
 }
 

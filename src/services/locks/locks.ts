@@ -51,8 +51,8 @@ export interface Locks {
    * ```
    */
   acquire(what: Lockable, options?: AcquireOptions): Promise<HeldLock>;
-  /** As `acquire`, but null if it would have to wait. */
-  tryAcquire(what: Lockable, options?: Omit<AcquireOptions, "timeoutMs">): Promise<HeldLock | null>;
+  /** Like `acquire`, but resolves to null if the lock is taken. `timeoutMs` bounds the wait for the host's answer. */
+  tryAcquire(what: Lockable, options?: AcquireOptions): Promise<HeldLock | null>;
   /** Who holds a lock, who waits for it and for whom, since when. */
   describe(name: string, options?: HostWaitOptions): Promise<LockDescription>;
   /**
@@ -102,8 +102,9 @@ class LocksOfNode implements Locks {
     return await (instrumentsOf(this.#client.node)?.around(this.#activityOf(what, options), acquire) ?? acquire());
   }
 
-  async tryAcquire(what: Lockable, options: Omit<AcquireOptions, "timeoutMs"> = {}): Promise<HeldLock | null> {
-    known("options", options, ["mode", "signal", "owner"]);
+  async tryAcquire(what: Lockable, options: AcquireOptions = {}): Promise<HeldLock | null> {
+    known("options", options, ["mode", "timeoutMs", "signal", "owner"]);
+    if (options.timeoutMs !== undefined) delay("timeoutMs", options.timeoutMs);
     return this.#acquire(what, options, true);
   }
 
@@ -152,7 +153,8 @@ class LocksOfNode implements Locks {
       const lease = await deadline.race(this.#client.lease());
       wait = this.#begin(new LockWait({ lease, id, owner: flow, locks: wanted, isTry }), id);
       const grant = await deadline.race(wait.outcome);
-      const held = grant === null ? null : new GrantedLock({ lease, grant, first: wanted[0]?.name ?? "" });
+      const held =
+        grant === null ? null : new GrantedLock({ client: this.#client, lease, grant, first: wanted[0]?.name ?? "" });
       wait.close();
       return held;
     } catch (error) {

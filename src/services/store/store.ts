@@ -16,7 +16,7 @@ import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../clien
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { LeasedKeys } from "./leased-keys.js";
-import { prefixOf, storeCompare, storeOperation } from "../client/request-checks.js";
+import { prefixOf, storeCompare, storeOperation, text } from "../client/request-checks.js";
 import { STORE } from "../host/store-pushes.js";
 import { StoreWatch } from "./store-watch.js";
 
@@ -53,6 +53,13 @@ export interface StoreList {
   readonly revision: number;
   /** In the order of their keys' UTF-16 units. */
   readonly entries: readonly StoreVersion[];
+}
+
+export interface StoreListOptions extends HostWaitOptions {
+  /** The most keys to return. @default no limit */
+  readonly limit?: number;
+  /** Returns only keys that sort after this one. @default from the first key */
+  readonly after?: string;
 }
 
 export interface StoreHistory {
@@ -111,8 +118,8 @@ export interface Store {
    * ```
    */
   transaction(transaction: StoreTransaction, options?: HostWaitOptions): Promise<StoreDecided>;
-  /** All keys that begin with a text, or the first `limit` of them. @default all keys */
-  list(prefix?: string, options?: HostWaitOptions & { readonly limit?: number }): Promise<StoreList>;
+  /** Lists the keys that begin with `prefix`, in order. @default all keys */
+  list(prefix?: string, options?: StoreListOptions): Promise<StoreList>;
   /** Versions of a key, at most `limit`, with time and writer. @default the latest 100 */
   history(
     key: string,
@@ -155,6 +162,15 @@ type Listener = (push: StorePush) => void;
 
 const DELETE_OPTIONS = ["token", ...WAIT_OPTIONS];
 const PUT_OPTIONS = ["isLeased", ...DELETE_OPTIONS];
+
+/** Capacity reserved for the value that a `get` in a transaction returns. */
+const GET_BYTES = 8_192;
+
+function answerBytesOf(request: StoreRequest): number {
+  if (request.type !== "store.transaction") return 0;
+  const gets = [request.success, request.failure].map((each) => each.filter(({ type }) => type === "get").length);
+  return Math.max(...gets) * GET_BYTES;
+}
 
 class StoreOfNode implements Store {
   readonly #client: ServiceClient;
@@ -227,18 +243,19 @@ class StoreOfNode implements Store {
     return { revision, succeeded, results };
   }
 
-  async list(prefix = "", options: HostWaitOptions & { readonly limit?: number } = {}): Promise<StoreList> {
-    known("options", options, ["limit", ...WAIT_OPTIONS]);
+  async list(prefix = "", options: StoreListOptions = {}): Promise<StoreList> {
+    known("options", options, ["limit", "after", ...WAIT_OPTIONS]);
     const limit = positiveInteger("limit", options.limit ?? Number.MAX_SAFE_INTEGER);
+    const first = options.after === undefined ? null : text("after", options.after);
     return this.#client.within(options, (signal) =>
-      this.#list(prefixOf(prefix), limit, signal === undefined ? {} : { signal }),
+      this.#list(prefixOf(prefix), first, limit, signal === undefined ? {} : { signal }),
     );
   }
 
-  async #list(prefix: string, limit: number, wait: HostWaitOptions): Promise<StoreList> {
+  async #list(prefix: string, first: string | null, limit: number, wait: HostWaitOptions): Promise<StoreList> {
     const ask = (after: string | null, rest: number) =>
       this.#ask<"store.listed">({ type: "store.list", prefix, after, limit: rest }, wait);
-    let { revision, entries, next } = await ask(null, limit);
+    let { revision, entries, next } = await ask(first, limit);
     const all = [...entries];
     while (next !== null && all.length < limit) {
       ({ entries, next } = await ask(next, limit - all.length));
@@ -283,8 +300,8 @@ class StoreOfNode implements Store {
   ): Promise<AnswerOf<Type>> {
     return this.#client.within(wait, async (until) => {
       const lease = await this.#client.leaseToWrite();
-      until?.throwIfAborted();
-      const answer = answerOf(await lease.propose({ service: STORE, request })) as AnswerOf<Type>;
+      const options = { until, answerBytes: answerBytesOf(request) };
+      const answer = answerOf(await lease.propose({ service: STORE, request }, options)) as AnswerOf<Type>;
       this.#leased.written({ lease, operations: done(answer), revision: answer.revision });
       return answer;
     });
