@@ -5,6 +5,7 @@ import type { CommandStatus } from "../machines/node/command.js";
 import type { BarrierNotice, BreakReason } from "../machines/barriers/requests.js";
 import type { Cycle } from "../machines/locks/deadlock.js";
 import type { Refusal } from "../machines/state/log-machine.js";
+import type { StoredError } from "../machines/state/stored-error.js";
 import type { TaskEnd } from "../machines/tasks/requests.js";
 import type { GraphFault } from "../machines/workflows/graph.js";
 import type { WorkflowState } from "../machines/workflows/views.js";
@@ -581,11 +582,22 @@ export class TaskFailedError extends FractalTreeError {
   readonly task: string;
   /** `dead`: its attempts are used up; `expired`: it waited for too long. */
   readonly state: TaskEnd["state"];
+  /** The task's type and the error of its last attempt, if it is dead because that attempt failed. */
+  readonly taskType: string | undefined;
+  readonly failure: StoredError | undefined;
 
-  constructor({ id, state, message }: TaskEnd) {
+  constructor({
+    id,
+    state,
+    message,
+    taskType,
+    failure,
+  }: TaskEnd & { readonly taskType?: string; readonly failure?: StoredError }) {
     super("TASK_FAILED", `task ${id} is ${state}: ${message}`);
     this.task = id;
     this.state = state;
+    this.taskType = taskType;
+    this.failure = failure;
   }
 }
 

@@ -96,6 +96,7 @@ const GROUND: ReadonlySet<string> = new Set([
   "event-stream.ts",
   "realms.ts",
   "text-input.ts",
+  "yaml-input.ts",
   "shared-listeners.ts",
 ]);
 

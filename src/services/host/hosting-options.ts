@@ -7,7 +7,7 @@ import type { StoreOptions } from "../../../machines/store/requests.js";
 import { type TasksOptions, VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";
 import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.js";
 import { WORKSTREAMS_LIMITS } from "../../../machines/workstreams/workstreams.js";
-import { delay, delayOrNone, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { delay, delayOrNone, duration, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { InvalidOptionError } from "../../errors.js";
 
 export interface HostingOptions {
@@ -36,7 +36,8 @@ export interface HostingOptions {
 
 type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams";
 
-const TASK_DELAYS = ["claimTimeoutMs", "pushTimeoutMs", "endedMs", "trailMs"] as const;
+const TASK_DELAYS = ["claimTimeoutMs", "pushTimeoutMs"] as const;
+const TASK_RETENTIONS = ["endedMs", "trailMs", "deadMs"] as const;
 
 const LIMITS: Readonly<Record<Service, readonly string[]>> = {
   locks: ["locksMax", "queueMax"],
@@ -54,7 +55,17 @@ const LIMITS: Readonly<Record<Service, readonly string[]>> = {
     "pageMax",
     "pageBytesMax",
   ],
-  tasks: ["maxWorkers", "tasksMax", "valueBytesMax", "ageingMs", "interruptionsMax", "endedMax", ...TASK_DELAYS],
+  tasks: [
+    "maxWorkers",
+    "tasksMax",
+    "valueBytesMax",
+    "ageingMs",
+    "interruptionsMax",
+    "endedMax",
+    "deadMax",
+    ...TASK_DELAYS,
+    ...TASK_RETENTIONS,
+  ],
 };
 
 /** A misspelt limit would be none. @throws InvalidOptionError */
@@ -65,6 +76,7 @@ export function checkLimits(options: HostingOptions): void {
   const { trailMax, ...tasks } = record("tasks", options.tasks ?? {});
   if (trailMax !== undefined && trailMax !== 0) positiveInteger("tasks.trailMax", trailMax);
   for (const name of TASK_DELAYS) delay(`tasks.${name}`, tasks[name] ?? 1);
+  for (const name of TASK_RETENTIONS) duration(`tasks.${name}`, (tasks as Record<string, number>)[name] ?? 1);
   if ((tasks.valueBytesMax ?? 0) > VALUE_BYTES_LIMIT) {
     throw new InvalidOptionError("tasks.valueBytesMax", tasks.valueBytesMax, `at most ${VALUE_BYTES_LIMIT}`);
   }
