@@ -1,0 +1,45 @@
+/** What `get` and `list` show of schedules. */
+import { hasDispatcher } from "./dispatchers.js";
+import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
+import type { ScheduleTables } from "./tables.js";
+
+const PAGE_MAX = 50;
+
+export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary | null {
+  const spec = tables.spec(name);
+  if (spec === undefined) return null;
+  const { timing, target, overlap, missed, graceMs } = spec;
+  const { isPaused, nextMs, retry, manual, starting, recent } = tables.state(name);
+  const lacksDispatcher = target.kind === "workflow" && !hasDispatcher(tables, target.group);
+  return {
+    name,
+    timing,
+    target: { kind: target.kind, name: target.name },
+    overlap,
+    missed,
+    graceMs,
+    isPaused,
+    nextMs,
+    problem: lacksDispatcher ? noDispatcher(target.group) : (retry?.problem ?? null),
+    starting: [...(starting === null ? [] : [starting.tick]), ...manual].map(({ id }) => id),
+    recent,
+  };
+}
+
+/** Sorted by name, without the schedules that a later release has written. */
+export function listSchedules(
+  tables: ScheduleTables,
+  { prefix, after, limit }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
+): ScheduleAnswer {
+  const names = tables
+    .keys("specs")
+    .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name));
+  const page = names.toSorted().slice(0, Math.min(limit, PAGE_MAX));
+  const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
+  return { type: "schedule.listed", schedules, hasMore: names.length > page.length };
+}
+
+export function noDispatcher(group: string): string {
+  const options = group === "default" ? "workflows" : `workflows, group: ${JSON.stringify(group)}`;
+  return `no running process can start its workflow: call schedules(node, { ${options} }) in one`;
+}

@@ -1,0 +1,34 @@
+/** Creates the task of a tick by a request to the tasks machine, inside the decision that records the tick. */
+import type { LinkedFacts, PeerOutcome } from "../state/linked-machine.js";
+import type { Refusal } from "../state/log-machine.js";
+import type { TaskAnswer, TaskRequest, TaskWish } from "../tasks/requests.js";
+import type { Tick } from "./requests.js";
+
+const ENDED_STATES: ReadonlySet<string> = new Set(["completed", "dead", "cancelled", "expired"]);
+
+export class TaskTicks {
+  readonly #send: (request: TaskRequest, isDryRun?: boolean) => PeerOutcome;
+
+  constructor({ send }: LinkedFacts, caller: string | null) {
+    // No client has this lease, so nothing is notified when the task ends.
+    this.#send = (request, isDryRun) => send("tasks", { request, lease: "$schedules", caller }, isDryRun);
+  }
+
+  /** Returns why the task was rejected, or null. */
+  create(name: string, wish: TaskWish, { id, atMs }: Tick, isDryRun = false): Refusal | null {
+    const meta = { ...wish.meta, schedule: name, scheduledAt: new Date(atMs).toISOString() };
+    const outcome = this.#send({ type: "task.create", task: { ...wish, id, meta } }, isDryRun);
+    return "refusal" in outcome ? outcome.refusal : null;
+  }
+
+  /** A task that is no longer known has ended. */
+  isUnfinished(id: string): boolean {
+    const outcome = this.#send({ type: "task.describe", id });
+    if ("refusal" in outcome) return false;
+    return !ENDED_STATES.has((outcome.answer as Extract<TaskAnswer, { type: "task.described" }>).task.state);
+  }
+
+  cancel(id: string, reason: string): void {
+    this.#send({ type: "task.cancel", id, reason });
+  }
+}

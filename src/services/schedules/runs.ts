@@ -1,0 +1,80 @@
+/** Creates and starts the workflow run of a tick. Every function here may be repeated after a crash. */
+import type { DeliveryOutcome, DeliveryWork } from "../../../machines/schedules/requests.js";
+import type { Workflow } from "../../../machines/workflows/definition.js";
+import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import type { RunSummary, Values } from "../../../machines/workflows/records.js";
+
+export interface ScheduledRunOptions {
+  /** The variables of each run. @default {} */
+  readonly variables?: Values;
+  /** The context of each run, to which the schedule adds `schedule` and `scheduledAt`. @default {} */
+  readonly context?: Values;
+  /** The tags of each run, to which the schedule adds `schedule:NAME`. @default [] */
+  readonly tags?: readonly string[];
+  /** @default the definition's */
+  readonly maxParallel?: number;
+}
+
+/** The part of `workflows(node)` that schedules use. */
+export interface WorkflowStarter {
+  check(workflow: Workflow, options: ScheduledRunOptions): Promise<Workflow>;
+  create(workflow: Workflow, options: ScheduledRunOptions & { readonly id: string }): Promise<string>;
+  list(query: { readonly ids: readonly string[] }): Promise<readonly RunSummary[]>;
+  resume(id: string, options: { readonly expectedVersion: number; readonly by: string }): Promise<void>;
+  cancel(id: string, options: { readonly reason: string; readonly by: string }): Promise<void>;
+  delete(id: string): Promise<boolean>;
+}
+
+/** What a schedule stores, as JSON. */
+export interface ScheduledRun {
+  readonly workflow: Workflow;
+  readonly options: ScheduledRunOptions;
+}
+
+type Work<Phase> = Extract<DeliveryWork, { readonly phase: Phase }>;
+
+export function runOptionsOf(name: string, options: ScheduledRunOptions, atMs: number): ScheduledRunOptions {
+  const context = { ...options.context, schedule: name, scheduledAt: new Date(atMs).toISOString() };
+  return { ...options, context, tags: [...(options.tags ?? []), `schedule:${name}`] };
+}
+
+/** Applies the overlap policy, then creates the run without starting it. */
+export async function createRun(
+  workflows: WorkflowStarter,
+  name: string,
+  { tick, overlap, previous, abandoned }: Work<"create">,
+  { workflow, options }: ScheduledRun,
+): Promise<DeliveryOutcome> {
+  if (abandoned !== null) await discardRun(workflows, abandoned);
+  const earlier = previous.length === 0 ? [] : await workflows.list({ ids: previous });
+  const unfinished = earlier.filter((run) => !hasEnded(run));
+  if (unfinished.length > 0 && overlap !== "replace") return { type: "busy" };
+  for (const { id } of unfinished)
+    await workflows.cancel(id, { reason: `replaced by ${tick.id}`, by: `schedule ${name}` });
+  await workflows.create(workflow, { ...runOptionsOf(name, options, tick.atMs), id: tick.id });
+  const [run] = await workflows.list({ ids: [tick.id] });
+  if (run === undefined) throw new Error(`run ${tick.id} was deleted before it could start`);
+  return { type: "created", createdMs: run.createdMs };
+}
+
+/**
+ * Starts the recorded run. If it is missing, it has ended and retention has deleted it. A run with the same id but
+ * another creation time comes from a dispatcher that stalled, and must not start.
+ */
+export async function startRun(
+  workflows: WorkflowStarter,
+  name: string,
+  { tick: { id }, createdMs }: Work<"start">,
+): Promise<DeliveryOutcome> {
+  const [run] = await workflows.list({ ids: [id] });
+  if (run?.status !== "pending") return { type: "started" };
+  if (run.createdMs === createdMs) await workflows.resume(id, { expectedVersion: run.version, by: `schedule ${name}` });
+  else await workflows.delete(id);
+  return { type: "started" };
+}
+
+/** Deletes the run of a tick that will never start. */
+export async function discardRun(workflows: WorkflowStarter, id: string): Promise<void> {
+  const [run] = await workflows.list({ ids: [id] });
+  if (run?.status === "pending") await workflows.delete(id);
+}
