@@ -11,6 +11,7 @@ import type { GraphFault } from "../machines/workflows/graph.js";
 import type { WorkflowState } from "../machines/workflows/views.js";
 import type { GroupStatus } from "../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
+import { redactSecrets } from "./text-input.js";
 
 export type ErrorCode =
   | "INVALID_OPTION"
@@ -756,7 +757,10 @@ export class HandoffValidationError extends OrchestrationError {
 }
 
 function describe(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
+  if (typeof value === "string") {
+    const text = redactSecrets(value.slice(0, 4_096));
+    return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
+  }
   if (typeof value === "object" && value !== null) return Array.isArray(value) ? "an array" : "an object";
   return String(value);
 }
