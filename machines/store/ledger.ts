@@ -68,6 +68,7 @@ export class Ledger extends Draft<StoreNotice> {
   readonly #caller: string | null;
   readonly #facts: Facts;
   readonly #changes: StoreVersion[] = [];
+  #writtenBytes = 0;
   readonly #progress: { -readonly [Field in keyof Progress]: Progress[Field] };
 
   constructor(tables: Tables, { caller }: Pick<Proposal<unknown>, "caller">, facts: Facts) {
@@ -115,7 +116,12 @@ export class Ledger extends Draft<StoreNotice> {
     if (this.#changes.length > 0) {
       this.#forget(memory);
       this.set("progress", "", this.#progress);
-      this.tell(STORE_HOST, { type: "store.changed", revision: this.#progress.revision, changes: this.#changes });
+      this.tell(STORE_HOST, {
+        type: "store.changed",
+        revision: this.#progress.revision,
+        changes: this.#changes,
+        bytes: this.#writtenBytes,
+      });
     }
     return this;
   }
@@ -140,6 +146,7 @@ export class Ledger extends Draft<StoreNotice> {
     this.#progress[isDeletion ? "pastBytes" : "bytes"] += bytes;
     this.set("versions", String(last), { version, bytes, previous } satisfies Row);
     this.#changes.push(version);
+    this.#writtenBytes += bytes;
     return version;
   }
 

@@ -28,6 +28,11 @@ class Page {
     return this.#bytes > 2 * this.#limits.pageBytesMax;
   }
 
+  /** Whether the row belongs on the next page: a large value must not push this one beyond a message. */
+  rejects({ bytes }: Row): boolean {
+    return this.isFull || (this.versions.length > 0 && this.#bytes + bytes > 2 * this.#limits.pageBytesMax);
+  }
+
   add({ version, bytes }: Row): void {
     this.versions.push(version);
     this.#bytes += bytes;
@@ -40,9 +45,10 @@ export function listKeys(tables: Tables, { prefix, after, limit }: Of<"store.lis
   // The next text after a key is the same with one more character, the least one.
   for (const key of keysFrom(tables, isBelow ? prefix : `${after}\0`)) {
     if (!key.startsWith(prefix)) break;
-    if (page.isFull) return listed(tables, page, page.versions.at(-1)?.key ?? null);
     const row = rowAt(tables, placeOf(tables, "keys", key));
-    if (row !== undefined) page.add(row);
+    if (row === undefined) continue;
+    if (page.rejects(row)) return listed(tables, page, page.versions.at(-1)?.key ?? null);
+    page.add(row);
   }
   return listed(tables, page, null);
 }
@@ -55,7 +61,7 @@ export function historyOf(tables: Tables, { key, before, limit }: Of<"store.hist
   const page = new Page(limits, limit);
   let place = placeOf(tables, "keys", key) ?? placeOf(tables, "deleted", key);
   let row = rowAt(tables, place);
-  for (; row !== undefined && !page.isFull; row = rowAt(tables, place)) {
+  for (; row !== undefined && !page.rejects(row); row = rowAt(tables, place)) {
     if (before === null || row.version.revision < before) page.add(row);
     place = row.previous;
   }

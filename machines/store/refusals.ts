@@ -71,7 +71,12 @@ function refuseValue({ key, value }: { key: string; value: unknown }, limits: St
   const bytes = bytesOfData(value);
   if (bytes <= limits.valueBytesMax) return null;
   const rule = `must take at most ${limits.valueBytesMax} bytes (valueBytesMax)`;
-  return refuse("VALUE_TOO_LARGE", { field, value: bytes, rule, advice: "store it elsewhere, and here where it is" });
+  return refuse("VALUE_TOO_LARGE", {
+    field,
+    value: bytes,
+    rule,
+    advice: "store it elsewhere and put a reference to it under this key",
+  });
 }
 
 function refuseTwice(key: string): StoreRefusal {

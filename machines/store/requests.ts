@@ -191,6 +191,8 @@ export type StoreNotice =
       readonly type: "store.changed";
       readonly revision: number;
       readonly changes: readonly StoreVersion[];
+      /** The size of the changes, as `pastBytesMax` counts it. */
+      readonly bytes?: number;
     }
   | ({ readonly type: "store.watched" } & StoreWatch)
   /** `id` is null when the client has ended. */

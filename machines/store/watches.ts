@@ -6,25 +6,33 @@
  * Whom no change concerns is told now and then how far the store is, before it forgets where that client stands.
  */
 import type { Notice } from "../state/log-machine.js";
-import type { StoreNotice, StorePush, StoreVersion, StoreWatch } from "./requests.js";
+import type { StoreNotice, StoreOptions, StorePush, StoreVersion, StoreWatch } from "./requests.js";
 
 interface Watch extends StoreWatch {
   revision: number;
 }
+
+/** Quiet watches are reminded each time this share of the history was written, by count or by bytes. */
+const REMIND_SHARE = 0.25;
 
 export class StoreWatches {
   readonly #ofLease = new Map<string, Map<number, Watch>>();
   readonly #ofPrefix = new Map<string, Set<Watch>>();
   /** How many prefixes have each length. */
   readonly #lengths = new Map<number, number>();
-  readonly #remindEvery: number;
-  /** Changes since all were reminded last, and the revision at that time. */
-  #count = 0;
+  readonly #historyMax: number;
+  readonly #pastBytesMax: number;
+  /** The share of the store's history that was written since the last reminder, and the revision at that time. */
+  #share = 0;
   #reminded = 0;
 
-  /** `historyMax` is that of the store. */
-  constructor({ historyMax = 10_000 }: { readonly historyMax?: number } = {}) {
-    this.#remindEvery = Math.ceil(historyMax / 4);
+  /** Takes the limits of the store. */
+  constructor({
+    historyMax = 10_000,
+    pastBytesMax = 67_108_864,
+  }: Pick<StoreOptions, "historyMax" | "pastBytesMax"> = {}) {
+    this.#historyMax = historyMax;
+    this.#pastBytesMax = pastBytesMax;
   }
 
   get size(): number {
@@ -43,13 +51,13 @@ export class StoreWatches {
 
   /** What is to be told, each to the client of its lease. */
   take(notice: StoreNotice): readonly Notice<StorePush>[] {
-    if (notice.type === "store.changed") return this.#tell(notice.revision, notice.changes);
+    if (notice.type === "store.changed") return this.#tell(notice.revision, notice.changes, notice.bytes ?? 0);
     if (notice.type === "store.watched") this.#begin(notice);
     else this.#end(notice.lease, notice.id);
     return [];
   }
 
-  #tell(revision: number, changes: readonly StoreVersion[]): readonly Notice<StorePush>[] {
+  #tell(revision: number, changes: readonly StoreVersion[], bytes: number): readonly Notice<StorePush>[] {
     const concerned = new Map<Watch, StoreVersion[]>();
     for (const change of changes) {
       for (const watch of this.#watchersOf(change.key)) {
@@ -59,15 +67,16 @@ export class StoreWatches {
       }
     }
     const pushes = Array.from(concerned, ([watch, told]) => advance(watch, revision, told));
-    this.#count += changes.length;
-    return this.#count < this.#remindEvery ? pushes : [...pushes, ...this.#remind(revision)];
+    this.#share += Math.max(changes.length / this.#historyMax, bytes / this.#pastBytesMax);
+    return this.#share < REMIND_SHARE ? pushes : [...pushes, ...this.#remind(revision)];
   }
 
-  /** Those who were told nothing since the last time. */
+  /** Reminds the watches that got nothing since the last reminder, or all of them after an unusually large revision. */
   #remind(revision: number): readonly Notice<StorePush>[] {
     const all = Array.from(this.#ofLease.values(), (own) => Array.from(own.values())).flat();
-    const quiet = all.filter((watch) => watch.revision <= this.#reminded);
-    this.#count = 0;
+    const quietUpTo = this.#share < 1.5 * REMIND_SHARE ? this.#reminded : revision - 1;
+    const quiet = all.filter((watch) => watch.revision <= quietUpTo);
+    this.#share = 0;
     this.#reminded = revision;
     return quiet.map((watch) => advance(watch, revision, []));
   }

@@ -3,8 +3,6 @@ import { expect, test } from "vitest";
 import type { Node } from "../../src/index.js";
 import { hosting, type StoreVersion, type StoreWatchOptions, stores } from "../../src/services.js";
 import { codeOf } from "../../src/mishaps.js";
-import { PUSH_BYTES_MAX, type SizedPush } from "../../src/services/host/messenger.js";
-import { StorePushes } from "../../src/services/host/store-pushes.js";
 import type { World } from "../node/kit.js";
 import { ENGINES } from "./engines.js";
 import { hostedTree } from "./kit.js";
@@ -159,40 +157,21 @@ test.for(ENGINES)(
   },
 );
 
-test("what is too large for a push is asked for", async () => {
-  const pushed: SizedPush[] = [];
-  const pushes = new StorePushes({ push: (_, push) => void pushed.push(push) }, {});
-  pushes.begin([{ lease: "l", id: 1, prefix: "x", revision: 1 }]);
-  const version = { key: "x", version: 1, created: 2, revision: 2, lease: null, token: 0, atMs: 0, by: null };
-  for (const [place, length] of [10, PUSH_BYTES_MAX].entries()) {
-    const changes = [{ ...version, value: "v".repeat(length) }];
-    pushes.take({ service: "store", content: { type: "store.changed", revision: place + 2, changes } });
-  }
-  expect(pushed.map(({ content }) => content)).toMatchObject([
-    { after: 1, revision: 1, changes: [] },
-    { after: 1, revision: 2, changes: [{ key: "x" }] },
-    { after: 3, revision: 3, changes: [] },
-  ]);
+test.for(ENGINES)("$name: a reader that is slow gets all", async (engine) => {
+  const { world, shop, a, b } = await hostedTree({ engine });
+  const watch = stores(a).watch("x");
+  const first = watch.next();
+  await world.run(1_000);
+  const values = upTo(300);
+  await world.settle(Promise.all(values.map((value) => stores(b).put("x", value))));
+  await world.run(10_000);
+  const seen = [(await first).value?.value];
+  while (seen.length < values.length) seen.push((await world.settle(watch.next())).value?.value);
+  expect(seen).toEqual(values);
+  await watch.return?.();
+  await world.end(a, b);
+  await world.end(shop);
 });
-
-test.for(ENGINES)(
-  "$name: a reader that is slow gets all, though the host and its process keep few pushes for it",
-  async (engine) => {
-    const { world, shop, a, b } = await hostedTree({ engine });
-    const watch = stores(a).watch("x");
-    const first = watch.next();
-    await world.run(1_000);
-    const values = upTo(300);
-    await world.settle(Promise.all(values.map((value) => stores(b).put("x", value))));
-    await world.run(10_000);
-    const seen = [(await first).value?.value];
-    while (seen.length < values.length) seen.push((await world.settle(watch.next())).value?.value);
-    expect(seen).toEqual(values);
-    await watch.return?.();
-    await world.end(a, b);
-    await world.end(shop);
-  },
-);
 
 test.for(ENGINES)(
   "$name: a revision that is gone, or never was, is refused; one that nothing concerns is kept in time",

@@ -10,6 +10,7 @@ import { bytesOfData } from "../../../machines/state/plain-data.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
+import { BoundedQueue } from "./bounded-queue.js";
 import { clientContract, type Push, type Telling } from "./host-contract.js";
 
 export interface MessengerPort {
@@ -27,15 +28,18 @@ interface CallOptions {
 }
 
 export interface SizedPush extends Push {
-  /** At most `PUSH_BYTES_MAX`. */
   readonly bytes: number;
+  /** Returns a small substitute for a push that does not fit into a message. */
+  readonly shrink?: () => SizedPush;
 }
 
 interface Recipient {
   readonly lease: string;
   readonly path: string;
   notices: Told[];
-  pushes: SizedPush[];
+  readonly pushes: BoundedQueue<SizedPush>;
+  /** The most that the pushes of one call take, and the notices. Halved when a call exceeds a message. */
+  bytesMax: number;
   isBusy: boolean;
   /** Aborts with its lease: a call that waits for a successor of its node would hold up the stop of the host. */
   readonly gone: AbortController;
@@ -44,11 +48,11 @@ interface Recipient {
 const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
 const REPEAT_NOTICE_MS = 500;
 
-/** What the pushes in one call take together, and the notices: both fit into a message. */
-export const PUSH_BYTES_MAX = 131_072;
-const NOTICES_BYTES_MAX = 131_072;
-/** Pushes that wait for one client. */
-const PUSHES_MAX = 256;
+/** What the pushes in one call take together, and the notices. A larger one travels alone. */
+const CALL_BYTES_MAX = 131_072;
+const CALL_BYTES_MIN = 2_048;
+/** The pushes that wait for one client. Beyond this, the oldest are dropped. */
+const QUEUED_BYTES_MAX = 8_388_608;
 
 /** Such pushes would fail again, and all notices with them. */
 const UNSENDABLE: ReadonlySet<unknown> = new Set(["UNSUPPORTED_PAYLOAD", "PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"]);
@@ -67,7 +71,8 @@ export class Messenger {
     const gone = new AbortController();
     // With one listener that stays, none is added to the signal and removed again for each call.
     onAbort(gone.signal, () => {});
-    this.#recipients.set(lease, { lease, path, notices: [], pushes: [], isBusy: false, gone });
+    const pushes = new BoundedQueue<SizedPush>(QUEUED_BYTES_MAX);
+    this.#recipients.set(lease, { lease, path, notices: [], pushes, bytesMax: CALL_BYTES_MAX, isBusy: false, gone });
   }
 
   delete(lease: string): void {
@@ -86,7 +91,7 @@ export class Messenger {
   push(lease: string, push: SizedPush): void {
     const recipient = this.#recipients.get(lease);
     if (recipient === undefined) return;
-    if (recipient.pushes.push(push) > PUSHES_MAX) recipient.pushes.shift();
+    recipient.pushes.push(push);
     if (!recipient.isBusy) void this.#deliver(recipient);
   }
 
@@ -101,25 +106,24 @@ export class Messenger {
     recipient.isBusy = true;
     // What the same turn has decided goes together.
     await Promise.resolve();
-    while (recipient.notices.length + recipient.pushes.length > 0 && this.#isAwaited(recipient)) {
-      if (!(await this.#tell(recipient))) {
-        await sleep(this.#port.clock, REPEAT_NOTICE_MS);
-      }
+    while (recipient.notices.length + recipient.pushes.size > 0 && this.#isAwaited(recipient)) {
+      if (!(await this.#tell(recipient))) await sleep(this.#port.clock, REPEAT_NOTICE_MS);
     }
     recipient.isBusy = false;
   }
 
   async #tell(recipient: Recipient): Promise<boolean> {
     const { lease, path } = recipient;
-    const notices = firstNotices(recipient.notices);
-    const sized = takePushes(recipient);
+    const notices = firstNotices(recipient.notices, recipient.bytesMax);
+    const sized = recipient.pushes.take(recipient.bytesMax);
     const pushes = sized.map(({ service, content }) => ({ service, content }));
     const telling = { lease, notices, pushes };
     const answer = await this.#port
       .call(path, clientContract.tell, telling, { signal: recipient.gone.signal, ...CALL })
       .catch(codeOf);
     if (answer === true) this.confirmed(lease, notices.at(-1)?.number ?? 0);
-    else if (!UNSENDABLE.has(answer)) recipient.pushes = [...sized, ...recipient.pushes].slice(-PUSHES_MAX);
+    else if (UNSENDABLE.has(answer)) return shrinkCall(recipient, sized);
+    else recipient.pushes.putBack(sized);
     return answer === true;
   }
 
@@ -129,19 +133,22 @@ export class Messenger {
 }
 
 /** As many as fit into one message, one at least. */
-export function firstNotices(notices: readonly Told[]): readonly Told[] {
+export function firstNotices(notices: readonly Told[], bytesMax = CALL_BYTES_MAX): readonly Told[] {
   let bytes = 0;
-  const isTooMany = (notice: Told): boolean => (bytes += bytesOfData(notice)) > NOTICES_BYTES_MAX;
+  const isTooMany = (notice: Told): boolean => (bytes += bytesOfData(notice)) > bytesMax;
   const tooMany = notices.length < 2 ? -1 : notices.findIndex(isTooMany);
   return notices.slice(0, tooMany === -1 ? notices.length : Math.max(1, tooMany));
 }
 
-/** As many as fit into one call. */
-function takePushes(recipient: Recipient): readonly SizedPush[] {
-  const { pushes } = recipient;
-  let bytes = 0;
-  const tooMany = pushes.findIndex((push) => (bytes += push.bytes) > PUSH_BYTES_MAX);
-  const count = tooMany === -1 ? pushes.length : tooMany;
-  recipient.pushes = pushes.slice(count);
-  return pushes.slice(0, count);
+/** Makes the next call smaller than the one that could not be sent. Returns false if that is not possible. */
+function shrinkCall(recipient: Recipient, pushes: readonly SizedPush[]): boolean {
+  const [first] = pushes;
+  if (pushes.length === 1 && first?.shrink !== undefined) {
+    recipient.pushes.putBack([first.shrink()]);
+    return true;
+  }
+  if (recipient.bytesMax <= CALL_BYTES_MIN) return false;
+  recipient.bytesMax /= 2;
+  recipient.pushes.putBack(pushes);
+  return true;
 }

@@ -4,7 +4,7 @@ import type { Notice } from "../../../machines/state/log-machine.js";
 import type { StoreNotice, StoreOptions, StorePush, StoreWatch } from "../../../machines/store/requests.js";
 import { StoreWatches } from "../../../machines/store/watches.js";
 import type { Push } from "./host-contract.js";
-import { type Messenger, PUSH_BYTES_MAX } from "./messenger.js";
+import type { Messenger, SizedPush } from "./messenger.js";
 
 export const STORE = "store";
 
@@ -32,12 +32,19 @@ export class StorePushes {
 
   #push(pushes: readonly Notice<StorePush>[]): void {
     for (const { lease, content } of pushes) {
-      const bytes = PUSH_OVERHEAD_BYTES + bytesOfData(content.changes);
-      const fits = bytes <= PUSH_BYTES_MAX;
-      const told = fits ? content : withoutChanges(content);
-      this.#messenger.push(lease, { service: STORE, content: told, bytes: fits ? bytes : PUSH_OVERHEAD_BYTES });
+      const bytes = bytesOfPush(content);
+      const shrink = (): SizedPush => ({
+        service: STORE,
+        content: withoutChanges(content),
+        bytes: PUSH_OVERHEAD_BYTES,
+      });
+      this.#messenger.push(lease, { service: STORE, content, bytes, shrink });
     }
   }
+}
+
+export function bytesOfPush({ changes }: StorePush): number {
+  return PUSH_OVERHEAD_BYTES + bytesOfData(changes);
 }
 
 /** Its client sees that something is missing before it, and asks for that. */

@@ -6,12 +6,13 @@
  * SW3. Nothing is kept for a slow reader but the latest pushes: the rest it gets from the store's memory when it comes to it.
  */
 import type { StoreAnswer, StorePush, StoreRequest, StoreVersion } from "../../../machines/store/requests.js";
-import { codeOf } from "../../mishaps.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
 import { Deadline } from "../../async/deadline.js";
-import { STORE } from "../host/store-pushes.js";
+import { BoundedQueue } from "../host/bounded-queue.js";
+import { bytesOfPush, STORE } from "../host/store-pushes.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 export interface StoreWatchPort {
@@ -29,7 +30,7 @@ export interface StoreWatchPort {
 type AnswerOf<Type extends StoreAnswer["type"]> = Extract<StoreAnswer, { readonly type: Type }>;
 
 /** Pushes that wait for the reader. */
-const PUSHES_MAX = 256;
+const QUEUED_BYTES_MAX = 8_388_608;
 /** A push that was lost for good, with none after it, is missed for so long, milliseconds. */
 const CHECK_MS = 10_000;
 
@@ -40,7 +41,11 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
   /** All up to it was given; null as long as the host has not said where it begins. */
   #revision: number | null;
   #isBehind: boolean;
-  #pushes: StorePush[] = [];
+  /** True if nothing arrived for a long time, so the last push may have been lost. */
+  #isCheckDue = false;
+  /** True if the last check found its revision gone. */
+  #hasCheckFailed = false;
+  readonly #pushes = new BoundedQueue<{ readonly push: StorePush; readonly bytes: number }>(QUEUED_BYTES_MAX);
   #lease: UsedLease | null = null;
   #unkeep = (): void => {};
   #wake = (): void => {};
@@ -66,7 +71,7 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
   }
 
   #told(push: StorePush): void {
-    if (this.#pushes.push(push) > PUSHES_MAX) this.#pushes.shift(); // SW3
+    this.#pushes.push({ push, bytes: bytesOfPush(push) }); // SW3
     this.#wake();
   }
 
@@ -99,11 +104,13 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     if (this.#lease === null || this.#lease.signal.aborted) await this.#begin();
     const revision = this.#revision;
     if (revision === null) return [];
-    const push = this.#pushes.shift();
+    const push = this.#pushes.shift()?.push;
     if (this.#isBehind || (push !== undefined && push.after > revision)) return this.#ask(revision); // SW1
+    if (push === undefined && this.#isCheckDue) return this.#check(revision);
     if (push === undefined) await this.#news();
     if (push === undefined || push.revision <= revision) return [];
     this.#revision = push.revision;
+    this.#isCheckDue = this.#hasCheckFailed = false;
     return push.changes;
   }
 
@@ -128,11 +135,24 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     if (this.#over.signal.aborted) this.#close();
   }
 
+  /** A short history may forget the revision while the push that replaces it is in flight, so only a second failure counts. */
+  async #check(after: number): Promise<readonly StoreVersion[]> {
+    this.#isCheckDue = false;
+    try {
+      return await this.#ask(after);
+    } catch (error) {
+      if (this.#hasCheckFailed || propertyOf(error, "reason") !== "REVISION_GONE") throw error;
+      this.#hasCheckFailed = true;
+      return [];
+    }
+  }
+
   async #ask(after: number): Promise<readonly StoreVersion[]> {
     const { client, prefix } = this.#port;
     const request: StoreRequest = { type: "store.changes", prefix, after };
     const answer = answerOf(await client.ask({ service: STORE, request })) as AnswerOf<"store.changes">;
     this.#isBehind = !answer.isComplete;
+    this.#hasCheckFailed = false;
     this.#revision = answer.revision;
     return answer.changes;
   }
@@ -144,7 +164,7 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
     if (signal === undefined || signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = clock.setTimeout(() => {
-        this.#isBehind = true;
+        this.#isCheckDue = true;
         this.#wake();
       }, CHECK_MS);
       const forget = onAbort(signal, () => this.#wake());
