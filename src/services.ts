@@ -9,6 +9,7 @@ export { hostStatus } from "./services/client/host-status.js";
 export { locks } from "./services/locks/locks.js";
 export { useMachine } from "./services/client/machine-service.js";
 export { replicas } from "./services/replicas/replicas.js";
+export { schedules } from "./services/schedules/schedules.js";
 export { singleton } from "./services/elections/singleton.js";
 export { stores } from "./services/store/store.js";
 export { tasks } from "./services/tasks/tasks.js";
@@ -27,6 +28,28 @@ export type { HostWaitOptions } from "./services/client/client.js";
 export type { ServiceOptions } from "./services/client/per-host.js";
 export type { MachineService } from "./services/client/machine-service.js";
 export type { ReplicaOfTree, ReplicaOfTreeOptions, Replicas } from "./services/replicas/replicas.js";
+export type { ScheduledRunOptions, WorkflowStarter } from "./services/schedules/runs.js";
+export type {
+  ScheduleOptions,
+  SchedulePolicies,
+  ScheduleTargetOptions,
+  ScheduleTimingOptions,
+} from "./services/schedules/schedule-options.js";
+export type {
+  Schedule,
+  ScheduleGetOptions,
+  ScheduleListOptions,
+  Schedules,
+  SchedulesClientOptions,
+} from "./services/schedules/schedules.js";
+export type {
+  MissedPolicy,
+  OverlapPolicy,
+  SchedulesOptions,
+  ScheduleSummary,
+  ScheduleTiming,
+  TickRecord,
+} from "../machines/schedules/requests.js";
 export type { Singleton, SingletonOptions } from "./services/elections/singleton.js";
 export type {
   PutOptions,

@@ -22,7 +22,8 @@ import type { Silence } from "../../../machines/log/lease-book.js";
 import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../../../machines/state/log-machine.js";
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
-import { MachineSteps, type Step } from "../../log/machine-steps.js";
+import { ownerOf, stepsByName } from "../../log/linked-steps.js";
+import type { MachineSteps, Step } from "../../log/machine-steps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
@@ -82,7 +83,7 @@ export class HostDecisions {
   readonly #services: ReadonlyMap<string, Steps>;
 
   constructor(machines: readonly Machine[]) {
-    this.#services = new Map(machines.map((machine) => [machine.name, new MachineSteps(machine)]));
+    this.#services = stepsByName(machines);
   }
 
   /** The first decision of a term. @throws LogTooNewError */
@@ -273,7 +274,7 @@ function heard<Result>(lease: string, decide: Decide<Result>): Decide<Result> {
 /** What a service tells and wants to be woken for, beside its own changes. */
 function follow(
   tables: Tables,
-  service: string,
+  stepper: string,
   { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
   facts: Facts,
 ): Followed {
@@ -281,14 +282,16 @@ function follow(
   const changes: Change[] = [];
   const told: Notice<Told>[] = [];
   const own: Push[] = [];
-  for (const { lease, content } of notices) {
+  for (const notice of notices) {
+    const { lease, content } = notice;
+    const service = ownerOf(notice, stepper);
     if (lease === STORE_HOST) own.push({ service, content });
     for (const change of tell(tables, lease, { service, content }, facts)) {
       changes.push(change);
       told.push({ lease, content: { number: Number(change.key), service, content } });
     }
   }
-  const named = alarms.map(({ key, afterMs }) => ({ service, key, afterMs }));
+  const named = alarms.map((alarm) => ({ service: ownerOf(alarm, stepper), key: alarm.key, afterMs: alarm.afterMs }));
   return { changes, consequences: { notices: told, own, alarms: named, ended: NOTHING.ended } };
 }
 

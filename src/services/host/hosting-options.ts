@@ -3,6 +3,7 @@ import type { BarriersOptions } from "../../../machines/barriers/requests.js";
 import type { ElectionsOptions } from "../../../machines/elections/requests.js";
 import type { LogMachine } from "../../../machines/state/log-machine.js";
 import type { LocksOptions } from "../../../machines/locks/requests.js";
+import type { SchedulesOptions } from "../../../machines/schedules/requests.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import { type TasksOptions, VALUE_BYTES_LIMIT } from "../../../machines/tasks/requests.js";
 import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.js";
@@ -28,13 +29,15 @@ export interface HostingOptions {
   readonly tasks?: TasksOptions;
   /** Limits of the workstreams, and how long ended groups are kept. */
   readonly workstreams?: WorkstreamsOptions;
+  /** Limits of the schedules. */
+  readonly schedules?: SchedulesOptions;
   /** Machines of your own, for `useMachine`. A machine that is taken out keeps its state in the log. @default [] */
   readonly machines?: readonly LogMachine<never, unknown, unknown>[];
   /** Called with false when the log stops confirming this host, which then decides nothing, and with true when it goes on. @default nothing */
   readonly onSurety?: (isSure: boolean) => void;
 }
 
-type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams";
+type Service = "locks" | "barriers" | "elections" | "store" | "tasks" | "workstreams" | "schedules";
 
 const TASK_DELAYS = ["claimTimeoutMs", "pushTimeoutMs"] as const;
 const TASK_RETENTIONS = ["endedMs", "trailMs", "deadMs"] as const;
@@ -43,6 +46,7 @@ const LIMITS: Readonly<Record<Service, readonly string[]>> = {
   locks: ["locksMax", "queueMax"],
   barriers: ["barriersMax", "participantsMax"],
   elections: ["electionsMax", "candidatesMax"],
+  schedules: ["schedulesMax"],
   workstreams: Object.keys(WORKSTREAMS_LIMITS),
   store: [
     "keysMax",

@@ -2,6 +2,7 @@
 import { createBarriers } from "../../../machines/barriers/barriers.js";
 import { createElections } from "../../../machines/elections/elections.js";
 import { createLocks } from "../../../machines/locks/locks.js";
+import { createSchedules } from "../../../machines/schedules/schedules.js";
 import { createStore } from "../../../machines/store/store.js";
 import { createTasks } from "../../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
@@ -15,6 +16,7 @@ import { exits } from "../../node/caller/exits.js";
 import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
 import { onAbort } from "../../shared-listeners.js";
+import { timetable } from "../../timetable/timetable.js";
 import { Host } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
@@ -46,6 +48,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
     "store",
     "tasks",
     "workstreams",
+    "schedules",
     "machines",
     "onSurety",
   ]);
@@ -91,6 +94,7 @@ function machinesOf({
   store,
   tasks,
   workstreams,
+  schedules,
   machines = [],
 }: HostingOptions): readonly Machine[] {
   const own = [
@@ -100,6 +104,7 @@ function machinesOf({
     createStore(store),
     createTasks(tasks),
     createWorkstreams(workstreams),
+    createSchedules(timetable, schedules),
   ];
   const all = [...own, ...list("machines", machines)] as readonly unknown[] as readonly Machine[];
   for (const [place, machine] of all.entries()) {
