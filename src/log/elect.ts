@@ -1,6 +1,6 @@
 /** Elections: of all processes that stand for a name, one leads at a time. */
 import { onAbort } from "../shared-listeners.js";
-import { abortSignal, known, positiveInteger, withMethods } from "../option-checks.js";
+import { abortSignal, delayOrNone, known, positiveInteger, withMethods } from "../option-checks.js";
 import { assertPath, assertToken } from "../protocol/path.js";
 import { type Clock, type Random, randomId } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
@@ -15,8 +15,13 @@ export interface ElectOptions {
   readonly log: Log;
   /** Names this candidate to others, and is what a holder may resign to. @default a random one */
   readonly id?: string;
-  /** Ends the candidacy, and the present term with it. */
+  /**
+   * Ends the candidacy gracefully. If this process leads, the term's signal aborts, and the process keeps its leadership
+   * until the loop body has ended or `drainTimeoutMs` has passed.
+   */
   readonly signal?: AbortSignal;
+  /** How long the loop body may run after `signal` aborts before another candidate takes over, in milliseconds. @default 10_000 */
+  readonly drainTimeoutMs?: number;
   /** Records from one snapshot to the next: fewer if they take 16 MiB, more while they take less than the snapshot. @default 1_000 */
   readonly snapshotEvery?: number;
   /** Decisions that may wait for the log at a time; more are refused. @default 65_536 */
@@ -38,7 +43,7 @@ export interface Election extends AsyncIterableIterator<Term>, AsyncDisposable {
 /** How long `close` waits until the log has taken the resignation, milliseconds. Others would wait longer without it. */
 const FAREWELL_MS = 2_000;
 
-const OPTIONS = ["log", "id", "signal", "snapshotEvery", "decisionsMax", "clock", "random"];
+const OPTIONS = ["log", "id", "signal", "drainTimeoutMs", "snapshotEvery", "decisionsMax", "clock", "random"];
 
 /**
  * Stands for election: yields a term whenever this process leads. What is done in the body is done by one process at a time,
@@ -64,6 +69,7 @@ export function elect(name: string, options: ElectOptions): Election {
   withMethods("log", log, ["open"]);
   assertToken("id", id);
   const { random = Math.random, clock = realClock } = options;
+  const drainTimeoutMs = drainTimeoutOf(options);
   const election = new RunningElection({
     log,
     name,
@@ -74,8 +80,13 @@ export function elect(name: string, options: ElectOptions): Election {
     snapshotEvery: positiveInteger("snapshotEvery", options.snapshotEvery ?? 1_000),
     decisionsMax: positiveInteger("decisionsMax", options.decisionsMax ?? 65_536),
   });
-  if (signal !== undefined) election.endWith(abortSignal("signal", signal));
+  if (signal !== undefined) election.endWith(abortSignal("signal", signal), drainTimeoutMs);
   return election;
+}
+
+/** Validates the option that both kinds of election have. @throws InvalidOptionError */
+export function drainTimeoutOf({ drainTimeoutMs = 10_000 }: Pick<ElectOptions, "drainTimeoutMs">): number {
+  return delayOrNone("drainTimeoutMs", drainTimeoutMs);
 }
 
 const DONE = { done: true, value: undefined } as const;
@@ -95,6 +106,8 @@ class RunningElection implements Election {
   /** Whoever waits for the next term. */
   #waiting: Waiting | null = null;
   #forgetSignal = (): void => {};
+  /** Set if the signal aborted during a term. It bounds the wait for the loop body. */
+  #drainTimer: object | null = null;
   #closing: Promise<void> | null = null;
   /** Called when the log may have taken the resignation. */
   #looked = (): void => {};
@@ -103,9 +116,9 @@ class RunningElection implements Election {
     this.#options = options;
   }
 
-  endWith(signal: AbortSignal): void {
+  endWith(signal: AbortSignal, drainTimeoutMs: number): void {
     if (signal.aborted) this.#closing = Promise.resolve();
-    else this.#forgetSignal = onAbort(signal, () => void this.close());
+    else this.#forgetSignal = onAbort(signal, () => this.#drain(drainTimeoutMs));
   }
 
   get leader(): Leader | null {
@@ -117,6 +130,7 @@ class RunningElection implements Election {
   }
 
   next(): Promise<Next> {
+    if (this.#drainTimer !== null) return this.return();
     if (this.#closing !== null) return Promise.resolve(DONE);
     if (this.#waiting !== null) return this.#waiting.promise;
     const waiting = (this.#waiting = newWaiting());
@@ -146,8 +160,19 @@ class RunningElection implements Election {
     return (this.#member ??= new Member({ ...this.#options, changed: () => this.#look() }));
   }
 
+  /** Asks the loop body to end, and keeps the term until it has: the loop then calls `next` or `return`. */
+  #drain(timeoutMs: number): void {
+    const close = (): void => void this.close();
+    const term = this.#term;
+    if (term === null || this.#waiting !== null) return close();
+    this.#drainTimer = this.#options.clock.setTimeout(close, timeoutMs);
+    void term.ended.then(close);
+    term.requestEnd();
+  }
+
   async #close(): Promise<void> {
     this.#forgetSignal();
+    if (this.#drainTimer !== null) this.#options.clock.clearTimeout(this.#drainTimer);
     this.#waiting?.resolve(DONE);
     this.#waiting = null;
     this.#member?.stand(false);

@@ -5,9 +5,10 @@ import type {
   ElectionNotice,
   ElectionRequest,
 } from "../../../machines/elections/requests.js";
+import { whenAborted } from "../../async/abort.js";
 import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
-import { onAbort } from "../../shared-listeners.js";
+import type { Clock } from "../../time/clock.js";
 import { answerOf } from "../client/answers.js";
 import type { UsedLease } from "../client/used-lease.js";
 
@@ -28,6 +29,9 @@ export interface CandidacyOptions {
   readonly priority: number;
   /** Ends it. */
   readonly signal: AbortSignal;
+  readonly clock: Clock;
+  /** How long after `signal` aborts the candidacy withdraws by itself, in milliseconds. */
+  readonly drainTimeoutMs: number;
 }
 
 export class Candidacy {
@@ -43,6 +47,7 @@ export class Candidacy {
   #noticed: ElectionLeader | null = null;
   #isRefused = false;
   #withdrawal: Promise<void> | null = null;
+  #drainTimer: object | null = null;
   #settle!: (leader: ElectionLeader | null) => void;
 
   constructor(options: CandidacyOptions) {
@@ -50,8 +55,10 @@ export class Candidacy {
     this.#options = options;
     this.#unuse = lease.use();
     this.#outcome = new Promise((resolve) => (this.#settle = resolve));
-    this.#forget = [lease.signal, signal].map((each) => onAbort(each, () => this.#end(each.reason)));
-    for (const each of [lease.signal, signal]) if (each.aborted) this.#end(each.reason);
+    this.#forget = [
+      whenAborted(lease.signal, () => this.#end(lease.signal.reason)),
+      whenAborted(signal, () => this.#drain(signal.reason)),
+    ];
   }
 
   /** Aborts when it does not lead any more, or is to end. */
@@ -91,6 +98,7 @@ export class Candidacy {
     const { lease, name, candidate } = this.#options;
     this.#end(undefined);
     for (const forget of this.#forget) forget();
+    if (this.#drainTimer !== null) this.#options.clock.clearTimeout(this.#drainTimer);
     try {
       if (!this.#isRefused) await proposeElection(lease, { type: "election.withdraw", name, candidate, heir });
     } catch (error) {
@@ -104,6 +112,13 @@ export class Candidacy {
     if (leader.lease !== lease.name || leader.candidate !== candidate) return;
     if (leader.token >= this.#tokenMin) this.#settle(leader);
     else this.#noticed = leader;
+  }
+
+  /** Asks the loop body to end. The loop withdraws once it has, and receives any error of the withdrawal. */
+  #drain(reason: unknown): void {
+    const { clock, drainTimeoutMs } = this.#options;
+    this.#drainTimer = clock.setTimeout(() => void this.withdraw(null).catch(() => {}), drainTimeoutMs);
+    this.#end(reason);
   }
 
   #end(reason: unknown): void {

@@ -5,11 +5,14 @@ import type {
   ElectionLeader,
   ElectionNotice,
 } from "../../../machines/elections/requests.js";
+import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { EventStream } from "../../event-stream.js";
+import { drainTimeoutOf } from "../../log/elect.js";
 import { codeOf } from "../../mishaps.js";
 import { abortSignal, known } from "../../option-checks.js";
 import type { Endpoint } from "../../node/node.js";
 import { firstOf, onAbort } from "../../shared-listeners.js";
+import type { Clock } from "../../time/clock.js";
 import { answerOf } from "../client/answers.js";
 import type { HostWaitOptions, ServiceClient } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -22,8 +25,13 @@ export interface NodeElectOptions {
   readonly priority?: number;
   /** Names this candidate to others, and is what a leader may resign to. @default the path of the node */
   readonly id?: string;
-  /** Ends the candidacy, and the leadership with it. */
+  /**
+   * Ends the candidacy gracefully. If this node leads, the leadership's signal aborts, and the node keeps leading until the
+   * loop body has ended or `drainTimeoutMs` has passed.
+   */
   readonly signal?: AbortSignal;
+  /** How long the loop body may run after `signal` aborts before another candidate takes over, in milliseconds. @default 10_000 */
+  readonly drainTimeoutMs?: number;
 }
 
 /** While it lasts, this node leads. */
@@ -32,8 +40,11 @@ export interface Leadership {
   readonly token: number;
   /** Aborts before another one leads. */
   readonly signal: AbortSignal;
-  /** Ends it: `to` leads next if it stands, by its id. */
-  resign(options?: { readonly to?: string | null }): Promise<void>;
+  /**
+   * Hands the leadership over at once, to the candidate with the id `to` if there is one. Resolves when the root has recorded
+   * it. `timeoutMs` and `signal` end only the wait, not the resignation.
+   */
+  resign(options?: { readonly to?: string | null } & WaitOptions): Promise<void>;
 }
 
 export interface Elections {
@@ -107,20 +118,22 @@ class ElectionsOfNode implements Elections {
   }
 
   async *elect(name: string, options: NodeElectOptions = {}): AsyncGenerator<Leadership, undefined> {
-    known("options", options, ["priority", "id", "signal"]);
+    known("options", options, ["priority", "id", "signal", "drainTimeoutMs"]);
     const { priority = 0, id: candidate = this.#client.node.path, signal = NEVER } = options;
     text("name", name);
     text("id", candidate);
     abortSignal("signal", signal);
+    const drainTimeoutMs = drainTimeoutOf(options);
+    const { clock } = this.#client.node;
     while (!signal.aborted) {
       const opening = this.#client.within({ signal }, () => this.#client.lease());
       const lease = await opening.catch((error: unknown) => (signal.aborted ? null : unlessEnded(error)));
       if (lease === null) return;
-      const candidacy = new Candidacy({ lease, name, candidate, priority, signal });
+      const candidacy = new Candidacy({ lease, name, candidate, priority, signal, clock, drainTimeoutMs });
       const forget = this.#listen((notice) => candidacy.notified(notice));
       try {
         const leader = await candidacy.won();
-        if (leader !== null) yield leadershipOf(candidacy, leader);
+        if (leader !== null) yield leadershipOf(candidacy, leader, clock);
       } finally {
         forget();
         await candidacy.withdraw(null);
@@ -225,11 +238,14 @@ function unlessLost(error: unknown): void {
   if (codeOf(error) !== "LEASE_LOST") throw error;
 }
 
-function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader): Leadership {
+function leadershipOf(candidacy: Candidacy, { token }: ElectionLeader, clock: Clock): Leadership {
   return {
     token,
     signal: candidacy.signal,
-    resign: async ({ to = null } = {}) => candidacy.withdraw(to === null ? null : text("to", to)),
+    resign: async ({ to = null, ...wait } = {}) => {
+      const heir = to === null ? null : text("to", to);
+      return withDeadline(wait, { clock, what: "the resignation" }, () => candidacy.withdraw(heir));
+    },
   };
 }
 

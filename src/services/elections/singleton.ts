@@ -5,6 +5,9 @@
  *      began. Others take over on suspicion, and have two nodes after a stall of some seconds.
  * SG2. Who cannot be sure of his term any more ends his node before that lease is over.
  */
+import { whenAborted } from "../../async/abort.js";
+import { type WaitOptions, withDeadline } from "../../async/deadline.js";
+import { sleep } from "../../async/sleep.js";
 import { WrongStateError } from "../../errors.js";
 import { elect, type ElectOptions } from "../../log/elect.js";
 import type { Term } from "../../log/term.js";
@@ -12,7 +15,6 @@ import { codeOf, surface } from "../../mishaps.js";
 import { callable, delay, known } from "../../option-checks.js";
 import type { Node } from "../../node/node.js";
 import { assertPath } from "../../protocol/path.js";
-import { onAbort } from "../../shared-listeners.js";
 import { type Clock, randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
 
@@ -32,12 +34,18 @@ export interface Singleton extends AsyncDisposable {
   readonly node: Node | null;
   /** Resolves when this process stands no more; rejects with what keeps it from that. */
   readonly ended: Promise<void>;
-  /** Ends the node if it runs here: another process takes over at once. */
-  stop(): Promise<void>;
+  /**
+   * Ends the candidacy, and stops the node if it runs here; another process takes over as soon as the node has ended.
+   * `timeoutMs` and `signal` end only the wait.
+   */
+  stop(options?: WaitOptions): Promise<void>;
 }
 
 /** Whoever has a node that fails at once lets others try, and waits. */
 const TRY_AGAIN_MS = 1_000;
+
+/** How long a stopping process waits for the log to record that its node has ended, in milliseconds. */
+const RECORD_END_MS = 2_000;
 
 const TABLE = "$singleton";
 
@@ -85,9 +93,10 @@ class RunningSingleton implements Singleton {
     this.ended.catch((error: unknown) => surface(error, `the singleton ${path} failed`));
   }
 
-  async stop(): Promise<void> {
+  stop(options: WaitOptions = {}): Promise<void> {
     this.#stop.abort(new WrongStateError(`the singleton ${this.#path} was stopped`));
-    await this.ended.catch(() => {});
+    const wait = { clock: this.#clock, what: `the end of the singleton ${this.#path}` };
+    return withDeadline(options, wait, () => this.ended.catch(() => {}));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -95,16 +104,16 @@ class RunningSingleton implements Singleton {
   }
 
   async #run(options: ElectOptions, signal: AbortSignal): Promise<void> {
-    const election = elect(this.#path, options);
-    const leave = (): unknown => (this.node === null ? election.close() : this.node.stop());
-    const forget = onAbort(signal, () => void leave());
-    if (signal.aborted) return election.close();
+    const nodeEnded = new AbortController();
+    const election = elect(this.#path, { ...options, signal: nodeEnded.signal, drainTimeoutMs: RECORD_END_MS });
+    const leave = (): void => nodeEnded.abort();
+    const forget = whenAborted(signal, () => (this.node === null ? leave() : void this.node.stop().then(leave, leave)));
     for await (const term of election) {
       const sinceMs = this.#clock.now();
       await this.#lead(term, signal).catch((error: unknown) => this.#failed(error));
       if (signal.aborted) break;
       term.resign();
-      if (this.#clock.now() - sinceMs < TRY_AGAIN_MS) await this.#pause(TRY_AGAIN_MS, signal);
+      if (this.#clock.now() - sinceMs < TRY_AGAIN_MS) await sleep(this.#clock, TRY_AGAIN_MS, signal);
     }
     forget();
   }
@@ -112,7 +121,7 @@ class RunningSingleton implements Singleton {
   async #lead(term: Term, signal: AbortSignal): Promise<void> {
     const former = await term.decide((tables) => ({ result: tables.get(TABLE, "runner") }));
     const isFree = former === undefined || former === this.#id;
-    if (!isFree) await this.#pause(this.#leaseMs, AbortSignal.any([signal, term.signal])); // SG1
+    if (!isFree) await sleep(this.#clock, this.#leaseMs, AbortSignal.any([signal, term.signal])); // SG1
     if (signal.aborted || term.signal.aborted) return;
     // Only now: who is named there need not wait in a later term.
     await term.decide(() => ({ result: null, changes: [{ table: TABLE, key: "runner", value: this.#id }] }));
@@ -149,19 +158,6 @@ class RunningSingleton implements Singleton {
       surety.unsubscribe();
       look(true);
     };
-  }
-
-  #pause(ms: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#clock.clearTimeout(timer);
-        forget();
-        resolve();
-      };
-      const timer = this.#clock.setTimeout(end, ms);
-      const forget = onAbort(signal, end);
-      if (signal.aborted) end();
-    });
   }
 
   #failed(error: unknown): void {
