@@ -1,7 +1,7 @@
 /**
  * What a starter and its child in another thread or process say to each other, beside the transport's messages:
  *
- *   child → starter   booted(boots) · hello · started · refused(code, message, stack, details) · ended(reason, last failure) · crashed(message, code)
+ *   child → starter   booted(boots) · hello · started · refused(code, message, stack, details) · ended(reason, last failure) · crashed(message, code, stack?)
  *   starter → child   start(order) · stop(timeoutMs)
  *
  * The child speaks first, so that nothing is lost while its program loads.
@@ -9,7 +9,7 @@
 import type { PortTransportNames } from "../transport/port-transport.js";
 import type { LastFailure } from "./exit.js";
 
-const TAG = "ft.child";
+export const TAG = "ft.child";
 
 /** What a child is told to be. */
 export interface StartOrder extends PortTransportNames {
@@ -28,7 +28,7 @@ export type FromChild =
   | readonly [tag: string, kind: "started"]
   | readonly [tag: string, kind: "refused", code: string, message: string, stack: string, details: unknown]
   | readonly [tag: string, kind: "ended", reason: string, last: LastFailure]
-  | readonly [tag: string, kind: "crashed", message: string, code: string];
+  | readonly [tag: string, kind: "crashed", message: string, code: string, stack?: string];
 
 export type ToChild =
   | readonly [tag: string, kind: "start", order: StartOrder]

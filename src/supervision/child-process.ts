@@ -1,5 +1,6 @@
 /** Children in processes of their own, forked from this one. */
 import { type ChildProcess, fork, type StdioOptions } from "node:child_process";
+import { withCrashReporter } from "./crash-reporter.js";
 import { cloneable, environment, known, optionsOf, strings } from "./program-options.js";
 import { InvalidOptionError } from "../errors.js";
 import { codeOf } from "../mishaps.js";
@@ -47,16 +48,26 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
     serialization: "advanced",
     detached: outlivesParent,
     stdio: toStdio(options.stdio ?? (outlivesParent ? "ignore" : "inherit")),
-    ...(execArgv === undefined ? {} : { execArgv: strings("execArgv", execArgv) }),
   } as const;
+  const nodeOptions = execArgv === undefined ? undefined : strings("execArgv", execArgv);
   return {
     outlivesParent,
     start: async (context) => {
       context.signal.throwIfAborted();
-      const child = fork(program, argv, { ...given, env: { ...environment("env", env), ...processMark() } });
-      return startSeparate(asSeparate(child), context, { data, outlivesParent });
+      const variables = { ...environment("env", env), ...processMark() };
+      const options = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
+      const child = fork(program, argv, { ...given, execArgv: options, env: variables });
+      return startSeparate(asSeparate(child), context, { program, data, outlivesParent });
     },
   };
+}
+
+/** This process's Node options without `--eval`, which would run in place of the script. `fork` omits it, too. */
+function inheritedOptions(): readonly string[] {
+  const isEval = (option = ""): boolean => /^(?:-e|-p|-pe|--eval|--print)$/.test(option);
+  return process.execArgv.filter(
+    (option, place, all) => !isEval(option) && !isEval(all[place - 1]) && !/^--(?:eval|input-type)=/.test(option),
+  );
 }
 
 function toStdio(stdio: NonNullable<ChildProcessOptions["stdio"]>): StdioOptions {

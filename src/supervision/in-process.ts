@@ -6,8 +6,8 @@ import type { StartContext, StartedChild, Starter } from "./starter.js";
 /** What a starter needs of a node. */
 export interface StartableNode {
   readonly path: string;
-  /** This process's claim to the path. */
-  readonly boot: string;
+  /** This process's claim to the path. Without it, the tree learns of the node's end only from its parent's link to it. */
+  readonly boot?: string;
   /** Why it ended; never rejects. */
   readonly ended: Promise<string>;
   on(name: "state.changed", listener: (change: LastFailure) => void): () => void;
@@ -37,7 +37,7 @@ export function inProcess(build: NodeFactory): Starter {
     start: async (context) => {
       const node = await buildUnlessAborted(build, context);
       assertNode(node, context.path);
-      context.booted([node.boot]);
+      if (node.boot !== undefined) context.booted([node.boot]);
       try {
         await startUnlessAborted(node, context.signal);
       } catch (error) {

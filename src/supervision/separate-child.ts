@@ -32,6 +32,8 @@ export interface SeparateChild extends MessagePort {
 }
 
 export interface SeparateStart {
+  /** The path of the child's script, for error messages. */
+  readonly program: string;
   readonly data: unknown;
   readonly outlivesParent: boolean;
 }
@@ -40,7 +42,7 @@ export interface SeparateStart {
 export function startSeparate(
   child: SeparateChild,
   context: StartContext,
-  { data, outlivesParent }: SeparateStart,
+  { program, data, outlivesParent }: SeparateStart,
 ): Promise<StartedChild> {
   const { path, id, generation, args, transport, signal } = context;
   const { namespace, tree, maxPayloadBytes, connected } = transport;
@@ -50,6 +52,7 @@ export function startSeparate(
   return new Promise((resolve, reject) => {
     let ended: ChildExit | null = null;
     let crash = { detail: "", reasonCode: "" };
+    let crashStack = "";
     let refusal: Error | null = null;
     let isKilled = false;
     const kill = (): void => {
@@ -64,8 +67,10 @@ export function startSeparate(
       signal.removeEventListener("abort", kill);
       const verdict = exitOf(raw.detail === "" ? { ...raw, ...crash } : raw, ended, isKilled);
       const failureCode = codeOfStart(verdict.kind === "dependencyDown", verdict.code ?? "");
-      const stack = error === undefined ? "" : toError(error).stack;
-      reject(signal.aborted ? signal.reason : (refusal ?? toFailure(failureCode, verdict.reason, stack)));
+      const stack = error === undefined ? crashStack : toError(error).stack;
+      const hint = raw.code === 0 ? "; the script must call runChild()" : "";
+      const message = `${program} ended before its node started: ${verdict.reason}${hint}`;
+      reject(signal.aborted ? signal.reason : (refusal ?? toFailure(failureCode, message, stack)));
       return error === undefined ? verdict : { ...verdict, error };
     });
     const release = (): void => {
@@ -90,7 +95,10 @@ export function startSeparate(
       else if (message[1] === "started") resolve({ exited, stop, kill, release });
       else if (message[1] === "refused") refusal = toFailure(message[2], message[3], message[4], message[5]);
       else if (message[1] === "ended") ended = exitOfEnd(message[2], message[3]);
-      else if (message[1] === "crashed") crash = { detail: message[2], reasonCode: message[3] };
+      else if (message[1] === "crashed") {
+        crash = { detail: message[2], reasonCode: message[3] };
+        crashStack = message[4] ?? crashStack;
+      }
     });
     signal.addEventListener("abort", kill);
     if (signal.aborted) kill(); // SC2

@@ -1,4 +1,5 @@
 /** Children in worker threads of this process. */
+import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { codeOf, textOf } from "../mishaps.js";
 import { noteBoots } from "./boots.js";
@@ -36,7 +37,8 @@ export interface WorkerThreadOptions {
  * @throws InvalidOptionError
  */
 export function workerThread(url: URL | string, options: WorkerThreadOptions = {}): Starter {
-  const program = programUrl("url", url);
+  const moduleUrl = programUrl("url", url);
+  const program = fileURLToPath(moduleUrl);
   known(optionsOf("workerThread", options), ["data", "argv", "execArgv", "env", "resourceLimits"]);
   const { execArgv, env = {}, resourceLimits } = options;
   const data = cloneable("data", options.data);
@@ -50,8 +52,8 @@ export function workerThread(url: URL | string, options: WorkerThreadOptions = {
   return {
     start: async (context) => {
       context.signal.throwIfAborted();
-      const worker = new Worker(program, { ...given, env: environment("env", env), workerData: THREAD_MARK });
-      return startSeparate(asSeparate(worker), telling(context), { data, outlivesParent: false });
+      const worker = new Worker(moduleUrl, { ...given, env: environment("env", env), workerData: THREAD_MARK });
+      return startSeparate(asSeparate(worker), telling(context), { program, data, outlivesParent: false });
     },
   };
 }

@@ -174,7 +174,10 @@ describe.each(KINDS)("$name", ({ starter }) => {
   test("whose program throws, or exits, is a start that failed", async () => {
     await expect(starter({}, ["throws at the top"]).start(contextFor())).rejects.toThrow("exit code 1");
     const exiting = starter({}, ["exits at the top"]).start(contextFor());
-    await expect(exiting).rejects.toMatchObject({ message: "exit code 7", code: "7" });
+    await expect(exiting).rejects.toMatchObject({
+      message: expect.stringMatching(/child.mjs .*exit code 7$/),
+      code: "7",
+    });
     const lacking = starter({}, ["has nothing to run with"]).start(contextFor());
     await expect(lacking).rejects.toMatchObject({ code: "DEPENDENCY_DOWN" });
   });
