@@ -126,7 +126,7 @@ class Traces implements Telemetry {
     const inner = trace.setSpan(parent, span);
     const meta = {};
     this.#propagator.inject(inner, meta, defaultTextMapSetter);
-    return { meta, run: (work) => context.with(inner, work), end: (end) => finish(span, end) };
+    return { meta, run: (work) => context.with(inner, work), end: (end) => finish(span, activity.kind, end) };
   }
 }
 
@@ -157,15 +157,26 @@ function attributesOf(activity: Activity): Attributes {
 }
 
 /** OpenTelemetry's semantic conventions for RPC and for messaging. */
-function conventionsOf({ kind, name }: Activity): Attributes {
-  if (isCall(kind)) return { "rpc.system.name": "fractal-tree", "rpc.method": name };
+function conventionsOf({ kind, name, path, about }: Activity): Attributes {
+  if (isCall(kind)) {
+    const attributes: Attributes = { "rpc.system.name": "fractal-tree", "rpc.method": name };
+    const server = kind === "handler" ? path : about;
+    if (server !== "") attributes["server.address"] = server;
+    return attributes;
+  }
   if (kind !== "task" && kind !== "taskCreation") return {};
   const { verb } = SHAPES[kind];
-  return { "messaging.system": "fractal-tree", "messaging.operation.name": verb, "messaging.destination.name": name };
+  return {
+    "messaging.system": "fractal-tree",
+    "messaging.operation.name": verb,
+    "messaging.operation.type": verb,
+    "messaging.destination.name": name,
+  };
 }
 
-function finish(span: Span, { status, code = "", message = "" }: ActivityEnd): void {
+function finish(span: Span, kind: ActivityKind, { status, code = "", message = "" }: ActivityEnd): void {
   span.setAttribute("fractal_tree.status", status);
+  if (isCall(kind)) span.setAttribute("rpc.response.status_code", code === "" ? status : code);
   if (!HARMLESS.has(status)) {
     span.setAttribute("error.type", code === "" ? status : code);
     span.setStatus({ code: SpanStatusCode.ERROR, message });

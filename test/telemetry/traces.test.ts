@@ -98,6 +98,29 @@ test("a failure marks both ends", async () => {
   ]);
 });
 
+test("spans carry the attributes that the conventions for RPC and messaging require", async () => {
+  const { world, shop, a } = await measuredTree(openTelemetryTraces(), { commands });
+  await world.settle(shop.command("a", "stock"));
+  await world.failure(shop.command("a", "fail"));
+  await world.settle(tasks(a).work({ mail: () => "sent" }));
+  await world.settle(tasks(shop).create({ type: "mail", id: "t1" }));
+  await world.run(100);
+  const attributes = Object.fromEntries(exporter.getFinishedSpans().map((span) => [span.name, span.attributes]));
+  const rpc = { "rpc.system.name": "fractal-tree", "server.address": "shop.a" };
+  const messaging = {
+    "messaging.system": "fractal-tree",
+    "messaging.destination.name": "mail",
+    "messaging.message.id": "t1",
+  };
+  expect(attributes).toMatchObject({
+    "call stock": { ...rpc, "rpc.method": "stock", "rpc.response.status_code": "completed" },
+    "handle stock": { ...rpc, "rpc.method": "stock", "rpc.response.status_code": "completed" },
+    "call fail": { ...rpc, "rpc.response.status_code": "HANDLER_FAILED", "error.type": "HANDLER_FAILED" },
+    "send mail": { ...messaging, "messaging.operation.name": "send", "messaging.operation.type": "send" },
+    "process mail": { ...messaging, "messaging.operation.name": "process", "messaging.operation.type": "process" },
+  });
+});
+
 test("a broadcast and a wait for a lock are children, and the package's own calls leave no span", async () => {
   const { world, shop, a } = await measuredTree(openTelemetryTraces(), { commands });
   await world.settle(within("GET", () => Promise.all([shop.fanOut("*", "stock").outcomes, locks(a).acquire("x")])));
