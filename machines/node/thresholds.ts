@@ -21,11 +21,11 @@ export interface ChildCounts {
   readonly criticalFailed: number;
   /** Critical children that are not ready, whatever the reason. */
   readonly criticalUnavailable: number;
-  /** Joined children that were ready and are not. Nobody declared that they are to be there: they degrade a node at most. */
-  readonly joinedMissing: number;
+  /** Joined children that were ready and are not. Nobody declared that they are to be there: they degrade a node at most. @default 0 */
+  readonly joinedMissing?: number;
 }
 
-export const NO_CHILDREN: ChildCounts = {
+export const NO_CHILDREN: Required<ChildCounts> = {
   expected: 0,
   ready: 0,
   failed: 0,
@@ -43,7 +43,7 @@ export function reaches(threshold: Threshold, missing: number, expected: number)
 
 /** So few are missing that the node counts as complete. */
 export function isComplete(counts: ChildCounts, thresholds: Thresholds): boolean {
-  const known = counts.expected + counts.joinedMissing;
+  const known = counts.expected + (counts.joinedMissing ?? 0);
   return counts.criticalUnavailable === 0 && !reaches(thresholds.degraded, known - counts.ready, known);
 }
 

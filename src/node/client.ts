@@ -3,8 +3,10 @@ import { known, record } from "../option-checks.js";
 import { assertNotReserved, clientsPath } from "../protocol/client-path.js";
 import { assertToken } from "../protocol/path.js";
 import { randomId } from "../time/clock.js";
+import { registerEndpoint } from "./core/endpoint-core.js";
 import { RunningNode } from "./create-node.js";
 import type { Endpoint, NodeExtension } from "./node.js";
+import type { Health } from "./obstacles.js";
 import type { NodeOptions } from "./options/options.js";
 import { resolveNodeOptions } from "./options/resolve-options.js";
 import { NodeRuntime } from "./runtime.js";
@@ -46,6 +48,8 @@ export interface Client extends Endpoint, AsyncDisposable {
   readonly name: string;
   /** Whether it has a session with a root that answers. */
   readonly connected: boolean;
+  /** For `serveHealth`: the client is live until it ends, and ready while it has a session with the root. */
+  readonly health: Health;
   /**
    * Waits until it has a session with the root. Calls need not wait for this: they do so themselves, until their deadlines.
    *
@@ -88,9 +92,13 @@ export function createClient(options: ClientOptions): Client {
     get connected() {
       return resolved.transport.connected && runtime.uplink?.isOpen === true;
     },
+    get health() {
+      return node.health;
+    },
     ready: (waitOptions) => node.until("SYNCHRONIZED", waitOptions),
     [Symbol.asyncDispose]: () => node.stop(),
   };
+  registerEndpoint(client, runtime.core);
   resolved.telemetry?.lendTo(client);
   return client;
 }

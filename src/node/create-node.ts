@@ -1,14 +1,17 @@
 /** Makes nodes: the public face over the running parts. */
 import type { CoordinationState } from "../../machines/node/coordination.js";
 import { formatEpoch } from "../../machines/node/epoch.js";
+import { unlessAborted } from "../async/abort.js";
+import { withDeadline } from "../async/deadline.js";
 import { CommandError, InvalidOptionError, NodeEndedError, PayloadTooLargeError, WrongStateError } from "../errors.js";
-import { atLeast, callable, delay, flag, known, record } from "../option-checks.js";
+import { abortSignal, atLeast, callable, delay, flag, known, record } from "../option-checks.js";
 import { sendableText } from "../protocol/fields.js";
 import { encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../time/clock.js";
 import { type NodeWatch, watchNode, type WatchOptions } from "../watch/watch.js";
 import type { Caller } from "./caller/caller.js";
 import type { ClientView } from "./clients/client-desk.js";
+import { registerEndpoint } from "./core/endpoint-core.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
 import type { DepartureOptions } from "./ending/departure.js";
@@ -64,6 +67,7 @@ export class RunningNode implements Node {
 
   constructor(runtime: NodeRuntime) {
     this.#runtime = runtime;
+    registerEndpoint(this, runtime.core);
   }
 
   get path(): string {
@@ -135,7 +139,11 @@ export class RunningNode implements Node {
     return forget;
   }
 
-  async start(): Promise<void> {
+  start(options?: WaitOptions): Promise<void> {
+    return this.#within(options, "the start", () => this.#start());
+  }
+
+  async #start(): Promise<void> {
     const { phase } = this.#runtime;
     if (phase !== "created" && phase !== "running") {
       throw new WrongStateError(`node ${this.path} has ended; create a new one`);
@@ -161,9 +169,9 @@ export class RunningNode implements Node {
     await this.stop();
   }
 
-  drain(): Promise<void> {
+  drain(options?: WaitOptions): Promise<void> {
     const { rest } = this.#runtime;
-    return rest.unlessAwaited(rest.drain());
+    return rest.unlessAwaited(this.#within(options, "the drain", () => rest.drain()));
   }
 
   recover(): void {
@@ -186,16 +194,16 @@ export class RunningNode implements Node {
     this.#runtime.progressed();
   }
 
-  startChild(child: ChildSpec | DynamicChild): Promise<ChildInfo> {
-    return this.#runtime.operations.start(child);
+  startChild(child: ChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo> {
+    return this.#within(options, "the start of a child", () => this.#runtime.operations.start(child));
   }
 
-  terminateChild(id: string): Promise<void> {
-    return this.#runtime.operations.terminate(id);
+  terminateChild(id: string, options?: WaitOptions): Promise<void> {
+    return this.#within(options, "the end of a child", () => this.#runtime.operations.terminate(id));
   }
 
-  restartChild(id: string): Promise<ChildInfo> {
-    return this.#runtime.operations.restart(id);
+  restartChild(id: string, options?: WaitOptions): Promise<ChildInfo> {
+    return this.#within(options, "the restart of a child", () => this.#runtime.operations.restart(id));
   }
 
   deleteChild(id: string): void {
@@ -245,8 +253,8 @@ export class RunningNode implements Node {
     return this.#calls.call(path, commandOf(called), input, options);
   }
 
-  describe(target: string): Promise<readonly ServedOperation[]> {
-    return this.#calls.command(target, DESCRIBE, undefined, { idempotent: true });
+  describe(target: string, options: WaitOptions = {}): Promise<readonly ServedOperation[]> {
+    return this.#calls.command(target, DESCRIBE, undefined, { ...options, idempotent: true });
   }
 
   serve<Operations extends Contract>(contract: Operations, handlers: ServiceHandlers<Operations>): () => void {
@@ -315,11 +323,19 @@ export class RunningNode implements Node {
     return this.#runtime.core.emitter.stream(name, signal);
   }
 
-  #end({ timeoutMs, reason }: StopOptions, how: Omit<DepartureOptions, "timeoutMs">): Promise<void> {
+  /** Bounds a wait by the user's `{ timeoutMs, signal }`, if there are any. */
+  #within<Value>(options: WaitOptions | undefined, what: string, work: () => Promise<Value>): Promise<Value> {
+    if (options === undefined) return work();
+    return withDeadline(options, { clock: this.clock, what: `${what} of ${this.path}` }, work);
+  }
+
+  #end({ timeoutMs, reason, signal }: StopOptions, how: Omit<DepartureOptions, "timeoutMs">): Promise<void> {
     const { core, rest, ending } = this.#runtime;
     const why = shortened("reason", reason ?? how.why);
     const deadlineMs = delay("timeoutMs", timeoutMs ?? core.options.shutdownTimeoutMs);
-    return rest.unlessAwaited(ending.departure.begin({ ...how, why, timeoutMs: deadlineMs }));
+    if (signal !== undefined) abortSignal("signal", signal);
+    const ended = ending.departure.begin({ ...how, why, timeoutMs: deadlineMs });
+    return rest.unlessAwaited(signal === undefined ? ended : unlessAborted(ended, signal));
   }
 }
 

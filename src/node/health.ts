@@ -46,7 +46,7 @@ export function healthHandler(node: Pick<Node, "health">): HealthHandler {
 }
 
 /**
- * Serves `/livez` and `/readyz` until the node has ended.
+ * Serves `/livez` and `/readyz` until the node or client has ended.
  *
  * @throws InvalidOptionError; the server's error, such as EADDRINUSE
  *

@@ -21,6 +21,8 @@ export interface StopOptions {
   readonly timeoutMs?: number;
   /** Told to parent and children. @default "stop" or "shutdown" */
   readonly reason?: string;
+  /** Ends the wait, which then rejects with the signal's reason. The node stops all the same. */
+  readonly signal?: AbortSignal;
 }
 
 export interface FailOptions {
@@ -128,10 +130,11 @@ export interface Node extends Calls, AsyncDisposable {
   onStop(name: string, hook: Hook): () => void;
   /**
    * Takes part in the tree; resolves when the node listens. Wait for `until("SYNCHRONIZED")` before using it.
+   * `timeoutMs` and `signal` end only the wait: call `stop` to cancel the start.
    *
    * @throws NodeNotStartedError when a hook of `onStart` fails: the node has then ended; WrongStateError
    */
-  start(): Promise<void>;
+  start(options?: WaitOptions): Promise<void>;
   /**
    * Leaves in order: finishes accepted work and its own calls, tells parent and children, ends. Children of others go on.
    * Idempotent. Whoever makes calls without end, such as a server, is to stop first.
@@ -147,8 +150,11 @@ export interface Node extends Calls, AsyncDisposable {
   stop(options?: StopOptions): Promise<void>;
   /** Shuts down everything below, children in reverse order of start, then this node. Idempotent. */
   shutdownTree(options?: StopOptions): Promise<void>;
-  /** Finishes accepted calls and its own that have begun, and refuses new ones from others; the node stays in the tree. */
-  drain(): Promise<void>;
+  /**
+   * Finishes accepted calls and its own that have begun, and refuses new ones from others; the node stays in the tree.
+   * `timeoutMs` and `signal` end only the wait.
+   */
+  drain(options?: WaitOptions): Promise<void>;
   /** Tries again at once after FAILED, or calls missing children again while DEGRADED. */
   recover(): void;
   /**
@@ -163,7 +169,7 @@ export interface Node extends Calls, AsyncDisposable {
 
   /**
    * Declares a further child and starts it; with a template, `{ id, args }` make one from it. Resolves when it is ready, or
-   * at once for a remote one.
+   * at once for a remote one. `timeoutMs` and `signal` end only the wait, here and in `terminateChild` and `restartChild`.
    *
    * @throws ChildExistsError, ChildNotStartedError (it is then not declared), InvalidOptionError, InvalidPathError,
    * WrongStateError
@@ -173,21 +179,21 @@ export interface Node extends Calls, AsyncDisposable {
    * await node.startChild({ id: "eu", start: ({ path, transport }) => createNode({ path, transport, commands }) });
    * ```
    */
-  startChild(child: ChildSpec | DynamicChild): Promise<ChildInfo>;
+  startChild(child: ChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo>;
   /**
    * Ends a child, also one that joined by itself; resolves when it is gone. Its declaration stays, unless it is temporary or
    * was made from the template.
    *
    * @throws ChildNotFoundError, InvalidOptionError
    */
-  terminateChild(id: string): Promise<void>;
+  terminateChild(id: string, options?: WaitOptions): Promise<void>;
   /**
    * Starts a child that was terminated or has finished.
    *
    * @throws ChildNotFoundError, ChildRunningError, ChildNotStartedError; InvalidOptionError for an id that is no text;
    * WrongStateError for a remote child, or when the node does not run; NodeEndedError when it ends meanwhile
    */
-  restartChild(id: string): Promise<ChildInfo>;
+  restartChild(id: string, options?: WaitOptions): Promise<ChildInfo>;
   /** Forgets a child that does not run, also one that joined by itself. @throws ChildNotFoundError, ChildRunningError, InvalidOptionError */
   deleteChild(id: string): void;
   /** How a child was declared. @throws ChildNotFoundError */
@@ -204,7 +210,7 @@ export interface Node extends Calls, AsyncDisposable {
    */
   serve<Operations extends Contract>(contract: Operations, handlers: ServiceHandlers<Operations>): () => void;
   /** What a node below serves, with schemas where they are known. Rejects as `command` does. */
-  describe(target: string): Promise<readonly ServedOperation[]>;
+  describe(target: string, options?: WaitOptions): Promise<readonly ServedOperation[]>;
   /**
    * Sends data of the node's own to its parent, which sees it as `child.reported`. Lost if there is no parent now.
    *

@@ -8,7 +8,7 @@ import type { Node, StopOptions } from "./node.js";
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
 export type SignalName = `SIG${string}`;
 
-export interface StopOnSignalsOptions extends StopOptions {
+export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
   /** @default ["SIGTERM", "SIGINT"] */
   readonly signals?: readonly SignalName[];
   /**
@@ -27,13 +27,13 @@ const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), (signal, 
 const OPTIONS = ["signals", "before", "timeoutMs", "reason"] as const;
 
 /**
- * Stops the node at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
+ * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
  * the transport and your servers after `await node.ended`.
  *
  * @returns a function that stops listening
  * @throws InvalidOptionError
  */
-export function stopOnSignals(node: Node, options: StopOnSignalsOptions = {}): () => void {
+export function stopOnSignals(node: Pick<Node, "stop" | "ended">, options: StopOnSignalsOptions = {}): () => void {
   withMethods("node", node, ["stop"]);
   const { signals, before, stop } = resolve(options);
   const off = (): void => forget.forEach((each) => each());

@@ -1,5 +1,6 @@
 /** Waiting for a node's state. */
 import type { CoordinationState } from "../../machines/node/coordination.js";
+import type { WaitOptions } from "../async/deadline.js";
 import { InvalidOptionError, NodeEndedError, WaitTimeoutError } from "../errors.js";
 import { abortSignal, delay } from "../option-checks.js";
 import { STATES } from "../protocol/messages.js";
@@ -7,11 +8,7 @@ import { onAbort } from "../shared-listeners.js";
 import { obstaclesOf } from "./obstacles.js";
 import type { NodeRuntime } from "./runtime.js";
 
-export interface WaitOptions {
-  readonly signal?: AbortSignal;
-  /** Rejects with WAIT_TIMED_OUT after this long, milliseconds. @default no limit */
-  readonly timeoutMs?: number;
-}
+export type { WaitOptions };
 
 /** @throws WaitTimeoutError, NodeEndedError, the signal's reason, all by rejection; InvalidOptionError */
 export async function untilState(

@@ -17,7 +17,9 @@ do {
   console.log(`TEST_SEED=${seed}`);
   const env = { ...process.env, TEST_SEED: seed };
   if (spawnSync("vitest", ["run", "--mode", "fast", ...files], { env, stdio: "inherit" }).status !== 0) {
-    console.error(`Seed ${seed} failed. To replay it: ${["TEST_SEED=" + seed, "npm run test:fast --", ...files].join(" ")}`);
+    console.error(
+      `Seed ${seed} failed. To replay it: ${["TEST_SEED=" + seed, "npm run test:fast --", ...files].join(" ")}`,
+    );
     process.exit(1);
   }
   passed++;

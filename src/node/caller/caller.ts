@@ -18,11 +18,11 @@ import { Dispatch, type DispatchPort, type DispatchTaker } from "./dispatch.js";
 import { completionsNeeded, type FanOutCalls, runFanOut } from "./fan-out.js";
 import { measureFanOut } from "./measured-calls.js";
 import {
-  FAN_OUT_OPTIONS,
+  IGNORED_BY_FAN_OUTS,
+  IGNORED_BY_REQUESTS,
   isLoop,
   prepareCall,
   type PreparedCall,
-  REQUEST_OPTIONS,
   type Uncompleted,
 } from "./prepared-call.js";
 import { Retries } from "./retries.js";
@@ -110,7 +110,7 @@ export class Caller implements DispatchPort {
     const links = targets === "*" ? this.#port.children.roster.attached : [];
     const first = targets === "*" ? links[0]?.id : targets[0];
     const needed = completionsNeeded(options.until, targets === "*" ? Infinity : targets.length);
-    const call = prepareCall(this.core, first ?? "", name, input, options, origin, FAN_OUT_OPTIONS);
+    const call = prepareCall(this.core, first ?? "", name, input, options, origin, IGNORED_BY_FAN_OUTS);
     this.#requireStarted();
     if (targets !== "*") for (const target of targets) assertPath("targets", target);
     const plan = { name, path: this.core.path, needed, signal: options.signal };
@@ -131,7 +131,7 @@ export class Caller implements DispatchPort {
     origin: Origin | null = null,
   ): Promise<Output> {
     return new Promise((resolve: (value: Output) => void, reject) => {
-      const call = prepareCall(this.core, "", name, input, options, origin, REQUEST_OPTIONS);
+      const call = prepareCall(this.core, "", name, input, options, origin, IGNORED_BY_REQUESTS);
       this.#requireStarted();
       const taker = new ValuePromise(null, resolve, reject, options.signal);
       new Dispatch(this.#requestPort(), call, "", this.#ids.next(), taker).start(options.signal);

@@ -9,6 +9,7 @@ import {
   delay,
   flag,
   known,
+  notBoth,
   oneOf,
   positiveInteger,
   record,
@@ -18,7 +19,7 @@ import type { Meta, Origin } from "../../protocol/messages.js";
 import { assertPath } from "../../protocol/path.js";
 import { toPayload } from "../../protocol/payload.js";
 import type { NodeCore } from "../core/core.js";
-import type { CommandOptions, RetryOptions } from "../options/calls.js";
+import type { CallRetryOptions, CommandOptions, RetryOptions } from "../options/calls.js";
 import { assertCommandName } from "../options/commands.js";
 import { RETRY_DEFAULTS } from "../options/defaults.js";
 import { withKey } from "../options/pool-options.js";
@@ -38,13 +39,30 @@ export interface PreparedCall extends CallContent {
 
 export type Uncompleted = Exclude<CommandStatus, "completed">;
 
-/** What requests, and all other calls, may be given. */
-export const REQUEST_OPTIONS = ["timeoutMs", "signal", "idempotent", "onOverload", "urgent", "meta", "onProgress"];
-const COMMAND_OPTIONS = [...REQUEST_OPTIONS, "retry", "key", "commandId", "minSyncVersion"];
-export const FAN_OUT_OPTIONS = [...REQUEST_OPTIONS, "retry", "key", "minSyncVersion", "until"];
+/** Every call accepts all of these, so that one object can be shared by commands, requests and fan-outs. */
+const CALL_OPTIONS = [
+  "timeoutMs",
+  "signal",
+  "idempotent",
+  "onOverload",
+  "urgent",
+  "meta",
+  "onProgress",
+  "retry",
+  "key",
+  "commandId",
+  "minSyncVersion",
+  "until",
+];
+
+type OptionNames = readonly (keyof CommandOptions)[];
+
+export const IGNORED_BY_REQUESTS: OptionNames = ["key", "commandId", "minSyncVersion"];
+export const IGNORED_BY_FAN_OUTS: OptionNames = ["commandId"];
+const NONE: OptionNames = [];
 
 /**
- * Checks a call, which may have the options of these names, and encodes its input.
+ * Checks a call and encodes its input. The options named in `ignored` have no effect.
  *
  * @throws InvalidPathError, InvalidOptionError, UnsupportedPayloadError, PayloadTooLargeError
  */
@@ -53,18 +71,19 @@ export function prepareCall(
   target: string,
   name: string,
   input: unknown,
-  options: CommandOptions,
+  given: CommandOptions,
   origin: Origin | null,
-  names = COMMAND_OPTIONS,
+  ignored = NONE,
 ): PreparedCall {
-  known("options", record("options", options), names);
+  known("options", record("options", given), CALL_OPTIONS);
+  const options = without(given, ignored);
   if (target !== "") assertPath("target", target);
   assertCommandName("name", name);
   const timeoutMs = delay("timeoutMs", options.timeoutMs ?? core.options.commandTimeoutMs);
   const { idempotent = false, minSyncVersion = 0 } = options;
   const headers = options.meta ?? null;
   const meta = copyMeta(options.key === undefined ? headers : withKey(headers, options.key));
-  assertCommandId(options.commandId);
+  assertCommandId(given.commandId);
   if (options.signal !== undefined) abortSignal("signal", options.signal);
   if (!Number.isSafeInteger(minSyncVersion) || minSyncVersion < 0) {
     throw new InvalidOptionError("minSyncVersion", minSyncVersion, "an integer >= 0");
@@ -87,6 +106,12 @@ export function prepareCall(
   };
   assertSize(core, call, target);
   return call;
+}
+
+function without(options: CommandOptions, names: OptionNames): CommandOptions {
+  let rest = options;
+  for (const name of names) if (options[name] !== undefined) rest = { ...rest, [name]: undefined };
+  return rest;
 }
 
 /** Whether more calls have led to this one, each made by the handler of the one before, than the node bears. */
@@ -115,13 +140,23 @@ function resolveRetry(options: CommandOptions, idempotent: boolean): RetryOption
     throw new InvalidOptionError("retry", retry, "given only with idempotent: true");
   }
   if (retry === undefined) return RETRY_DEFAULTS;
-  const resolved = {
-    attemptsMax: positiveInteger("retry.attemptsMax", retry.attemptsMax ?? RETRY_DEFAULTS.attemptsMax),
-    baseMs: delay("retry.baseMs", retry.baseMs ?? RETRY_DEFAULTS.baseMs),
-    maxMs: delay("retry.maxMs", retry.maxMs ?? RETRY_DEFAULTS.maxMs),
-  };
-  atLeast("retry.maxMs", resolved.maxMs, "retry.baseMs", resolved.baseMs);
+  const attempts = retryField(record("retry", retry), "maxAttempts", "attemptsMax");
+  const first = retryField(retry, "initialDelayMs", "baseMs");
+  const longest = retryField(retry, "maxDelayMs", "maxMs");
+  const resolved = { attemptsMax: positiveInteger(...attempts), baseMs: delay(...first), maxMs: delay(...longest) };
+  atLeast(...longest, ...first);
   return resolved;
+}
+
+/** The name that the user chose for a field of `retry`, and its value. */
+function retryField(
+  retry: CallRetryOptions,
+  name: keyof CallRetryOptions,
+  deprecated: keyof RetryOptions,
+): readonly [option: string, value: number] {
+  notBoth(`retry.${name}`, retry[name], `retry.${deprecated}`, retry[deprecated]);
+  const chosen = retry[deprecated] === undefined ? name : deprecated;
+  return [`retry.${chosen}`, retry[chosen] ?? RETRY_DEFAULTS[deprecated]];
 }
 
 /** What a call takes besides its input and headers, bytes, at most. */

@@ -6,6 +6,7 @@
  */
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
+import { drainBackgroundWork } from "../core/background-work.js";
 import type { NodeCore } from "../core/core.js";
 import type { EndReason } from "../core/events.js";
 import type { Hooks } from "../core/hooks.js";
@@ -61,6 +62,8 @@ export class Departure {
   readonly #waits = new Set<() => void>();
   #running: Promise<void> | null = null;
   #tree: Promise<void> | null = null;
+  /** Settles when the services have finished their work; null if none has any. */
+  #background: Promise<unknown> | null = null;
   /** What was told to parent and children; empty before the end begins. */
   why = "";
   /** Everything below is to end, too. */
@@ -87,7 +90,7 @@ export class Departure {
     this.#setDeadline(options.timeoutMs);
     this.#running ??= this.#run(options).then(() => this.#end.untilEnded(0));
     this.#port.owned.halt();
-    if (options.isTree) this.#tree ??= this.#shutdown(options.why, () => true);
+    if (options.isTree) this.#tree ??= this.#shutdownTree(options.why);
     return this.#running;
   }
 
@@ -159,6 +162,13 @@ export class Departure {
     return this.#patience(() => (this.#startedAtMs + this.#deadlineAtMs) / 2);
   }
 
+  /** Background work may still call the children, so it gets half of the time first. */
+  #shutdownTree(why: string): Promise<void> {
+    const shutDown = (): Promise<void> => this.#shutdown(why, () => true);
+    if (this.#background === null) return shutDown();
+    return withDeadline(this.#port.core, this.#background, this.#halfPatience()).then(shutDown);
+  }
+
   async #shutdown(why: string, concerns: (link: ChildLink) => boolean): Promise<void> {
     const { core, children, owned } = this.#port;
     const isConcerned = (link: ChildLink): boolean => owned.isActive(link.id) || isReachable(link, core);
@@ -186,10 +196,13 @@ export class Departure {
     const { core } = this.#port;
     core.log.info({ event: "node.stopping", path: core.path, reason: why }, "stopping");
     const isWorkDone = this.#port.stopAccepting();
+    this.#background = drainBackgroundWork(core);
     this.#armDeadline(reason);
     await Promise.resolve();
     await this.#tree;
-    await untilTrue(core, isWorkDone, this.#port.owned.hasActive ? this.#halfPatience() : this.#workPatience());
+    const patience = this.#port.owned.hasActive ? this.#halfPatience() : this.#workPatience();
+    await untilTrue(core, isWorkDone, patience);
+    if (this.#background !== null) await withDeadline(core, this.#background, patience);
     await this.#tree;
     if (core.isOver) return;
     if (this.#tree === null) await this.#shutdownOwned(why);

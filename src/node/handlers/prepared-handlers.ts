@@ -1,20 +1,11 @@
 /** Declared handlers made ready for the executor: input validated, context added. */
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "@standard-schema/spec";
-import { type Epoch, formatEpoch } from "../../../machines/node/epoch.js";
 import { callable, known, record } from "../../option-checks.js";
-import type { Meta } from "../../protocol/messages.js";
-import type { Calls } from "../options/calls.js";
-import type { Commands, ContextCalls, Handler, HandlerContext, ValidatedHandler } from "../options/commands.js";
+import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
-import {
-  type HandlerEnvironment,
-  type Handlers,
-  InvalidInput,
-  InvalidResult,
-  type Invocation,
-  type PreparedHandler,
-} from "./executor.js";
+import { contextOf } from "./call-context.js";
+import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
 
 const prepared = new WeakMap<Commands, Handlers>();
 
@@ -52,11 +43,11 @@ function prepareAll(commands: Commands): Handlers {
 
 function prepare(command: Handler | ValidatedHandler): PreparedHandler {
   if (typeof command === "function") {
-    return (input, invocation, environment) => command(input as never, new CallContext(invocation, environment));
+    return (input, invocation, environment) => command(input as never, contextOf(invocation, environment));
   }
   const handler: PreparedHandler = async (input, invocation, environment) => {
     const value = await validate(command.input, input);
-    return command.run(value as never, new CallContext(invocation, environment));
+    return command.run(value as never, contextOf(invocation, environment));
   };
   schemas.set(handler, { input: command.input, output: null });
   return handler;
@@ -105,77 +96,4 @@ function textOf(issues: readonly StandardSchemaV1.Issue[]): string {
 function pathOf(issue: StandardSchemaV1.Issue): string {
   const keys = (issue.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
   return keys.length === 0 ? "" : `${keys.join(".")}: `;
-}
-
-/** A class, because every call gets one; what may be taken out of it is bound when it is asked for. */
-class CallContext implements HandlerContext {
-  readonly path: string;
-  readonly name: string;
-  readonly commandId: string;
-  readonly meta: Meta | null;
-  readonly #epoch: Epoch;
-  readonly #invocation: Invocation;
-  readonly #environment: HandlerEnvironment;
-  /** Made for the first call that the handler makes. */
-  #calls: ContextCalls | null = null;
-
-  constructor(invocation: Invocation, environment: HandlerEnvironment) {
-    this.path = environment.core.path;
-    this.name = invocation.name;
-    this.commandId = invocation.id;
-    this.#epoch = environment.core.epoch;
-    // The nodes of a process share what was broadcast to them.
-    this.meta = invocation.meta === null ? null : { ...invocation.meta };
-    this.#invocation = invocation;
-    this.#environment = environment;
-  }
-
-  get caller(): string | null {
-    const { origin } = this.#invocation;
-    return origin === null ? this.#environment.core.commander : origin.caller;
-  }
-
-  get correlationId(): string {
-    return this.#invocation.origin?.correlationId ?? this.commandId;
-  }
-
-  get command(): Calls["command"] {
-    return this.#scoped.command;
-  }
-
-  get tryCommand(): Calls["tryCommand"] {
-    return this.#scoped.tryCommand;
-  }
-
-  get fanOut(): Calls["fanOut"] {
-    return this.#scoped.fanOut;
-  }
-
-  get request(): Calls["request"] {
-    return this.#scoped.request;
-  }
-
-  get call(): Calls["call"] {
-    return this.#scoped.call;
-  }
-
-  get #scoped(): ContextCalls {
-    return (this.#calls ??= this.#environment.callsWithin(this.#invocation));
-  }
-
-  get epoch(): string {
-    return formatEpoch(this.#epoch);
-  }
-
-  get signal(): AbortSignal {
-    return this.#invocation.signal;
-  }
-
-  get remainingMs(): () => number {
-    return () => this.#invocation.remainingMs();
-  }
-
-  get progress(): (value: unknown) => void {
-    return (value) => this.#invocation.progress(value);
-  }
 }

@@ -10,6 +10,23 @@ export interface RetryOptions extends BackoffOptions {
   readonly attemptsMax: number;
 }
 
+/** How an idempotent call is retried. The delay doubles after each attempt, with jitter. */
+export interface CallRetryOptions {
+  /** How often the call is sent at most, including the first time. @default 10 */
+  readonly maxAttempts?: number;
+  /** The delay before the first retry, in milliseconds. @default 100 */
+  readonly initialDelayMs?: number;
+  /** The longest delay between attempts, in milliseconds. @default 5_000 */
+  readonly maxDelayMs?: number;
+  /** @deprecated Use `maxAttempts`. */
+  readonly attemptsMax?: number;
+  /** @deprecated Use `initialDelayMs`. */
+  readonly baseMs?: number;
+  /** @deprecated Use `maxDelayMs`. */
+  readonly maxMs?: number;
+}
+
+/** One object may be shared by `command`, `request` and `fanOut`: each ignores the options that only the others have. */
 export interface CommandOptions {
   /** Deadline, milliseconds from now. @default the node's commandTimeoutMs */
   readonly timeoutMs?: number;
@@ -20,8 +37,8 @@ export interface CommandOptions {
    * @default false
    */
   readonly idempotent?: boolean;
-  /** How an idempotent command is retried. @default { attemptsMax: 10, baseMs: 100, maxMs: 5_000 } */
-  readonly retry?: Partial<RetryOptions>;
+  /** How an idempotent command is retried. @default { maxAttempts: 10, initialDelayMs: 100, maxDelayMs: 5_000 } */
+  readonly retry?: CallRetryOptions;
   /** Your own key, 1 to 64 characters: the executor runs one key once. @default one that no other call has */
   readonly commandId?: string;
   /**

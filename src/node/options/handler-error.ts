@@ -10,7 +10,10 @@ export interface HandlerErrorOptions<Details = unknown> extends ErrorOptions {
    * the log of the handler's node says so.
    */
   readonly details?: Details;
-  /** The same call may succeed later. Nobody repeats it by himself: that is the caller's to decide. @default false */
+  /**
+   * Whether the same call may succeed later; the caller decides whether to repeat it. Tasks and workflow steps are retried
+   * unless this is given as `false`. @default false for callers
+   */
   readonly retryable?: boolean;
 }
 
@@ -32,6 +35,8 @@ export class HandlerError<const Code extends string = string, Details = unknown>
   readonly code: Code;
   readonly details: Details | undefined;
   readonly retryable: boolean;
+  /** True if the error was given `retryable: false`. A task or workflow step that throws it is not retried. */
+  declare readonly isFinal?: boolean;
 
   constructor(code: Code, options: HandlerErrorOptions<Details> = {}) {
     const { message = code, details, retryable = false } = options;
@@ -39,6 +44,7 @@ export class HandlerError<const Code extends string = string, Details = unknown>
     this.code = assertCode(code);
     this.details = details;
     this.retryable = flag("retryable", retryable);
+    if (options.retryable === false) this.isFinal = true;
   }
 }
 
