@@ -22,9 +22,14 @@ import type { DashboardOptions } from "./options.js";
 import { TreeFeed } from "./tree-feed.js";
 import { PULSE_MS, type StreamEvent } from "./wire.js";
 
-/** A request handler for `node:http`, Express and their like. It answers every request that it is given, and never throws. */
+/** A request handler for `node:http` and Express. It answers every request that it is given, and never throws. */
 export interface Dashboard extends Disposable {
   (request: IncomingMessage, response: ServerResponse): void;
+  /** The same handler for Fastify: `app.all("/ops", board.fastify)`. */
+  readonly fastify: (
+    request: { readonly raw: IncomingMessage; readonly body: unknown },
+    reply: { readonly raw: ServerResponse; hijack(): unknown },
+  ) => void;
   /** The link to open, with the token, for the URL at which you have mounted the handler. */
   link(url: string): string;
   /** Starts a server of its own, on 127.0.0.1 unless told otherwise. @throws Error when the port is taken */
@@ -48,6 +53,10 @@ export function dashboard(endpoint: Endpoint, options: DashboardOptions = {}): D
   const routes = new Routes(withMethods("endpoint", endpoint, ["followTree", "call"]), options);
   const handler = (request: IncomingMessage, response: ServerResponse): void =>
     void routes.answer(request, response).catch((error: unknown) => sendError(response, error));
+  const fastify: Dashboard["fastify"] = ({ raw, body }, reply) => {
+    reply.hijack();
+    handler(Object.assign(raw, { body }), reply.raw);
+  };
   const link = (url: string): string => routes.admission.link(url);
   const close = (): void => routes.closing.abort(new Refusal(503, "the dashboard is closed"));
   const listenAt = async (address: ListenOptions = {}): Promise<Listening> => {
@@ -55,7 +64,7 @@ export function dashboard(endpoint: Endpoint, options: DashboardOptions = {}): D
     const server = await listen(handler, address);
     return { ...server, url: link(`${server.url}/`) };
   };
-  return Object.assign(handler, { link, listen: listenAt, close, [Symbol.dispose]: close });
+  return Object.assign(handler, { fastify, link, listen: listenAt, close, [Symbol.dispose]: close });
 }
 
 /** Each has a compressor and its own copy of what it was told. */
@@ -99,7 +108,7 @@ class Routes {
 
   #counted(stream: () => Promise<void>): Promise<void> {
     if (this.#streams >= STREAMS_MAX)
-      throw new Refusal(503, `${STREAMS_MAX} browsers look already; close some, or run another dashboard`);
+      throw new Refusal(503, `${STREAMS_MAX} browser tabs are already connected; close some, or run another dashboard`);
     this.#streams += 1;
     return stream().finally(() => (this.#streams -= 1));
   }

@@ -2,9 +2,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { InvalidOptionError, InvalidPathError } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
+import { redactSecrets } from "../text-input.js";
 import { Refusal } from "./guard.js";
 
 const BODY_MAX_BYTES = 1_048_576;
+
+const BODY_CONSUMED =
+  "the web framework read the request body before the dashboard could. In Fastify, mount `board.fastify`; " +
+  "in other frameworks, set `request.body` to the parsed body before calling the dashboard";
 
 /** Trusted types make the browser refuse any text as markup, should a screen ever try. */
 export const POLICY = [
@@ -43,24 +48,30 @@ export function chooseEncoding<Name extends string>(
   return chosen;
 }
 
-/** No form of another site can send this type. @throws Refusal */
+/** Requires the JSON content type, which a form on another site cannot send. @throws Refusal */
 export async function jsonBodyOf(request: IncomingMessage & { readonly body?: unknown }): Promise<unknown> {
   if (!/^application\/json\s*(?:;|$)/i.test(request.headers["content-type"] ?? ""))
     throw new Refusal(415, "the content type must be application/json");
+  checkSize(Number(request.headers["content-length"] ?? 0));
   // A middleware such as express.json() may have read it.
   const body = request.readableEnded ? request.body : await bytesOf(request);
+  if (body === undefined) throw new Refusal(500, BODY_CONSUMED);
   return typeof body === "string" || Buffer.isBuffer(body) ? parsed("the body", body.toString()) : body;
 }
 
+/** Stops at the limit, and leaves the connection open for the answer. */
 async function bytesOf(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes <= BODY_MAX_BYTES) chunks.push(chunk);
+  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+    checkSize((bytes += chunk.length));
+    chunks.push(chunk);
   }
-  if (bytes > BODY_MAX_BYTES) throw new Refusal(413, `the body must be at most ${BODY_MAX_BYTES} bytes, got ${bytes}`);
   return Buffer.concat(chunks);
+}
+
+function checkSize(bytes: number): void {
+  if (bytes > BODY_MAX_BYTES) throw new Refusal(413, `the body must be at most ${BODY_MAX_BYTES} bytes, got ${bytes}`);
 }
 
 /** @throws Refusal */
@@ -68,7 +79,9 @@ export function parsed(name: string, json: string): unknown {
   try {
     return JSON.parse(json);
   } catch (error) {
-    throw new Refusal(400, `${name} must be JSON: ${textOf(error)}`);
+    // The parser's own message can quote the input.
+    const position = /at position \d+/.exec(textOf(error))?.[0];
+    throw new Refusal(400, `${name} must be JSON${position === undefined ? "" : `: syntax error ${position}`}`);
   }
 }
 
@@ -77,8 +90,11 @@ export function sendJson(response: ServerResponse, value: unknown, status = 200)
 }
 
 export function sendError(response: ServerResponse, error: unknown): void {
-  if (response.headersSent) response.destroy();
-  else sendJson(response, { error: { code: codeOf(error), message: textOf(error) } }, statusOf(error));
+  if (response.headersSent) return void response.destroy();
+  // To reuse the connection, Node would first read the rest of the body, however long it is.
+  const { method, complete, httpVersionMajor } = response.req;
+  if (method !== "GET" && !complete && httpVersionMajor === 1) response.setHeader("connection", "close");
+  sendJson(response, { error: { code: codeOf(error), message: redactSecrets(textOf(error)) } }, statusOf(error));
 }
 
 /** What the tree refuses is no 5xx: proxies replace such answers, or send the request again. */

@@ -1,5 +1,7 @@
 /** Users' own data in what is read: inputs, results, progress, variables. Only this file decides how much of it is seen. */
+import type { StoredError } from "../../machines/state/stored-error.js";
 import { propertyOf } from "../mishaps.js";
+import { redactSecrets } from "../text-input.js";
 import { declaredId } from "./step-id.js";
 
 export type Payload =
@@ -33,7 +35,32 @@ export function payload(value: unknown, field = ""): Payload | null {
 
 /** A copy in plain JSON, with each payload as the policy allows. */
 export function disclose<Value>(value: Value, policy: PayloadPolicy): Value {
-  return JSON.parse(jsonOf(value, (_key, each) => (each instanceof Marked ? allowed(each, policy) : each))) as Value;
+  const json = jsonOf(value, (key, each) =>
+    each instanceof Marked ? allowed(each, policy) : withoutSecrets(key, each),
+  );
+  return JSON.parse(json) as Value;
+}
+
+/** For `JSON.stringify`: removes credentials from strings, such as the password of a database URL in an error message. */
+export function withoutSecrets(_key: string, value: unknown): unknown {
+  return typeof value === "string" ? redactSecrets(value) : value;
+}
+
+export interface ShownError extends Omit<StoredError, "details" | "cause" | "errors"> {
+  readonly details: Payload | null;
+  readonly cause?: ShownError;
+  readonly errors?: readonly ShownError[];
+}
+
+/** Marks the `details` of an error and of its causes as payloads. */
+export function shownError(error: StoredError): ShownError {
+  const { details, cause, errors, ...rest } = error;
+  return {
+    ...rest,
+    details: payload(details),
+    ...(cause && { cause: shownError(cause) }),
+    ...(errors && { errors: errors.map((each) => shownError(each)) }),
+  };
 }
 
 function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
@@ -42,7 +69,9 @@ function allowed({ value, field }: Marked, policy: PayloadPolicy): Payload {
   const hides = (name: string): boolean => hidden.has(name.toLowerCase());
   const text = jsonOf(value, (key, each) => {
     if (hides(key || field)) return HIDDEN;
-    return hides(stepOf(each)) && "result" in (each as object) ? { ...(each as object), result: HIDDEN } : each;
+    return hides(stepOf(each)) && "result" in (each as object)
+      ? { ...(each as object), result: HIDDEN }
+      : withoutSecrets(key, each);
   });
   if (text.length <= SHOWN_MAX) return { kind: "shown", value: JSON.parse(text) };
   return { kind: "cut", text: text.slice(0, SHOWN_MAX), length: text.length };

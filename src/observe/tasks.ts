@@ -7,7 +7,7 @@ import { propertyOf } from "../mishaps.js";
 import { tasks } from "../services/tasks/tasks.js";
 import { mapped, type Range, readWindow } from "./lists.js";
 import { param, WINDOW } from "./params.js";
-import { payload, stepOf } from "./payloads.js";
+import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
 import { signature } from "./words.js";
 
@@ -88,7 +88,11 @@ function cannotCancel(id: string, state: string): Error {
 
 export async function describeTask({ endpoint }: Source, id: string) {
   const task = await tasks(endpoint).explain(id);
-  return { ...task, progress: payload(task.progress) };
+  return {
+    ...task,
+    progress: payload(task.progress),
+    failures: task.failures.map((each) => ({ ...shownError(each), atMs: each.atMs, worker: each.worker })),
+  };
 }
 
 function statsOf({ endpoint, memo }: Source): Promise<TasksStats> {
