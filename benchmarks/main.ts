@@ -22,6 +22,7 @@ import { pools } from "./pools/pools.js";
 import { recovery } from "./recovery.js";
 import { readResults, type Result, saveResult, writeReport } from "./results.js";
 import { missing, toRows } from "./rows.js";
+import { schedules } from "./schedules.js";
 import { services } from "./services.js";
 import { soak } from "./soak.js";
 import { toTable } from "./table.js";
@@ -46,6 +47,7 @@ const BENCHES: readonly Bench[] = [
   overload,
   pools,
   recovery,
+  schedules,
   services,
   soak,
   tasks,

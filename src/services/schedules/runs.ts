@@ -1,5 +1,6 @@
 /** Creates and starts the workflow run of a tick. Every function here may be repeated after a crash. */
 import type { DeliveryOutcome, DeliveryWork } from "../../../machines/schedules/requests.js";
+import type { CancelOptions } from "../../../machines/workflows/control.js";
 import type { Workflow } from "../../../machines/workflows/definition.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary, Values } from "../../../machines/workflows/records.js";
@@ -21,7 +22,7 @@ export interface WorkflowStarter {
   create(workflow: Workflow, options: ScheduledRunOptions & { readonly id: string }): Promise<string>;
   list(query: { readonly ids: readonly string[] }): Promise<readonly RunSummary[]>;
   resume(id: string, options: { readonly expectedVersion: number; readonly by: string }): Promise<void>;
-  cancel(id: string, options: { readonly reason: string; readonly by: string }): Promise<void>;
+  cancel(id: string, options: CancelOptions): Promise<void>;
   delete(id: string): Promise<boolean>;
 }
 
@@ -50,7 +51,7 @@ export async function createRun(
   const unfinished = earlier.filter((run) => !hasEnded(run));
   if (unfinished.length > 0 && overlap !== "replace") return { type: "busy" };
   for (const { id } of unfinished)
-    await workflows.cancel(id, { reason: `replaced by ${tick.id}`, by: `schedule ${name}` });
+    await workflows.cancel(id, { mode: "immediate", reason: `replaced by ${tick.id}`, by: `schedule ${name}` });
   await workflows.create(workflow, { ...runOptionsOf(name, options, tick.atMs), id: tick.id });
   const [run] = await workflows.list({ ids: [tick.id] });
   if (run === undefined) throw new Error(`run ${tick.id} was deleted before it could start`);

@@ -21,8 +21,9 @@ export function ask<Type extends ScheduleAnswer["type"]>(
 export function proposeUnder<Type extends ScheduleAnswer["type"]>(
   lease: UsedLease,
   request: ScheduleRequest,
+  until?: AbortSignal,
 ): Promise<AnswerTo<Type>> {
-  return answered(lease.propose({ service: SCHEDULES, request }));
+  return answered(lease.propose({ service: SCHEDULES, request }, { until }));
 }
 
 /** Repeats the request if the lease is lost meanwhile; every request of this machine may be decided twice. */
@@ -35,7 +36,7 @@ export async function propose<Type extends ScheduleAnswer["type"]>(
     const lease = await client.leaseToWrite();
     until?.throwIfAborted();
     try {
-      return await proposeUnder<Type>(lease, request);
+      return await proposeUnder<Type>(lease, request, until);
     } catch (error) {
       if (codeOf(error) !== "LEASE_LOST") throw error;
     }
