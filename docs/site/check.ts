@@ -8,8 +8,9 @@ const ROOT = join(import.meta.dirname, "../..");
 
 const given = process.argv.slice(2).map((page) => relative(ROOT, page));
 const pages = given.length > 0 ? given : manualPages(ROOT);
-const brokenLinks = new Guides(ROOT).brokenLinks.filter((link) => pages.some((page) => link.startsWith(`${page}:`)));
-const problems = [...typeErrorsIn(pages), ...brokenLinks];
+const { brokenLinks, unpackedLinks } = new Guides(ROOT);
+const links = [...brokenLinks, ...unpackedLinks].filter((link) => pages.some((page) => link.startsWith(`${page}:`)));
+const problems = [...typeErrorsIn(pages), ...links];
 for (const problem of problems) console.error(problem);
 console.log(`pages: ${pages.length}, problems: ${problems.length}`);
 if (problems.length > 0) process.exitCode = 1;

@@ -9,7 +9,7 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
   {
     folder: "guides",
     title: "Guides",
-    first: "choosing-a-tool calls supervision pools clients locks elections barriers store tasks workflows",
+    first: "setup choosing-a-tool calls supervision pools clients locks elections barriers store tasks workflows",
   },
   { folder: "operations", title: "Operations", first: "deploying operating credentials" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },
@@ -17,6 +17,7 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
   { folder: "internals", title: "Internals", first: "architecture" },
 ];
 
+const NOT_PACKED = /^(?:src|machines|benchmarks|\.ci|\.github|docs\/site|test(?!\/scenarios))(?:\/|$)/;
 const PICTURE = /\.(?:svg|png|jpe?g|gif|webp)$/;
 
 export class Guides {
@@ -47,6 +48,12 @@ export class Guides {
       return this.pages.get(file)?.sections.some((section) => section.anchor === anchor) !== true;
     });
     return broken.map(({ from, file, anchor }) => `${from}: there is no ${file}${anchor && `#${anchor}`}`);
+  }
+
+  /** Links to files that the package leaves out, which are broken for a reader of the installed manual. */
+  get unpackedLinks(): readonly string[] {
+    const unpacked = this.#links.filter(({ file }) => NOT_PACKED.test(file));
+    return unpacked.map(({ from, file }) => `${from}: ${file} is not in the package; name it in a code span instead`);
   }
 
   #add(file: string, group: string | null): void {
