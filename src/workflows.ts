@@ -20,17 +20,26 @@ export type {
   FailurePolicy,
   StepDefinition,
   StepMap,
+  UndoDefinition,
   Workflow,
   WorkflowDefinition,
   WorkflowName,
 } from "../machines/workflows/definition.js";
 export type { RunStatus, StepStatus } from "../machines/workflows/lifecycles.js";
-export type { Attribution, RunChange, RunSummary, StepRecord, WorkflowEvent } from "../machines/workflows/records.js";
+export type {
+  Attribution,
+  RunChange,
+  RunSummary,
+  StepRecord,
+  UndoStatus,
+  WorkflowEvent,
+} from "../machines/workflows/records.js";
 export type { Reference } from "../machines/workflows/references.js";
 export type { RetryPolicy, StepError } from "../machines/workflows/retry.js";
 export type { RerunDifference } from "../machines/workflows/rewind.js";
 export type { TriggerRule } from "../machines/workflows/trigger-rules.js";
 export type { RunExplanation, StepExplanation, StepState, WorkflowState } from "../machines/workflows/views.js";
+export type { FirstSignal } from "../machines/workflows/waits.js";
 export type { ChangeOptions, RerunOptions, Workflows } from "./workflows/api.js";
 export type { StepsLike } from "./workflows/definition/patterns.js";
 export type { Executors } from "./workflows/execution/agents.js";

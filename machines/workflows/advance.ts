@@ -1,11 +1,18 @@
 /** What follows in a run without anybody doing anything: steps get ready, are skipped, get their elements; the run ends. */
 import { failurePolicyOf, type FailurePolicy, type StepMap } from "./definition.js";
+import { hasEnded } from "./lifecycles.js";
 import { isName, NAME_RULE } from "./records.js";
 import { partOf } from "./references.js";
-import type { StepError } from "./retry.js";
+import { stepError } from "./retry.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { namesOf } from "./steps.js";
+import type { Verdict } from "./trigger-rules.js";
+import { UNDO_SUFFIX } from "./undo-steps.js";
+import { beginUndo } from "./undo.js";
+import { beginWait, reviewWait, unmetCondition } from "./waits.js";
+
+export { stepError };
 
 /** Of one run, elements included. */
 export const STEPS_MAX = 100_000;
@@ -16,7 +23,9 @@ export function advance(run: Run): void {
   for (const step of unreviewed) review(run, step);
   unreviewed.length = 0;
   if (run.steps.open > 0) return;
-  run.turn(failuresOf(run, "error").length > 0 ? "run.failed" : "run.completed");
+  const hasFailed = failuresOf(run, "error").length > 0;
+  if ((hasFailed || run.status === "cancelling") && beginUndo(run)) return advance(run);
+  run.turn(hasFailed ? "run.failed" : "run.completed");
   run.note({ type: "run.ended" });
 }
 
@@ -30,11 +39,6 @@ export function failuresOf(run: Run, severity: FailurePolicy["severity"]): reado
   );
 }
 
-/** An error that is ours, not an executor's. */
-export function stepError(code: string, message: string): StepError {
-  return { name: "ExecutionError", code, message };
-}
-
 export function dueAfter(run: Run, delayMs: number | undefined): number | undefined {
   return delayMs === undefined ? undefined : run.nowMs + delayMs;
 }
@@ -44,18 +48,27 @@ function review(run: Run, step: Step): void {
   if (status === "running" && step.mapping?.open === 0) gather(run, step, step.mapping.members);
   if (step.isPaused) return;
   if (status === "pending") trigger(run, step);
-  else if (status === "waiting" && step.signal !== undefined) {
-    run.move(step, "step.completed", { result: step.signal.value, by: step.signal.by, signal: undefined });
-  }
+  else if (status === "waiting") reviewWait(run, step);
 }
 
 function trigger(run: Run, step: Step): void {
-  const { verdict, definition } = step;
+  const verdict = verdictOn(run, step);
   if (verdict === "wait") return;
+  const { kind, definition } = step.vertex;
   if (verdict !== "run") run.move(step, `step.${verdict}`);
   else if (step.isGroup) expand(run, step, definition.map as StepMap);
-  else if (step.vertex.kind !== "signal") run.steps.enqueue(step);
-  else run.move(step, "step.awaited", { startedMs: run.nowMs, dueMs: dueAfter(run, definition.timeoutMs) });
+  else if (kind === "signal" || kind === "sleep") beginWait(run, step);
+  else run.steps.enqueue(step);
+}
+
+/** The verdict of a step's trigger rule, narrowed by its `when`. */
+export function verdictOn(run: Run, step: Step): Verdict {
+  const { verdict } = step;
+  if (verdict !== "run" || step.group !== null) return verdict;
+  if (step.record.isCleanup === true) return run.steps.finishing > 0 ? "wait" : "run";
+  const unmet = unmetCondition(run, step.definition);
+  if (unmet === undefined) return "run";
+  return hasEnded(unmet.record) ? "skipped" : "wait";
 }
 
 function expand(run: Run, group: Step, { over, nameBy }: StepMap): void {
@@ -64,6 +77,11 @@ function expand(run: Run, group: Step, { over, nameBy }: StepMap): void {
   const refuse = (why: string): void =>
     run.move(group, "step.failed", { error: stepError("INVALID_MAP", `step ${group.id}: ${why}`) });
   if (typeof found === "string") return refuse(found);
+  const clash =
+    group.definition.undo === undefined
+      ? undefined
+      : found.names?.find((name) => `${name}]`.endsWith(`]${UNDO_SUFFIX}`));
+  if (clash !== undefined) return refuse(`the element name ${clash} (map.nameBy) is reserved for an undo step`);
   const total = run.steps.byId.size + (found.names ?? found.elements ?? []).length;
   if (total > STEPS_MAX) return refuse(`a run has at most ${STEPS_MAX} steps, got ${total}; map over batches`);
   run.move(group, "step.started", { startedMs: run.nowMs, ...found });

@@ -10,9 +10,11 @@ import type { StepEvent } from "./lifecycles.js";
 import { retryDelayMs, type StepError } from "./retry.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
+import { expireWait } from "./waits.js";
 
 export type AttemptOutcome =
-  | { readonly status: "completed"; readonly result?: unknown }
+  /** `isUndoable`: it ran a child workflow that has steps to undo. */
+  | { readonly status: "completed"; readonly result?: unknown; readonly isUndoable?: boolean }
   | { readonly status: "failed"; readonly error: StepError }
   /** `unrunnable`: it has certainly not begun. `lost`: whoever ran it is gone. */
   | { readonly status: "skipped" | "unrunnable" | "lost"; readonly reason: string };
@@ -22,6 +24,8 @@ export interface AttemptRules {
   readonly random: () => number;
   /** Whether the owner has this executor. */
   readonly canRun: (type: string) => boolean;
+  /** Called just before a ready step starts. A step that is rejected stays pending, and later ones may pass it. */
+  readonly admit?: (step: Step) => boolean;
 }
 
 /** Steps that one change starts: a wide run leaves room for others between its transactions. */
@@ -37,17 +41,24 @@ export function attemptOf(run: Run, id: string, token: number): Step | null {
   return step?.isAtWork === true && step.record.token === token ? step : null; // WA1
 }
 
-export function startSteps(run: Run, { canRun }: AttemptRules): void {
+export function startSteps(run: Run, { canRun, admit }: AttemptRules): void {
   const token = run.summary.version + 1;
+  const rejected: Step[] = [];
   for (let count = 0; count < STARTS_MAX; count += 1) {
     const step = run.startable; // WA3
-    if (step === undefined) return;
+    if (step === undefined) break;
+    if (admit?.(step) === false) {
+      run.steps.dropNextReady();
+      rejected.push(step);
+      continue;
+    }
     const { kind, type, definition } = step.vertex;
     const { firstToken = token, startedMs = run.nowMs } = step.record;
     if (kind === "local" && !canRun(type)) {
       run.move(step, "step.stranded", { reason: `no executor of the type ${type} is registered at ${run.owner}` });
     } else run.move(step, "step.started", { token, firstToken, startedMs, dueMs: dueAfter(run, definition.timeoutMs) });
   }
+  for (const step of rejected) run.steps.enqueue(step);
 }
 
 /** Steps whose executor has come are ready again. */
@@ -58,7 +69,7 @@ export function reviveSteps(run: Run, { canRun }: AttemptRules): void {
 export function endAttempt(run: Run, step: Step, outcome: AttemptOutcome, rules: AttemptRules): void {
   switch (outcome.status) {
     case "completed":
-      return run.move(step, "step.completed", { result: outcome.result, error: undefined });
+      return complete(run, step, outcome.result, outcome.isUndoable === true);
     case "failed":
       return fail(run, step, outcome.error, rules);
     case "skipped":
@@ -80,6 +91,7 @@ export function ringAlarms(run: Run, rules: AttemptRules): void {
     step = run.steps.nextAlarmed
   ) {
     const { status } = step.record;
+    if (status === "waiting" && expireWait(run, step)) continue;
     if (step.deadlineMs <= run.nowMs) timeOut(run, step, "totalTimeoutMs", rules);
     else if (status === "running" || status === "waiting") timeOut(run, step, "timeoutMs", rules);
     else run.move(step, "step.returned");
@@ -104,6 +116,14 @@ function attachedSteps(run: Run): readonly Step[] {
   return [...run.steps.byId.values()].filter((step) => step.isAtWork && !step.isDetached);
 }
 
+function complete(run: Run, step: Step, result: unknown, hasUndoableChild: boolean): void {
+  const { undo, runOnCancel } = step.definition;
+  if (!hasUndoableChild || undo !== undefined || runOnCancel === true)
+    return run.move(step, "step.completed", { result, error: undefined });
+  run.requireFormat();
+  run.move(step, "step.completed", { result, error: undefined, completionOrder: run.steps.completions + 1 });
+}
+
 function timeOut(run: Run, step: Step, limit: "timeoutMs" | "totalTimeoutMs", rules: AttemptRules): void {
   const error = stepError("TIMED_OUT", `step ${step.id} took longer than ${step.definition[limit]} ms (${limit})`);
   run.giveUp(step);
@@ -115,7 +135,7 @@ function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules):
   const failures = (step.record.failures ?? 0) + 1;
   const dueMs = run.nowMs + (retryDelayMs(step.definition.retry, { error, failures, random: random() }) ?? Infinity);
   if (dueMs >= step.deadlineMs) run.move(step, "step.failed", { error, failures });
-  else tryLater(run, step, "step.delayed", { error, failures, dueMs });
+  else tryLater(run, step, "step.delayed", { error, failures, dueMs, childToken: undefined });
 }
 
 function interrupt(run: Run, step: Step, reason: string, { interruptionsMax }: AttemptRules): void {

@@ -3,12 +3,14 @@
  *
  * WC1. What is refused has changed nothing; what is done leaves an event that says who did it.
  */
-import { stepError } from "./advance.js";
+import { signalsOf } from "./definition.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution } from "./records.js";
+import { type StepError, stepError } from "./retry.js";
 import { reopenFailed } from "./rewind.js";
 import type { Run } from "./run.js";
 import { branchOf, type Step } from "./step.js";
+import { reopenUndo, unfinishedUndo } from "./undo.js";
 
 /** Without `step` and `branch` the whole run is meant. */
 export interface PauseOptions extends Attribution {
@@ -34,6 +36,8 @@ export interface StepUpdate extends Attribution {
   readonly status: "completed" | "failed" | "skipped";
   /** JSON. */
   readonly result?: unknown;
+  /** With `status: "failed"`: the step's error. @default an error with the code `FAILED_BY_HAND` and `reason` as its message */
+  readonly error?: Pick<StepError, "message"> & Partial<StepError>;
 }
 
 type Refusal = string | null;
@@ -64,9 +68,14 @@ export function cancel(run: Run, options: CancelOptions): Refusal {
   if (hasEnded(run) && run.status !== "cancelled") return `it is ${run.status}`;
   const first = branch === undefined ? null : run.steps.byId.get(branch);
   if (first === undefined) return `it has no step ${branch}`;
+  if (first !== null && first.undone !== null) return `step ${first.id} is an undo step; skip it with updateStep()`;
+  const hasStarted = run.status !== "pending";
   if (first === null) run.turn("run.cancelled");
   for (const step of first === null ? run.steps.byId.values() : branchOf(first)) {
-    if (step.isAtWork && mode === "graceful") run.amend(step, { isCancelling: true });
+    const isCleanup =
+      hasStarted && step.definition.runOnCancel === true && step !== first && (first === null || step.group !== first);
+    if (isCleanup || step.undone !== null) spare(run, step, isCleanup);
+    else if (step.isAtWork && mode === "graceful") run.amend(step, { isCancelling: true });
     else if (!hasEnded(step.record)) {
       run.giveUp(step);
       run.move(step, "step.cancelled", { by, reason });
@@ -76,34 +85,54 @@ export function cancel(run: Run, options: CancelOptions): Refusal {
   return null;
 }
 
+/** Lets a clean-up or undo step run. It cannot stay paused, or the cancellation would never end. */
+function spare(run: Run, step: Step, isCleanup: boolean): void {
+  if (hasEnded(step.record)) return;
+  run.amend(step, { isPaused: undefined, isCleanup: isCleanup || undefined });
+  reviewMembers(run, step);
+}
+
 /** One that comes before its step waits is kept for it. */
 export function signal(run: Run, name: string, value: unknown, { step: id, by = "", reason }: SignalOptions): Refusal {
-  const step = run.steps.byId.get(id ?? run.plan.definition.steps.find((each) => each.signal === name)?.id ?? "");
-  if (step?.definition.signal !== name)
+  const step = run.steps.byId.get(
+    id ?? run.plan.definition.steps.find((each) => signalsOf(each).includes(name))?.id ?? "",
+  );
+  if (step === undefined || !signalsOf(step.definition).includes(name))
     return `it has no step ${id === undefined ? "" : `${id} `}for the signal ${name}`;
   if (hasEnded(step.record)) return `step ${step.id} is ${step.record.status}`;
   if (step.signal !== undefined) return `step ${step.id} has its signal from ${step.signal.by} already`;
   if (step.alarmMs <= run.nowMs) return `the time of step ${step.id} is over`;
-  run.amend(step, { signal: { value, by } });
+  run.amend(step, { signal: step.definition.firstOf === undefined ? { value, by } : { value, by, name } });
   reviewMembers(run, step);
   run.note({ type: "step.signalled", step: step.id, by, reason });
   return null;
 }
 
-export function updateStep(run: Run, id: string, { status, result, by, reason }: StepUpdate): Refusal {
+export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
+  const { status, result, by, reason } = update;
   const found = run.steps.byId.get(id);
   if (found === undefined) return `it has no step ${id}`;
   if (found.mapping !== null) return `step ${id} ends with its elements: update these`;
   if (hasEnded(found.record)) {
     if (found.record.status !== "failed") return `step ${id} is ${found.record.status}`;
-    const refusal = reopenFailed(run, found);
+    const refusal = reopen(run, found);
     if (refusal !== null) return refusal;
   }
   const step = run.steps.byId.get(id) as Step;
-  const error = status === "failed" ? stepError("FAILED_BY_HAND", reason ?? `${by} has failed it`) : undefined;
+  const error =
+    status === "failed"
+      ? { ...stepError("FAILED_BY_HAND", reason ?? `${by} has failed it`), ...update.error }
+      : undefined;
   run.giveUp(step);
   run.move(step, `step.${status}`, { result, error, by, reason });
   run.note({ type: "step.updated", step: id, by, reason });
+  return null;
+}
+
+function reopen(run: Run, failed: Step): Refusal {
+  if (failed.undone !== null) reopenUndo(run);
+  else if (run.steps.undos.length === 0) return reopenFailed(run, failed);
+  else return unfinishedUndo(run) ?? "its completed steps were undone; call rerun() to do them again";
   return null;
 }
 

@@ -12,6 +12,12 @@ export interface WorkflowDefinition {
   readonly steps: readonly StepDefinition[];
   /** Steps of one run that run at a time; those that wait for a signal or a retry do not count. @default the orchestrator's, 10 */
   readonly maxParallel?: number;
+  /**
+   * The run's `output`: an object with `resultOf()` and `variable()` anywhere in it, or a reference to an object.
+   *
+   * @default the results of the steps that no other step depends on, by id
+   */
+  readonly output?: Reference | Readonly<Record<string, unknown>>;
 }
 
 /** A workflow that was defined. */
@@ -24,7 +30,7 @@ export interface WorkflowName {
 /** A definition, its steps alone, or the name of one that was defined. */
 export type Workflow = WorkflowDefinition | readonly StepDefinition[] | WorkflowName | string;
 
-/** An executor of the orchestrator runs it, unless it has one of `node`, `needs`, `signal` and `workflow`. */
+/** An executor of the orchestrator runs it, unless it has one of `node`, `needs`, `signal`, `firstOf`, `sleep` and `workflow`. */
 export interface StepDefinition {
   /** Unique in its workflow: 1 to 200 characters, without `[` and `]`. */
   readonly id: string;
@@ -40,12 +46,38 @@ export interface StepDefinition {
   readonly needs?: Needs | readonly string[];
   /** Waits for the signal of this name, whose value is its result. No other step of the workflow has that name. */
   readonly signal?: string;
+  /**
+   * Waits for the first of these signals, or until `timeoutMs` has passed, and completes either way. Its result is
+   * `{ signal, value }`, where `signal` is the name of the signal or `"timeout"`. Later steps branch on it with `when`.
+   */
+  readonly firstOf?: readonly string[];
+  /**
+   * Waits for this many milliseconds, or until this time: a `Date`, or a string such as `2030-01-31T12:00:00Z`. A
+   * reference may give the number or the string. A sleeping step needs no process and survives restarts.
+   */
+  readonly sleep?: number | string | Date | Reference;
   /** Runs a child workflow with `input` as variables; its result has the results of the child's last steps, by id. */
   readonly workflow?: Workflow;
   /** Runs once for each element of a list; its result is the list of the results. */
   readonly map?: StepMap;
   /** How its dependencies must have ended. @default "all_success" */
   readonly trigger?: TriggerRule;
+  /**
+   * Skips the step unless each named `firstOf` step ended with this signal, or one of these: `{ decision: "approved" }`.
+   * The named steps become dependencies.
+   */
+  readonly when?: Readonly<Record<string, string | readonly string[]>>;
+  /**
+   * How to undo the completed step if the run fails or is cancelled: an executor type, or a whole definition.
+   *
+   * @default nothing; a `workflow` step has its child undo its own steps, unless this is `false`
+   */
+  readonly undo?: string | false | UndoDefinition;
+  /**
+   * Makes it a clean-up step: cancelling its run or branch does not cancel it, but runs it whatever its `trigger` and
+   * `when` say, once its dependencies and the cancelled attempts have ended. @default false
+   */
+  readonly runOnCancel?: boolean;
   /** Of the steps that are ready the greatest goes first; among equals the one with the longest way to the end. @default 0 */
   readonly priority?: number;
   /** About how long it takes, milliseconds: measures the way to the end. @default 1 */
@@ -62,6 +94,16 @@ export interface StepDefinition {
   readonly agentId?: string;
   /** For people and agents: the task description of its handoff. @default the id */
   readonly description?: string;
+}
+
+/** The step that undoes a completed step. It runs where that step ran, unless it has its own `node` or `needs`. */
+export interface UndoDefinition extends Pick<StepDefinition, "node" | "needs" | "timeoutMs" | "totalTimeoutMs"> {
+  /** Selects the executor. */
+  readonly type: string;
+  /** JSON with references. In a mapped step, `resultOf()` of that step is one element's result. @default the undone step's result */
+  readonly input?: unknown;
+  /** @default { maxAttempts: 5 } */
+  readonly retry?: RetryPolicy;
 }
 
 export interface StepMap {
@@ -86,13 +128,19 @@ export interface FailurePolicy {
   readonly downstream?: "continue" | "skip" | "fail";
 }
 
-export type StepKind = "local" | "node" | "task" | "signal" | "workflow";
+export type StepKind = "local" | "node" | "task" | "signal" | "sleep" | "workflow";
 
 export function kindOf(step: StepDefinition): StepKind {
   if (step.node !== undefined) return "node";
   if (step.needs !== undefined) return "task";
-  if (step.signal !== undefined) return "signal";
+  if (step.signal !== undefined || step.firstOf !== undefined) return "signal";
+  if (step.sleep !== undefined) return "sleep";
   return step.workflow === undefined ? "local" : "workflow";
+}
+
+/** The names of the signals that a step accepts. */
+export function signalsOf({ signal, firstOf }: StepDefinition): readonly string[] {
+  return firstOf ?? (signal === undefined ? [] : [signal]);
 }
 
 export function failurePolicyOf({ allowFailure = false }: StepDefinition): Required<FailurePolicy> {

@@ -51,8 +51,8 @@ function build(steps: readonly StepDefinition[]): Graph | GraphFault {
 }
 
 function toVertex(definition: StepDefinition): Vertex {
-  const { id, type = id, dependencies: declared = [], map } = definition;
-  const all = declared.concat(namesIn(definition, "result"));
+  const { id, type = id, dependencies: declared = [], map, when } = definition;
+  const all = declared.concat(namesIn(definition, "result"), when === undefined ? [] : Object.keys(when));
   const source = isReference(map?.over) && map.over.$from[0] === "result" ? String(map.over.$from[1]) : null;
   const dependencies = all.length > 1 ? [...new Set(all)] : all;
   return { definition, kind: kindOf(definition), type, dependencies, successors: [], source, rank: 0 };

@@ -39,7 +39,7 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
         ...ENDS,
       },
     },
-    waiting: { description: "Waits for a signal.", on: ENDS },
+    waiting: { description: "Waits for a signal, or sleeps.", on: ENDS },
     retrying: { description: "Between two attempts.", on: { "step.returned": "pending", ...ENDS } },
     unrunnable: { description: "Nobody has its executor.", on: { "step.returned": "pending", ...ENDS } },
     completed: { description: "It has its result.", type: "final" },
@@ -53,7 +53,8 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
 export const stepTable = lifecycleTable<StepStatus, StepEvent>(stepMachine);
 
 export type RunStatus = "pending" | "running" | "paused" | "cancelling" | "completed" | "failed" | "cancelled";
-export type RunEvent = `run.${"resumed" | "paused" | "cancelled" | "completed" | "failed" | "reopened" | "rolledBack"}`;
+export type RunEvent =
+  `run.${"resumed" | "paused" | "cancelled" | "completed" | "failed" | "reopened" | "rolledBack" | "undoing"}`;
 
 const OPEN = {
   "run.resumed": "running",
@@ -75,12 +76,18 @@ export const runMachine = setup({ types: { events: {} as { readonly type: RunEve
     },
     paused: { description: "No step begins; those that run go on.", on: OPEN },
     cancelling: {
-      description: "Waits for the attempts that were under way.",
+      description: "Waits for the attempts in flight, then runs its clean-up and undo steps.",
       on: { "run.cancelled": "cancelling", "run.completed": "cancelled", "run.failed": "cancelled" },
     },
-    completed: { description: "All steps have ended, and none has failed that must not.", on: ENDED },
+    completed: {
+      description: "All steps have ended, and none has failed that must not.",
+      on: { ...ENDED, "run.undoing": "cancelling" },
+    },
     failed: { description: "All steps have ended, and one has failed that must not.", on: ENDED },
-    cancelled: { description: "Nothing brings it back.", type: "final" },
+    cancelled: {
+      description: "Its steps never run again; only a failed undo can be retried.",
+      on: { "run.undoing": "cancelling" },
+    },
   },
 });
 

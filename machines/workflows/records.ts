@@ -11,7 +11,18 @@ export interface Plan {
   readonly variables: Values;
   readonly context: Values;
   readonly maxParallel: number;
+  /** Present if the run uses a feature that format 1 readers would misread. */
+  readonly format?: number;
+  /** Trigger rules count the elements of a mapped step. Without it they count the mapped step as one dependency. */
+  readonly countsElements?: boolean;
+  /** The version that started the run again after its steps were undone. A rollback cannot go back beyond it. */
+  readonly restartVersion?: number;
+  /** In a child run: the token of the parent's latest attempt that resumed or undid it. */
+  readonly parentToken?: number;
 }
+
+/** How far the compensation of a run is. */
+export type UndoStatus = "running" | "completed" | "failed";
 
 /** A run without its steps. */
 export interface RunSummary {
@@ -28,13 +39,27 @@ export interface RunSummary {
   readonly owner: string | null;
   /** From when on it needs an orchestrator: 0 for now, null for not until somebody acts on it. */
   readonly dueMs: number | null;
-  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `workflow`. */
+  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `sleep`, `workflow`, `retryUndo`. */
   readonly waitsFor: readonly string[];
   /** Counts steps; the total grows when a mapped step gets its elements. */
   readonly progress: { readonly ended: number; readonly total: number };
   readonly createdMs: number;
   readonly updatedMs: number;
   readonly endedMs: number | null;
+  /** When the run was started. Missing while it is pending, and if an older release wrote it last. */
+  readonly startedMs?: number | null;
+  /** The version of its definition, if that has one. */
+  readonly definitionVersion?: number;
+  /** Present once the run has begun to undo its completed steps. */
+  readonly undo?: UndoStatus;
+  /** The run has completed, and has steps that its parent run can have undone. */
+  readonly isUndoable?: boolean;
+  /** Present if older releases cannot read the run. */
+  readonly format?: number;
+  /** It has no owner because it only waits for child workflows or for an executor that no orchestrator has. */
+  readonly isParked?: true | undefined;
+  /** The executor that an orchestrator needs to continue it. Set only while it has no owner. */
+  readonly nextExecutor?: string | undefined;
 }
 
 /** A step to which nothing has happened has none. */
@@ -66,10 +91,19 @@ export interface StepRecord {
   /** Its present attempt is the last: it was cancelled gracefully. */
   readonly isCancelling?: boolean | undefined;
   /** A signal that has come and is not its result yet. */
-  readonly signal?: { readonly value: unknown; readonly by: string } | undefined;
+  readonly signal?: { readonly value: unknown; readonly by: string; readonly name?: string } | undefined;
   /** Of a mapped step: its elements, unless it follows another one's, and their names, unless they are indexes. */
   readonly elements?: readonly unknown[] | undefined;
   readonly names?: readonly string[] | undefined;
+  /** A clean-up step whose run or branch was cancelled: it runs whatever its trigger rule says. */
+  readonly isCleanup?: boolean | undefined;
+  /** Orders the completed steps that have an undo: a later one has a higher number. */
+  readonly completionOrder?: number | undefined;
+  /** In an undo step: the id of the step that it undoes, and its position among the undo steps. */
+  readonly undoes?: string | undefined;
+  readonly undoOrder?: number | undefined;
+  /** The token of the earlier attempt whose child workflow this step resumes. */
+  readonly childToken?: number | undefined;
 }
 
 /** A task or a child workflow that nobody waits for any more, and that is still to be told. */

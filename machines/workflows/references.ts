@@ -32,9 +32,12 @@ export function referencesIn(value: unknown): readonly Reference[] {
 }
 
 /** The variables, or the steps, that a step refers to. */
-export function namesIn(step: { readonly input?: unknown; readonly map?: object }, source: "variable" | "result") {
-  if (step.input === undefined && step.map === undefined) return [];
-  return referencesIn([step.input, step.map]).flatMap(({ $from }) => ($from[0] === source ? [String($from[1])] : []));
+export function namesIn(
+  { input, map, sleep }: { readonly input?: unknown; readonly map?: object; readonly sleep?: unknown },
+  source: "variable" | "result",
+): string[] {
+  if (input === undefined && map === undefined && sleep === undefined) return [];
+  return referencesIn([input, map, sleep]).flatMap(({ $from }) => ($from[0] === source ? [String($from[1])] : []));
 }
 
 export interface Sources {

@@ -1,4 +1,5 @@
 /** Whether and when a step that failed is tried again. Jitter as in M. Brooker, "Exponential Backoff And Jitter", 2015. */
+import type { StoredError } from "../state/stored-error.js";
 
 /** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
 export interface RetryPolicy {
@@ -16,17 +17,18 @@ export interface RetryPolicy {
   readonly nonRetryable?: readonly string[];
 }
 
-/** What is kept of an error. */
-export interface StepError {
+/** What is kept of the error that failed a step's attempt. */
+export interface StepError extends StoredError {
   readonly name: string;
-  readonly message: string;
-  readonly code?: string;
-  /** Where it was thrown. */
-  readonly stack?: string;
   /** No further attempt is to follow. */
   readonly isFinal?: boolean;
   /** The next attempt follows after so long, whatever the policy's delays are. */
   readonly retryAfterMs?: number;
+}
+
+/** Creates an error that the orchestrator raises itself, not an executor. */
+export function stepError(code: string, message: string): StepError {
+  return { name: "ExecutionError", code, message };
 }
 
 export interface Failed {

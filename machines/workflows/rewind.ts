@@ -2,15 +2,19 @@
  * Going back: a re-run from some steps, a rollback to a version. Both make a new version and remove nothing from the history.
  *
  * WW1. What was cancelled stays so, be it a run or a step.
+ * WW2. A step that was undone never counts as completed again: a re-run repeats it, and no rollback restores it.
  */
 import { isSameData } from "../state/plain-data.js";
 import { failuresOf } from "./advance.js";
+import { carryOver } from "./carry-over.js";
+import { withFormat } from "./format.js";
 import { hasEnded } from "./lifecycles.js";
 import type { Attribution, Plan, StepRecord } from "./records.js";
 import { namesIn } from "./references.js";
-import type { Run } from "./run.js";
+import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
+import { unfinishedUndo } from "./undo.js";
 
 export interface Rerun {
   readonly plan: Plan;
@@ -36,10 +40,14 @@ export interface RerunDifference {
 }
 
 /** Returns what it has done, or why it is refused. */
-export function rerun(run: Run, { plan, from, downstream }: Rerun): RerunDifference | string {
-  if (isCalledOff(run)) return `it is ${run.status}, which is final`;
+export function rerun(run: Run, { plan: given, from, downstream }: Rerun): RerunDifference | string {
+  const refusal = unfinishedUndo(run) ?? (isCalledOff(run) ? `it is ${run.status}, which is final` : null);
+  if (refusal !== null) return refusal;
+  const { undos } = run.steps;
+  const plan = withFormat(undos.length === 0 ? given : { ...given, restartVersion: run.summary.version + 1 }, run.plan);
   const compared = compare(run.plan, plan);
-  const next = new Steps(plan, run.steps.records);
+  const cleared = undos.map(({ id }): StepRecord => ({ id, status: "pending" }));
+  const next = new Steps(plan, [...run.steps.records, ...cleared]);
   for (const id of from ?? []) {
     const step = next.byId.get(id);
     if (step === undefined) return `it has no step ${id}`;
@@ -49,13 +57,18 @@ export function rerun(run: Run, { plan, from, downstream }: Rerun): RerunDiffere
   const isSame = named.length === 0 && isSameData(run.plan, plan);
   if (isSame) return "no step has failed and nothing is changed: say by `from` what is to run again";
   const firsts = named.flatMap((id) => next.byId.get(id) ?? []);
-  const records = resetFrom(firsts, () => downstream);
+  const undone = undos.flatMap(
+    ({ record }) => (record.status === "completed" && next.byId.get(record.undoes ?? "")) || [],
+  );
+  // WW2: what followed an undone step relied on its effect, so it is repeated whatever `downstream` says.
+  const affected = [...reach(firsts, () => downstream), ...reach(undone, () => true)];
+  const records = resetRecords(next, new Set(affected), compared.changed, new Set(undone));
   const reset = new Set(records.map(({ id }) => id));
   const kept = [...next.byId.values()]
     .filter(({ id, record }) => hasEnded(record) && !reset.has(id))
     .map(({ id }) => id);
   const dropped = [...next.strays.values()].filter((record) => record.status !== "cancelled" && hasBegun(record));
-  run.rewrite(plan, [...records, ...dropped.map(anew), ...cancelledAmong(run, compared.changed)]);
+  run.rewrite(plan, [...records, ...cleared, ...dropped.map(anew), ...cancelledAmong(run, compared.changed)]);
   run.turn("run.reopened");
   return { version: run.summary.version, ...compared, reset: [...reset], kept };
 }
@@ -63,13 +76,15 @@ export function rerun(run: Run, { plan, from, downstream }: Rerun): RerunDiffere
 /** A step that failed is open again, and so is what did not run for that. */
 export function reopenFailed(run: Run, step: Step): string | null {
   if (isCalledOff(run) || isCancelled(step)) return `step ${step.id} was cancelled, which is final`;
-  run.rewrite(run.plan, resetFrom([step], isRuledOut));
+  run.rewrite(run.plan, resetRecords(run.steps, reach([step], isRuledOut)));
   run.turn("run.reopened");
   return null;
 }
 
 /** The run is paused afterwards; what was under way at that version begins anew. */
 export function rollBack(run: Run, { plan, steps, version }: Run, { by, reason }: Attribution): string | null {
+  if (run.steps.undos.length > 0 || version < (run.plan.restartVersion ?? 0))
+    return `steps were undone since version ${version}, which a rollback cannot take back; call rerun()`; // WW2
   if (!run.turn("run.rolledBack")) return `it is ${run.status}, which is final`; // WW1
   const earlier = new Map(steps.records.map((record) => [record.id, record]));
   const records = run.steps.records.flatMap((record): readonly StepRecord[] => {
@@ -79,9 +94,22 @@ export function rollBack(run: Run, { plan, steps, version }: Run, { by, reason }
     const restored = restore(earlier.get(record.id) ?? { id: record.id, status: "pending" });
     return isSameData(record, restored) ? [] : [restored];
   });
-  run.rewrite(plan, records);
+  const { parentToken } = run.plan;
+  run.rewrite(parentToken === undefined ? plan : { ...plan, parentToken }, withCarriedFields(run.steps, records));
   run.note({ type: "run.rolledBack", version, by, reason });
   return null;
+}
+
+/** Adds what the steps keep to the records of a rollback. */
+function withCarriedFields(steps: Steps, records: readonly StepRecord[]): readonly StepRecord[] {
+  const reset = new Set(records.flatMap(({ id }) => steps.byId.get(id) ?? []));
+  const carried = carryOver({ steps, reset, changed: [] });
+  return records.map((record) => {
+    const step = steps.byId.get(record.id);
+    return step === undefined || record.status !== "pending"
+      ? record
+      : { ...record, firstToken: carried(step).firstToken };
+  });
 }
 
 function restore(record: StepRecord): StepRecord {
@@ -103,8 +131,8 @@ function compare(before: Plan, after: Plan) {
   return { added, removed: [...rest.keys()], changed, variables };
 }
 
-/** New records for these steps and for the successors that are `wanted`. A mapped step of which only some elements are among them keeps the others. */
-function resetFrom(firsts: readonly Step[], wanted: (successor: Step) => boolean): readonly StepRecord[] {
+/** Returns these steps, their elements, and the successors that are `wanted`. */
+function reach(firsts: readonly Step[], wanted: (successor: Step) => boolean): ReadonlySet<Step> {
   const reset = new Set(firsts);
   const reopened = new Set<Step>();
   for (const step of reset) {
@@ -116,9 +144,25 @@ function resetFrom(firsts: readonly Step[], wanted: (successor: Step) => boolean
     reopened.add(group);
     for (const next of group.successors) if (wanted(next) && next.lead !== group) reset.add(next);
   }
-  const begun = [...reset].filter((step) => !isCancelled(step) && hasBegun(step.record));
+  return reset;
+}
+
+/** Returns new records for the steps. A mapped step of which only some elements are among them keeps the others. */
+function resetRecords(
+  steps: Steps,
+  reset: ReadonlySet<Step>,
+  changed: readonly string[] = [],
+  undone: ReadonlySet<Step> = new Set(),
+): readonly StepRecord[] {
+  const carried = carryOver({ steps, reset, changed });
+  const fieldsOf = (step: Step): StepFields => (undone.has(step) ? {} : carried(step));
+  const reopened = new Set([...reset].flatMap((step) => (isCancelled(step) ? [] : (step.group ?? []))));
   const groups = [...reopened].filter((group) => !reset.has(group) && hasEnded(group.record));
-  return [...begun.map(({ record }) => anew(record)), ...groups.map(({ record }) => reopen(record))];
+  const begun = [...reset].filter((step) => !isCancelled(step) && hasBegun(step.record));
+  return [
+    ...begun.map((step) => Object.assign(anew(step.record), fieldsOf(step))),
+    ...groups.map(({ record }) => reopen(record)),
+  ];
 }
 
 /** An attempt that was let finish cannot do so under another definition. */
@@ -138,8 +182,8 @@ function reopen(record: StepRecord): StepRecord {
 }
 
 /** An early signal counts: it has approved what was there before. */
-function hasBegun({ status, startedMs, signal }: StepRecord): boolean {
-  return status !== "pending" || startedMs !== undefined || signal !== undefined;
+function hasBegun({ status, startedMs, signal, firstToken, childToken }: StepRecord): boolean {
+  return status !== "pending" || (startedMs ?? signal ?? firstToken ?? childToken) !== undefined;
 }
 
 /** Its trigger rule has ended it, and neither its executor nor a person. */

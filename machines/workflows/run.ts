@@ -4,6 +4,7 @@
  * WR1. A status changes as its machine allows; only `rewrite` takes back that a step has ended.
  * WR2. A task or a child workflow that is given up is noted as a recall in the same change.
  */
+import { FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
 import type { Plan, Recall, RunChange, RunSummary, Snapshot, StepRecord, WorkflowEvent } from "./records.js";
 import { fillIn } from "./references.js";
@@ -29,7 +30,8 @@ export class Run {
   #events: WorkflowEvent[] = [];
   #writtenPlan: Plan | null;
 
-  constructor(summary: RunSummary, { plan, steps, recalls }: Snapshot) {
+  constructor(summary: RunSummary, { plan: stored, steps, recalls }: Snapshot) {
+    const plan = unsealPlan(stored);
     this.summary = summary;
     this.plan = plan;
     this.steps = new Steps(plan, steps);
@@ -58,7 +60,7 @@ export class Run {
       updatedMs: createdMs,
       endedMs: null,
     };
-    return new Run(summary, { plan, steps: [], recalls: [] });
+    return new Run(summary, { plan: withFormat(plan), steps: [], recalls: [] });
   }
 
   /** The next one as soon as something has changed. */
@@ -69,7 +71,9 @@ export class Run {
 
   /** The step to start now, if there is one and room for it. */
   get startable(): Step | undefined {
-    return this.status === "running" && this.steps.running < this.plan.maxParallel ? this.steps.nextReady : undefined;
+    // While it is cancelling, only clean-up and undo steps are left to start.
+    const isActive = this.status === "running" || this.status === "cancelling";
+    return isActive && this.steps.running < this.plan.maxParallel ? this.steps.nextReady : undefined;
   }
 
   /** From when on it needs an orchestrator. */
@@ -78,6 +82,11 @@ export class Run {
     const hasWork = running + stranded.size + this.recalls.length > 0 || this.startable !== undefined;
     if (hasWork) return 0;
     return nextAlarmed === undefined ? null : Math.ceil(nextAlarmed.alarmMs);
+  }
+
+  /** Stores the run in the current format from the next change on, so that older releases stand back from it. */
+  requireFormat(): void {
+    if (this.plan.format === undefined) this.plan = { ...this.plan, format: FORMAT };
   }
 
   note(event: WorkflowEvent): void {
@@ -95,7 +104,10 @@ export class Run {
     const status = stepTable[step.record.status][event];
     if (status === undefined) throw new Error(`step ${step.id} is ${step.record.status}: ${event} cannot be`); // WR1
     const endedMs = hasEnded({ status }) ? this.nowMs : undefined;
-    this.#put(step, Object.assign({}, step.record, { status, dueMs: undefined, reason: undefined, endedMs }, fields));
+    const isUndoable = status === "completed" && (step.definition.undo ?? false) !== false && !step.isGroup;
+    const order = isUndoable ? { completionOrder: this.steps.completions + 1 } : null;
+    const common = { status, dueMs: undefined, reason: undefined, endedMs };
+    this.#put(step, Object.assign({}, step.record, common, order, fields) as StepRecord);
   }
 
   amend(step: Step, fields: StepFields): void {
@@ -103,9 +115,9 @@ export class Run {
   }
 
   /** Nobody waits for its present attempt any more, if it has one. */
-  giveUp({ isAtWork, isDetached, vertex, id, record }: Step): void {
+  giveUp({ isAtWork, isDetached, vertex, child }: Step): void {
     if (isAtWork && isDetached)
-      this.recalls.push({ kind: vertex.kind as Recall["kind"], step: id, token: record.token ?? 0 }); // WR2
+      this.recalls.push({ kind: vertex.kind as Recall["kind"], step: child.stepId, token: child.token }); // WR2
   }
 
   /** Goes on by this plan, with these records in the place of those of their steps. */
@@ -115,21 +127,24 @@ export class Run {
       if (step !== undefined) this.giveUp(step);
       this.#changed.set(record.id, record);
     }
+    const needsFormat = this.plan.format !== undefined || records.some(({ childToken }) => childToken !== undefined);
     this.plan = plan;
-    this.steps = new Steps(plan, [...this.steps.records, ...records]);
+    if (needsFormat) this.requireFormat();
+    this.steps = new Steps(this.plan, [...this.steps.records, ...records]);
   }
 
   /** A value of a step's definition with its references filled in. */
-  fill(step: Step, value: unknown): unknown {
-    const result = (id: string): unknown => this.steps.byId.get(id)?.result;
-    return fillIn(value, { variables: this.plan.variables, item: step.element, result });
+  fill(step: Step | null, value: unknown): unknown {
+    const undone = step?.undone;
+    const result = (id: string): unknown => (id === undone?.definition.id ? undone : this.steps.byId.get(id))?.result;
+    return fillIn(value, { variables: this.plan.variables, item: step?.element, result });
   }
 
   /** Makes the next version of what has changed; null if nothing has. */
   takeChange(writer: string): RunChange | null {
     const { status, version, nowMs: atMs } = this;
     if (version === this.summary.version) return null;
-    const plan = this.plan === this.#writtenPlan ? undefined : this.plan;
+    const plan = this.plan === this.#writtenPlan ? undefined : sealPlan(this.plan);
     const recalls = this.recalls.length === 0 ? undefined : [...this.recalls];
     const [events, steps] = [this.#events, [...this.#changed.values()]];
     this.#changed = new Map();
@@ -142,8 +157,11 @@ export class Run {
   summarize(version: number): RunSummary {
     const { status, owner, dueMs, nowMs: updatedMs } = this;
     const { id, name, tags, parent, depth, createdMs } = this.summary;
-    const { waits, open, byId } = this.steps;
+    const { waits, open, byId, undoStatus: undo } = this.steps;
+    const { format, definition } = this.plan;
     const waitsFor = waits.size === 0 ? [] : [...waits.keys()].toSorted().slice(0, WAITS_MAX);
+    if (undo === "failed") waitsFor.push("retryUndo");
+    const startedMs = this.#startedMs;
     const progress = { ended: byId.size - open, total: byId.size };
     const endedMs = hasEnded(this) ? (this.summary.endedMs ?? updatedMs) : null;
     return {
@@ -161,7 +179,19 @@ export class Run {
       createdMs,
       updatedMs,
       endedMs,
+      ...(startedMs !== null && { startedMs }),
+      ...(definition.version !== undefined && { definitionVersion: definition.version }),
+      ...(undo !== undefined && { undo }),
+      ...(status === "completed" && this.steps.completions > 0 && { isUndoable: true }),
+      ...(format !== undefined && { format }),
     };
+  }
+
+  /** Older releases do not keep the start time; for their runs it is the creation time. */
+  get #startedMs(): number | null {
+    const { status, startedMs, createdMs } = this.summary;
+    if (this.status === "pending") return null;
+    return startedMs ?? (status === "pending" ? this.nowMs : createdMs);
   }
 
   #put(step: Step, record: StepRecord): void {

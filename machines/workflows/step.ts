@@ -1,10 +1,10 @@
 /** One step of a run in memory: its record, and what follows from the records of the others. */
-import { failurePolicyOf, type StepDefinition } from "./definition.js";
+import { failurePolicyOf, signalsOf, type StepDefinition } from "./definition.js";
 import type { Vertex } from "./graph.js";
 import type { Heap } from "./heap.js";
 import { hasEnded } from "./lifecycles.js";
 import type { StepRecord } from "./records.js";
-import { type Tally, type Verdict, verdictOf } from "./trigger-rules.js";
+import { emptyTally, type Tally, type Verdict, verdictOf } from "./trigger-rules.js";
 
 /** What a mapped step has once its list is known. */
 export interface Mapping {
@@ -15,7 +15,11 @@ export interface Mapping {
   /** Ready, but beyond the step's own `maxParallel`. */
   readonly overflow: Heap<Step>;
   results: readonly unknown[] | null;
+  /** Members that have ended, except those that were skipped or cancelled. */
+  readonly tally: Tally;
 }
+
+const NONE: readonly never[] = [];
 
 export class Step {
   readonly vertex: Vertex;
@@ -23,7 +27,7 @@ export class Step {
   readonly place: number;
   /** The mapped step of which it runs one element. */
   readonly group: Step | null;
-  readonly tally: Tally = { open: 0, completed: 0, failed: 0, upstream_failed: 0, skipped: 0 };
+  readonly tally: Tally = emptyTally();
   readonly successors: Step[] = [];
   record: StepRecord;
   /** In its group. */
@@ -32,6 +36,10 @@ export class Step {
   lead: Step | null = null;
   mapping: Mapping | null = null;
   isQueued = false;
+  /** The mapped dependencies whose elements its trigger rule counts. */
+  countedGroups: readonly Step[] = NONE;
+  /** In an undo step: the step that it undoes. */
+  undone: Step | null = null;
 
   constructor(vertex: Vertex, record: StepRecord, place: number, group: Step | null) {
     this.vertex = vertex;
@@ -80,22 +88,30 @@ export class Step {
 
   get verdict(): Verdict {
     if (this.group !== null) return verdictOf("all_success", this.tally);
+    if (this.record.isCleanup === true) return verdictOf("all_done", this.tally);
     if (this.lead?.mapping === null || this.lead === null)
-      return verdictOf(this.definition.trigger ?? "all_success", this.tally);
+      return verdictOf(this.definition.trigger ?? "all_success", this.countedGroups.reduce(withElements, this.tally));
     // Each element waits for its own lead, and nobody for all of them.
     const { countsAs } = this.lead;
     return verdictOf("all_success", { ...this.tally, [countsAs]: this.tally[countsAs] - 1 });
   }
 
+  /** Of a mapped step: the list of its elements' results so far, with null for an element that has none. */
   get result(): unknown {
     const { mapping } = this;
-    if (mapping === null || mapping.open > 0) return this.record.result;
+    if (mapping === null) return this.record.result;
     return (mapping.results ??= mapping.members.map(({ record }) => record.result ?? null));
   }
 
   get element(): unknown {
-    if (this.group === null) return undefined;
+    if (this.group === null) return this.undone?.element;
     return (this.lead === null ? this.group.record.elements?.[this.index] : this.lead.result) ?? null;
+  }
+
+  /** Names the attempt that created its task or child workflow, which is an earlier one if it resumes or undoes a child. */
+  get child(): { readonly stepId: string; readonly token: number } {
+    if (this.undone !== null && this.vertex.kind === "workflow") return this.undone.child;
+    return { stepId: this.id, token: this.record.childToken ?? this.record.token ?? 0 };
   }
 
   /** When all its attempts must be over. */
@@ -109,12 +125,13 @@ export class Step {
     return Math.min(this.record.dueMs ?? Infinity, this.deadlineMs);
   }
 
-  get waitsFor(): string | null {
+  get waitsFor(): readonly string[] {
     const { status } = this.record;
-    if (status === "waiting") return `signal:${this.definition.signal}`;
-    if (status === "unrunnable") return `executor:${this.vertex.type}`;
-    if (status === "retrying") return "retry";
-    return this.vertex.kind === "workflow" && this.isAtWork ? "workflow" : null;
+    if (status === "waiting")
+      return this.vertex.kind === "sleep" ? ["sleep"] : signalsOf(this.definition).map((name) => `signal:${name}`);
+    if (status === "unrunnable") return [`executor:${this.vertex.type}`];
+    if (status === "retrying") return ["retry"];
+    return this.vertex.kind === "workflow" && this.isAtWork ? ["workflow"] : NONE;
   }
 
   follow(dependency: Step): void {
@@ -124,6 +141,16 @@ export class Step {
 }
 
 const DOWNSTREAM = { continue: "completed", skip: "skipped", fail: "failed" } as const;
+
+/** Counts a mapped step's elements in its place. It still counts itself while it is open, or if no element counts. */
+function withElements(tally: Tally, group: Step): Tally {
+  const elements = group.mapping?.tally;
+  if (elements === undefined || Object.values(elements).every((count) => count === 0)) return tally;
+  const sum = { ...tally };
+  if (hasEnded(group.record)) sum[group.countsAs] -= 1;
+  for (const end of ["completed", "failed", "upstream_failed", "skipped"] as const) sum[end] += elements[end];
+  return sum;
+}
 
 /** A step, its elements, and all that depends on them. */
 export function branchOf(first: Step): ReadonlySet<Step> {

@@ -6,8 +6,10 @@
 import { graphOf, type Vertex } from "./graph.js";
 import { Heap } from "./heap.js";
 import { hasEnded } from "./lifecycles.js";
-import type { Plan, StepRecord } from "./records.js";
+import type { Plan, StepRecord, UndoStatus } from "./records.js";
 import { Step } from "./step.js";
+import { countsElements, emptyTally } from "./trigger-rules.js";
+import { undoVertexOf } from "./undo-steps.js";
 
 export class Steps {
   /** Each after its dependencies. */
@@ -20,8 +22,16 @@ export class Steps {
   readonly waits = new Map<string, number>();
   /** Those that no executor of the orchestrator can run. */
   readonly stranded = new Set<Step>();
+  /** The undo steps, in the order in which they run. */
+  readonly undos: Step[] = [];
   open = 0;
   running = 0;
+  /** Attempts that a graceful cancellation lets finish. Clean-up steps wait for them. */
+  finishing = 0;
+  /** The highest `completionOrder` so far. */
+  completions = 0;
+  #failedUndos = 0;
+  readonly #cleanups: Step[] = [];
   readonly #ready = new Heap(isBefore);
   readonly #alarms = new Heap<{ readonly atMs: number; readonly step: Step }>((one, other) => one.atMs < other.atMs);
 
@@ -31,8 +41,17 @@ export class Steps {
       const step = this.#add(vertex, vertex.definition.id, null); // WS1
       for (const id of vertex.dependencies) step.follow(this.byId.get(id) as Step);
       if (vertex.definition.map?.order === "depth") step.lead = this.byId.get(vertex.source ?? "") ?? null;
+      if (vertex.definition.runOnCancel === true) this.#cleanups.push(step);
+      if (plan.countsElements === true) this.#countElementsFor(step);
       if (step.isGroup) this.addMembers(step);
     }
+    if (plan.format !== undefined) this.#addUndos();
+  }
+
+  get undoStatus(): UndoStatus | undefined {
+    if (this.undos.length === 0) return undefined;
+    if (this.#failedUndos > 0) return "failed";
+    return this.open > 0 ? "running" : "completed";
   }
 
   get records(): readonly StepRecord[] {
@@ -43,7 +62,14 @@ export class Steps {
   addMembers(group: Step): void {
     const names = namesOf(group.record);
     if (names === undefined) return;
-    group.mapping = { members: [], open: 0, running: 0, overflow: new Heap(isBefore), results: null };
+    group.mapping = {
+      members: [],
+      open: 0,
+      running: 0,
+      overflow: new Heap(isBefore),
+      results: null,
+      tally: emptyTally(),
+    };
     for (const name of names) {
       const member = this.#add(group.vertex, `${group.id}[${name}]`, group);
       member.index = group.mapping.members.push(member) - 1;
@@ -62,6 +88,8 @@ export class Steps {
     if (step.alarmMs !== alarmMs) this.#watch(step);
     if (hasEnded(record)) this.#tellSuccessors(step);
     else if (record.status !== "running") this.unreviewed.push(step);
+    if (record.isCancelling === true && this.finishing === 0)
+      for (const each of this.#cleanups) this.unreviewed.push(each);
     if (step.group !== null && !step.isAtWork) this.#refill(step.group);
   }
 
@@ -83,6 +111,12 @@ export class Steps {
     return undefined;
   }
 
+  /** Takes `nextReady` out of the queue without changing it. `enqueue` puts it back. */
+  dropNextReady(): void {
+    const step = this.#ready.take();
+    if (step !== undefined) step.isQueued = false;
+  }
+
   /** The one that time changes first. */
   get nextAlarmed(): Step | undefined {
     const alarms = this.#alarms;
@@ -100,8 +134,38 @@ export class Steps {
     return step;
   }
 
+  #countElementsFor(step: Step): void {
+    if (!countsElements(step.definition.trigger)) return;
+    step.countedGroups = step.vertex.dependencies
+      .map((id) => this.byId.get(id) as Step)
+      .filter(({ isGroup }) => isGroup);
+  }
+
+  #addUndos(): void {
+    const records = [...this.strays.values()].filter(({ undoes }) => undoes !== undefined);
+    for (const { id, undoes = "" } of records.toSorted((one, other) => (one.undoOrder ?? 0) - (other.undoOrder ?? 0))) {
+      const undone = this.byId.get(undoes) as Step;
+      const step = this.#add(undoVertexOf(undone.definition, undoes), id, null);
+      step.undone = undone;
+      const previous = this.undos.at(-1);
+      if (previous !== undefined) step.follow(previous);
+      this.undos.push(step);
+    }
+  }
+
+  /** Called once for a step: only `Run.rewrite` reopens it, with new `Steps`. */
+  #countEnd({ record, group, countsAs }: Step): void {
+    this.completions = Math.max(this.completions, record.completionOrder ?? 0);
+    if (record.undoes !== undefined && record.status === "failed") this.#failedUndos += 1;
+    const mapping = group?.mapping ?? null;
+    if (mapping === null) return;
+    mapping.results = null;
+    if (record.status !== "skipped" && record.status !== "cancelled") mapping.tally[countsAs] += 1;
+  }
+
   #count(step: Step, sign: 1 | -1): void {
-    if (hasEnded(step.record)) return;
+    if (hasEnded(step.record)) return this.#countEnd(step);
+    if (step.record.isCancelling === true) this.finishing += sign;
     const running = step.isAtWork ? sign : 0;
     this.open += sign;
     this.running += running;
@@ -110,11 +174,11 @@ export class Steps {
       mapping.open += sign;
       mapping.running += running;
     }
-    const { waitsFor } = step;
-    if (waitsFor === null) return;
-    const waiting = (this.waits.get(waitsFor) ?? 0) + sign;
-    if (waiting === 0) this.waits.delete(waitsFor);
-    else this.waits.set(waitsFor, waiting);
+    for (const waitsFor of step.waitsFor) {
+      const waiting = (this.waits.get(waitsFor) ?? 0) + sign;
+      if (waiting === 0) this.waits.delete(waitsFor);
+      else this.waits.set(waitsFor, waiting);
+    }
     if (step.record.status === "unrunnable" && step.vertex.kind === "local")
       this.stranded[sign > 0 ? "add" : "delete"](step);
   }
@@ -130,7 +194,9 @@ export class Steps {
       next.tally[countsAs] += 1;
       this.unreviewed.push(next);
     }
-    if (group?.mapping?.open === 0) this.unreviewed.push(group);
+    if (group === null) return;
+    if (group.mapping?.open === 0) this.unreviewed.push(group);
+    for (const next of group.successors) if (next.countedGroups.length > 0) this.unreviewed.push(next);
   }
 
   #refill(group: Step): void {

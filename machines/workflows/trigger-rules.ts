@@ -41,6 +41,18 @@ export type TriggerRule = keyof typeof RULES;
 
 export const TRIGGER_RULES = Object.keys(RULES) as readonly TriggerRule[];
 
+/** These give the same verdict whether a mapped step counts as one dependency or as one for each element. */
+const WHOLE_STEP_RULES: ReadonlySet<TriggerRule> = new Set(["all_success", "all_done", "none_failed", "always"]);
+
+/** Whether a rule looks at the elements of a mapped dependency. */
+export function countsElements(rule: TriggerRule = "all_success"): boolean {
+  return !WHOLE_STEP_RULES.has(rule);
+}
+
+export function emptyTally(): Tally {
+  return { open: 0, completed: 0, failed: 0, upstream_failed: 0, skipped: 0 };
+}
+
 /** A step without dependencies runs, whatever its rule. */
 export function verdictOf(rule: TriggerRule, tally: Tally): Verdict {
   const isAlone = tally.open + tally.completed + tally.skipped === 0 && !hasFailure(tally);

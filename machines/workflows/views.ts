@@ -1,10 +1,12 @@
 /** A run as users see it, and why it does not go on. */
-import { failuresOf } from "./advance.js";
-import type { WorkflowDefinition } from "./definition.js";
+import { failuresOf, verdictOn } from "./advance.js";
+import { failurePolicyOf, signalsOf, type WorkflowDefinition } from "./definition.js";
 import { hasEnded, type RunStatus, type StepStatus } from "./lifecycles.js";
 import type { RunSummary, StepRecord, Values } from "./records.js";
+import { partOf } from "./references.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
+import { unmetCondition } from "./waits.js";
 
 type Shown = "id" | "status" | "result" | "error" | "progress" | "reason" | "by" | "startedMs" | "endedMs";
 
@@ -14,39 +16,83 @@ export interface StepState extends Pick<StepRecord, Shown> {
   /** Attempts that ended with their process. */
   readonly interruptions: number;
   readonly isPaused: boolean;
+  /** When its sleep ends, its wait or attempt times out, or its next attempt is due; milliseconds since 1970. */
+  readonly dueMs?: number;
+  /** The names of the signals that it still accepts. */
+  readonly signals?: readonly string[];
+  /** In an undo step: the id of the step that it undoes. */
+  readonly undoes?: string;
 }
 
 export interface WorkflowState extends RunSummary {
   readonly definition: WorkflowDefinition;
   readonly variables: Values;
-  /** By id; the elements of a mapped step are `id[name]`. */
+  /** The `context` with which the run was created. */
+  readonly context: Values;
+  /** When the run was started, in milliseconds since 1970; null while it is pending. */
+  readonly startedMs: number | null;
+  /** By id; the elements of a mapped step are `id[name]`, and an undo step is `id[undo]`. */
   readonly steps: Readonly<Record<string, StepState>>;
   /** Steps whose failure fails the run. */
   readonly failed: readonly string[];
   /** Steps whose failure was allowed, as a warning. */
   readonly warnings: readonly string[];
-  /** The results of the steps on which no other depends, by id. */
+  /** The definition's `output`, or else the results of the steps on which no other depends, by id. */
   readonly output: Values;
 }
 
 export function stateOf(run: Run): WorkflowState {
   const all = [...run.steps.byId.values()];
-  const last = all.filter((step) => step.group === null && step.successors.length === 0 && step.result !== undefined);
+  const { status, createdMs, startedMs = status === "pending" ? null : createdMs } = run.summary;
   const steps: Record<string, StepState> = {};
   for (const step of all) steps[step.id] = stepStateOf(step);
   return Object.assign({}, run.summary, {
     definition: run.plan.definition,
     variables: run.plan.variables,
+    context: run.plan.context,
+    startedMs,
     steps,
     failed: failuresOf(run, "error").map(({ id }) => id),
     warnings: failuresOf(run, "warning").map(({ id }) => id),
-    output: Object.fromEntries(last.map(({ id, result }) => [id, result])),
+    output: outputOf(run, all),
   });
 }
 
-function stepStateOf({ record, result, isPaused }: Step): StepState {
+function outputOf(run: Run, all: readonly Step[]): Values {
+  const { output } = run.plan.definition;
+  if (output !== undefined) return (run.fill(null, output) ?? {}) as Values;
+  const last = all.filter((step) => (step.group ?? step.undone) === null && step.successors.length === 0);
+  return Object.fromEntries(
+    last.map((step) => [step.id, shownResult(step)] as const).filter(([, result]) => result !== undefined),
+  );
+}
+
+/** A mapped step shows its list once every element has ended. */
+function shownResult(step: Step): unknown {
+  return (step.mapping?.open ?? 0) > 0 ? undefined : step.result;
+}
+
+function stepStateOf(step: Step): StepState {
+  const { record, isPaused, alarmMs, vertex } = step;
   const { id, status, error, progress, reason, by, startedMs, endedMs, failures = 0, interruptions = 0 } = record;
-  return { id, status, result, error, progress, reason, by, startedMs, endedMs, failures, interruptions, isPaused };
+  const acceptsSignals = vertex.kind === "signal" && !hasEnded(record) && step.signal === undefined;
+  return {
+    id,
+    status,
+    result: shownResult(step),
+    error,
+    progress,
+    reason,
+    by,
+    startedMs,
+    endedMs,
+    failures,
+    interruptions,
+    isPaused,
+    ...(alarmMs !== Infinity && { dueMs: Math.ceil(alarmMs) }),
+    ...(acceptsSignals && { signals: signalsOf(vertex.definition) }),
+    ...(record.undoes !== undefined && { undoes: record.undoes }),
+  };
 }
 
 export interface StepExplanation {
@@ -80,15 +126,29 @@ const URGENCY: readonly StepStatus[] = [
 /** `orchestrators` are those that are alive. */
 export function explain(run: Run, orchestrators: readonly string[], limit = EXPLAINED_MAX): RunExplanation {
   const all = [...run.steps.byId.values()];
-  const shown = URGENCY.flatMap((status) => all.filter(({ record }) => record.status === status)).slice(0, limit);
+  const urgent = URGENCY.flatMap((status) => all.filter(({ record }) => record.status === status));
+  const causes = failuresOf(run, "error");
+  const shown = [...new Set([...urgent.filter((step) => !isTolerated(step)), ...urgent])].slice(0, limit);
   const steps = shown.map((step) => ({ id: step.id, status: step.record.status, explanation: explainStep(run, step) }));
   const { id, progress } = run.summary;
-  const first = steps[0] === undefined ? "" : `; step ${steps[0].id} ${steps[0].explanation}`;
+  // A failed step says why the run fails, but not what it waits for until then.
+  const holder =
+    causes.length === 0
+      ? undefined
+      : (urgent.find((step) => !hasEnded(step.record)) ?? causes.findLast(({ undone }) => undone !== null));
+  const named = new Set([causes[0] ?? shown[0], holder].filter((step) => step !== undefined));
+  const first = Array.from(named, (step) => `; step ${step.id} ${explainStep(run, step)}`).join("");
   const stands = `run ${id} is ${run.status}, ${progress.ended} of ${progress.total} steps have ended`;
   return { status: run.status, explanation: `${stands}${explainOwner(run, orchestrators)}${first}`, steps };
 }
 
-function explainOwner({ summary: { owner, dueMs }, nowMs }: Run, orchestrators: readonly string[]): string {
+/** A failure that does not fail the run, or that only sums up the failures of elements. */
+function isTolerated({ record, definition, mapping }: Step): boolean {
+  return record.status === "failed" && (mapping !== null || failurePolicyOf(definition).severity !== "error");
+}
+
+function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orchestrators: readonly string[]): string {
+  if (isParked === true && orchestrators.length > 0) return "";
   if (dueMs === null || dueMs > nowMs || orchestrators.includes(owner ?? "")) return "";
   if (orchestrators.length === 0) return "; no orchestrator is alive: start one";
   return owner === null
@@ -98,23 +158,42 @@ function explainOwner({ summary: { owner, dueMs }, nowMs }: Run, orchestrators: 
 
 function explainStep(run: Run, step: Step): string {
   const { status, error, failures = 0, dueMs = 0, reason, by } = step.record;
-  if (status === "failed") return `has failed: ${error?.message}`;
+  if (status === "failed") return `has failed: ${error?.message}${step.undone === null ? "" : "; call retryUndo()"}`;
+  if (step.undone !== null && (status === "upstream_failed" || step.verdict === "wait"))
+    return "waits for an earlier undo step";
   if (status === "running") {
     return step.mapping === null ? `runs attempt ${failures + 1}` : `waits for ${step.mapping.open} of its elements`;
   }
   if (hasEnded(step.record)) {
-    if ((by ?? reason) === undefined && status !== "cancelled")
-      return `is ruled out by ${ruleOf(step)}: ${dependenciesOf(run, step, "ended")}`;
+    if ((by ?? reason) === undefined && status !== "cancelled") return explainRuledOut(run, step);
     return `was ${status}${by === undefined ? "" : ` by ${by}`}${reason === undefined ? "" : `: ${reason}`}`;
   }
   if (step.isPaused) return "is paused: resume it";
   if (status === "unrunnable") return `cannot run: ${reason}; it goes on when its executor is there`;
-  if (status === "waiting" && step.signal === undefined) return `waits for the signal ${step.definition.signal}`;
+  if (status === "waiting" && step.signal === undefined) return explainWait(step);
   if (status === "retrying")
     return `is tried again in ${Math.max(0, dueMs - run.nowMs)} ms; attempt ${failures} failed: ${error?.message}`;
-  if (step.verdict === "wait") return `waits for ${ruleOf(step)}: ${dependenciesOf(run, step, "open")}`;
-  if (run.status !== "running") return `waits until the run is ${run.status === "pending" ? "executed" : "resumed"}`;
+  if (verdictOn(run, step) === "wait") {
+    if (step.record.isCleanup === true)
+      return "cleans up once the steps before it and the cancelled attempts have ended";
+    return `waits for ${ruleOf(step)}: ${dependenciesOf(run, step, "open")}`;
+  }
+  if (run.status !== "running" && run.status !== "cancelling")
+    return `waits until the run is ${run.status === "pending" ? "executed" : "resumed"}`;
   return `is ready, and waits for room: ${run.steps.running} steps run (maxParallel)`;
+}
+
+function explainRuledOut(run: Run, step: Step): string {
+  const unmet = step.verdict === "run" ? unmetCondition(run, step.definition) : undefined;
+  if (unmet === undefined) return `is ruled out by ${ruleOf(step)}: ${dependenciesOf(run, step, "ended")}`;
+  const signal = partOf(unmet.result, "signal");
+  return `is ruled out by when: ${unmet.id} ended with ${typeof signal === "string" ? signal : "no signal"}`;
+}
+
+function explainWait({ definition, record: { dueMs } }: Step): string {
+  const until = dueMs === undefined ? "" : ` until ${new Date(dueMs).toISOString()}`;
+  if (definition.sleep !== undefined) return `sleeps${until}`;
+  return `waits for the signal ${signalsOf(definition).join(" or ")}${until}`;
 }
 
 function ruleOf({ definition }: Step): string {

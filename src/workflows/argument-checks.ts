@@ -1,7 +1,7 @@
 /** The options of each call. */
 import { runTable, stepTable } from "../../machines/workflows/lifecycles.js";
 import { abortSignal, delay, flag, list, positiveInteger, record } from "../option-checks.js";
-import { anything, type Check, count, fields, listOf, rule, words } from "./definition/fields.js";
+import { anything, type Check, count, duration, fields, listOf, rule, words } from "./definition/fields.js";
 import { checkName } from "./definition/json.js";
 
 const oneOrMore =
@@ -20,6 +20,21 @@ const reason = rule(
   (text: unknown) => typeof text === "string" && text.length <= 2_000,
 );
 
+const checkError = fields(
+  {
+    name: checkName,
+    message: reason,
+    code: checkName,
+    stack: reason,
+    details: anything,
+    cause: record,
+    errors: list,
+    isFinal: flag,
+    retryAfterMs: duration,
+  },
+  ["message"],
+);
+
 const WAIT = { timeoutMs: delay, signal: abortSignal };
 const RUN = {
   id: checkName,
@@ -28,20 +43,23 @@ const RUN = {
   tags: listOf(checkName, 32),
   maxParallel: positiveInteger,
   writes: list,
+  ...WAIT,
 };
-const CHANGE = { by: checkName, reason, expectedVersion: positiveInteger, writes: list };
+const CHANGE = { by: checkName, reason, expectedVersion: positiveInteger, writes: list, ...WAIT };
 
 export const CHECKS = {
   wait: fields(WAIT),
-  create: fields(RUN),
-  run: fields({ ...RUN, ...WAIT }),
-  get: fields({ version: positiveInteger }),
-  explain: fields({ limit: positiveInteger }),
-  history: fields({ from: positiveInteger, limit: positiveInteger }),
+  create: fields({ ...RUN, transaction: anything }),
+  run: fields(RUN),
+  get: fields({ version: positiveInteger, ...WAIT }),
+  explain: fields({ limit: positiveInteger, ...WAIT }),
+  history: fields({ from: positiveInteger, limit: positiveInteger, ...WAIT }),
   pause: fields({ ...CHANGE, step: checkStepId, branch: checkStepId }),
   cancel: fields({ ...CHANGE, mode: words("graceful", "immediate"), branch: checkStepId }),
   signal: fields({ ...CHANGE, step: checkStepId }),
-  update: fields({ ...CHANGE, status: words("completed", "failed", "skipped"), result: anything }, ["status"]),
+  update: fields({ ...CHANGE, status: words("completed", "failed", "skipped"), result: anything, error: checkError }, [
+    "status",
+  ]),
   rerun: fields({
     ...CHANGE,
     from: oneOrMore(checkStepId),
@@ -51,7 +69,7 @@ export const CHECKS = {
     workflow: anything,
     dryRun: flag,
   }),
-  rollback: fields(CHANGE),
+  change: fields(CHANGE),
   list: fields({
     ids: listOf(checkName),
     status: oneOrMore(words(...Object.keys(runTable))),

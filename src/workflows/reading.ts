@@ -1,4 +1,5 @@
 /** Runs as they are written, for whoever looks. */
+import { unsealPlan } from "../../machines/workflows/format.js";
 import { type RunChange, snapshotOf } from "../../machines/workflows/records.js";
 import { Run } from "../../machines/workflows/run.js";
 import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
@@ -32,6 +33,18 @@ export async function loadVersion(state: StateManager, id: string, version: numb
   return run;
 }
 
+export async function loadHistory(
+  state: StateManager,
+  id: string,
+  range: { readonly from: number; readonly to: number },
+): Promise<readonly RunChange[]> {
+  const changes = await state.changes(checkName("id", id), range);
+  if (changes.length === 0 && (await state.list({ ids: [id] })).length === 0) throw runNotFound(id);
+  return changes.map((change) =>
+    change.plan?.format === undefined ? change : { ...change, plan: unsealPlan(change.plan) },
+  );
+}
+
 export async function explainRun(
   node: Endpoint,
   state: StateManager,
@@ -55,7 +68,7 @@ async function withPlace(node: Endpoint, run: Run, told: StepExplanation): Promi
   if (step?.isAtWork !== true) return told;
   const at = (place: string): StepExplanation => ({ ...told, explanation: `${told.explanation} ${place}` });
   if (!step.isDetached) return at(`at ${step.definition.node ?? run.owner}`);
-  const id = attemptId(run.summary, step.id, step.record.token ?? 0);
+  const id = attemptId(run.summary, step.child.stepId, step.child.token);
   if (step.vertex.kind === "workflow") return at(`as the run ${id}`);
   const task = await tasks(node)
     .explain(id)

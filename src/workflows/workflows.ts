@@ -9,11 +9,14 @@ import {
   type StepUpdate,
   updateStep,
 } from "../../machines/workflows/control.js";
-import type { Workflow, WorkflowDefinition } from "../../machines/workflows/definition.js";
+import type { Workflow, WorkflowDefinition, WorkflowName } from "../../machines/workflows/definition.js";
 import { hasEnded } from "../../machines/workflows/lifecycles.js";
+import type { RunChange, RunSummary } from "../../machines/workflows/records.js";
 import { type RerunDifference, rollBack } from "../../machines/workflows/rewind.js";
 import type { Run } from "../../machines/workflows/run.js";
-import { stateOf, type WorkflowState } from "../../machines/workflows/views.js";
+import { retryUndo } from "../../machines/workflows/undo.js";
+import { type RunExplanation, stateOf, type WorkflowState } from "../../machines/workflows/views.js";
+import { type WaitOptions, withDeadline } from "../async/deadline.js";
 import {
   ExecutionError,
   FractalTreeError,
@@ -23,7 +26,6 @@ import {
 } from "../errors.js";
 import type { Endpoint } from "../node/node.js";
 import { instrumentsOf } from "../node/options/instruments.js";
-import type { WaitOptions } from "../node/wait.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
 import type { ChangeOptions, RerunOptions, Workflows } from "./api.js";
@@ -31,6 +33,7 @@ import { CHECKS, checkStepId } from "./argument-checks.js";
 import { define } from "./definition/catalog.js";
 import { checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson, checkName } from "./definition/json.js";
+import { readStepError } from "./definition/step-error.js";
 import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
@@ -38,8 +41,7 @@ import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
 import { deleteRun, prune } from "./orchestration/retention.js";
-import { runNotFound } from "./orchestration/run-writer.js";
-import { explainRun, loadRun, loadVersion } from "./reading.js";
+import { explainRun, loadHistory, loadRun, loadVersion } from "./reading.js";
 import { replan } from "./replanning.js";
 import type { Retention, RunQuery, StateManager } from "./state/state-manager.js";
 
@@ -101,18 +103,27 @@ class WorkflowsOfNode implements Workflows {
     this.#orchestrator.register(checkName("type", type), callable("executor", executor));
   }
 
-  define(definition: WorkflowDefinition) {
-    return define(this.#state, definition);
+  async define(definition: WorkflowDefinition, wait: WaitOptions = {}): Promise<Required<WorkflowName>> {
+    CHECKS.wait("options", wait);
+    return this.#writing(wait, "the definition", () => define(this.#state, definition));
   }
 
-  async create(workflow: Workflow, options: RunOptions = {}): Promise<string> {
+  async check(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<Workflow> {
     CHECKS.create("options", options);
-    return this.#create(workflow, { ...options, isStarted: false });
+    const checked = checkWorkflow(workflow);
+    const wish = { ...options, id: "check", workflow: checked, parent: null, isStarted: false };
+    await this.#reading(options, "the definition", () => creation(this.#orchestrator, wish));
+    return checked;
   }
 
-  async start(workflow: Workflow, options: RunOptions = {}): Promise<string> {
+  async create(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<string> {
     CHECKS.create("options", options);
-    return this.#create(workflow, { ...options, isStarted: true });
+    return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: false }));
+  }
+
+  async start(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<string> {
+    CHECKS.create("options", options);
+    return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: true }));
   }
 
   async run(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<WorkflowState> {
@@ -134,28 +145,32 @@ class WorkflowsOfNode implements Workflows {
     return this.#result(checkName("id", id), options);
   }
 
-  async get(id: string, options: { readonly version?: number } = {}): Promise<WorkflowState> {
+  async get(id: string, options: { readonly version?: number } & WaitOptions = {}): Promise<WorkflowState> {
     CHECKS.get("options", options);
     const { version } = options;
-    return stateOf(await (version === undefined ? loadRun(this.#state, id) : loadVersion(this.#state, id, version)));
+    const load = (): Promise<Run> =>
+      version === undefined ? loadRun(this.#state, id) : loadVersion(this.#state, id, version);
+    return stateOf(await this.#reading(options, "the run", load));
   }
 
-  async explain(id: string, options: { readonly limit?: number } = {}) {
+  async explain(id: string, options: { readonly limit?: number } & WaitOptions = {}): Promise<RunExplanation> {
     CHECKS.explain("options", options);
-    return explainRun(this.#node, this.#state, id, options.limit);
+    return this.#reading(options, "the run", () => explainRun(this.#node, this.#state, id, options.limit));
   }
 
-  async history(id: string, options: { readonly from?: number; readonly limit?: number } = {}) {
+  async history(
+    id: string,
+    options: { readonly from?: number; readonly limit?: number } & WaitOptions = {},
+  ): Promise<readonly RunChange[]> {
     CHECKS.history("options", options);
     const { from = 1, limit = 1_000 } = options;
-    const changes = await this.#state.changes(checkName("id", id), { from, to: from + limit - 1 });
-    if (changes.length === 0 && (await this.#state.list({ ids: [id] })).length === 0) throw runNotFound(id);
-    return changes;
+    return this.#reading(options, "the history", () => loadHistory(this.#state, id, { from, to: from + limit - 1 }));
   }
 
-  async list(query: RunQuery = {}) {
+  async list(query: RunQuery = {}, wait: WaitOptions = {}): Promise<readonly RunSummary[]> {
     CHECKS.list("query", query);
-    return this.#state.list(query);
+    CHECKS.wait("options", wait);
+    return this.#reading(wait, "the list of runs", () => this.#state.list(query));
   }
 
   async pause(id: string, options: PauseOptions & ChangeOptions = {}): Promise<void> {
@@ -187,16 +202,30 @@ class WorkflowsOfNode implements Workflows {
     CHECKS.update("update", update);
     checkStepId("stepId", stepId as never);
     const result = boundedJson(`the result of step ${stepId}`, update.result, this.#orchestrator.valueBytesMax);
-    await this.#change("update", id, { ...update, result }, (run, signed) => updateStep(run, stepId, signed));
+    if (update.error !== undefined && update.status !== "failed")
+      throw new InvalidOptionError("update.error", update.error, 'left out unless the status is "failed"');
+    const error = update.error && {
+      error: readStepError(boundedJson("update.error", update.error, this.#orchestrator.valueBytesMax)),
+    };
+    await this.#change("update", id, { ...update, result, ...error }, (run, signed) => updateStep(run, stepId, signed));
+  }
+
+  async retryUndo(id: string, options: ChangeOptions = {}): Promise<void> {
+    CHECKS.change("options", options);
+    await this.#change("retry the undo of", id, options, retryUndo);
   }
 
   async rerun(id: string, options: RerunOptions = {}): Promise<RerunDifference> {
     CHECKS.rerun("options", options);
+    return this.#writing(options, "the re-run", () => this.#rerun(id, options));
+  }
+
+  async #rerun(id: string, options: RerunOptions): Promise<RerunDifference> {
     const decide = await replan(this.#orchestrator.options, options);
     let difference: RerunDifference | string = "";
     if (options.dryRun === true) difference = decide(await loadRun(this.#state, id));
     else {
-      await this.#change("re-run", id, options, (run, { by, reason }) => {
+      await this.#commit("re-run", id, options, (run, { by, reason }) => {
         difference = decide(run);
         if (typeof difference === "string") return difference;
         run.note({ type: "run.rerun", by, reason });
@@ -208,12 +237,19 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async rollback(id: string, version: number, options: ChangeOptions = {}): Promise<void> {
-    CHECKS.rollback("options", options);
-    const earlier = await loadVersion(this.#state, id, positiveInteger("version", version));
-    await this.#change("roll back", id, options, (run, signed) => rollBack(run, earlier, signed));
+    CHECKS.change("options", options);
+    await this.#writing(options, "the rollback", async () => {
+      const earlier = await loadVersion(this.#state, id, positiveInteger("version", version));
+      await this.#commit("roll back", id, options, (run, signed) => rollBack(run, earlier, signed));
+    });
   }
 
-  async delete(id: string): Promise<boolean> {
+  async delete(id: string, wait: WaitOptions = {}): Promise<boolean> {
+    CHECKS.wait("options", wait);
+    return this.#writing(wait, "the deletion", () => this.#delete(id));
+  }
+
+  async #delete(id: string): Promise<boolean> {
     const [run] = await this.#state.list({ ids: [checkName("id", id)] });
     if (run === undefined) return false;
     const [parent] = run.parent === null ? [] : await this.#state.list({ ids: [run.parent] });
@@ -230,17 +266,17 @@ class WorkflowsOfNode implements Workflows {
     );
   }
 
-  async prune(retention: Retention = this.#orchestrator.options.retention): Promise<number> {
+  async prune(retention: Retention = this.#orchestrator.options.retention, wait: WaitOptions = {}): Promise<number> {
     checkRetention("retention", retention);
-    return prune(this.#state, retention, {
-      nowMs: wallMs(this.#node.clock),
-      graceMs: 0,
-      signal: this.#orchestrator.signal,
-    });
+    CHECKS.wait("options", wait);
+    const pruning = { nowMs: wallMs(this.#node.clock), graceMs: 0, signal: this.#orchestrator.signal };
+    return this.#writing(wait, "the deletion", () => prune(this.#state, retention, pruning));
   }
 
-  close(): Promise<void> {
-    return this.#orchestrator.close();
+  async close(wait: WaitOptions = {}): Promise<void> {
+    CHECKS.wait("options", wait);
+    const closing = this.#orchestrator.close();
+    await this.#within(wait, "the workflows to close", "steps are still running; closing continues", () => closing);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -268,7 +304,40 @@ class WorkflowsOfNode implements Workflows {
     return state;
   }
 
+  #reading<Value>(wait: WaitOptions, what: string, work: () => Promise<Value>): Promise<Value> {
+    return this.#within(wait, `${what} to be read`, "the workflow state has not answered", work);
+  }
+
+  #writing<Value>(wait: WaitOptions, what: string, work: () => Promise<Value>): Promise<Value> {
+    return this.#within(
+      wait,
+      `${what} to be written`,
+      "the workflow state has not answered; it may still be written",
+      work,
+    );
+  }
+
+  #within<Value>(
+    { timeoutMs, signal: abort }: WaitOptions,
+    what: string,
+    why: string,
+    work: () => Promise<Value>,
+  ): Promise<Value> {
+    if (timeoutMs === undefined && abort === undefined) return work();
+    const wait = { ...(timeoutMs !== undefined && { timeoutMs }), ...(abort !== undefined && { signal: abort }) };
+    return withDeadline(wait, { clock: this.#node.clock, what, why: () => why }, work);
+  }
+
   #change<Options extends ChangeOptions>(
+    verb: string,
+    id: string,
+    options: Options,
+    decide: Decide<Options>,
+  ): Promise<void> {
+    return this.#writing(options, "the change of the run", () => this.#commit(verb, id, options, decide));
+  }
+
+  #commit<Options extends ChangeOptions>(
     verb: string,
     id: string,
     options: Options,

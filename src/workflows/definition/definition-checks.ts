@@ -1,27 +1,55 @@
 /** A definition is refused before anything is written: with its step, the field and the rule. */
 import { STEPS_MAX } from "../../../machines/workflows/advance.js";
-import type {
-  StepDefinition,
-  Workflow,
-  WorkflowDefinition,
-  WorkflowName,
+import {
+  signalsOf,
+  type StepDefinition,
+  type UndoDefinition,
+  type Workflow,
+  type WorkflowDefinition,
+  type WorkflowName,
 } from "../../../machines/workflows/definition.js";
 import { graphOf } from "../../../machines/workflows/graph.js";
 import { isName, NAME_RULE, type Values } from "../../../machines/workflows/records.js";
-import { isReference, namesIn, type Reference, referencesIn } from "../../../machines/workflows/references.js";
+import { fillIn, isReference, namesIn, type Reference, referencesIn } from "../../../machines/workflows/references.js";
 import { TRIGGER_RULES } from "../../../machines/workflows/trigger-rules.js";
+import { SLEEP_RULE, TIMEOUT, wakeTimeOf } from "../../../machines/workflows/waits.js";
 import { DependencyError, InvalidOptionError } from "../../errors.js";
-import { atLeast, list, positiveInteger, record } from "../../option-checks.js";
+import { atLeast, flag, list, positiveInteger, record } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
+import { isDate } from "../../realms.js";
 import { text } from "../../services/client/request-checks.js";
 import { toWish } from "../../services/tasks/task-options.js";
-import { anything, between, duration, DURATION_MAX_MS, fields, listOf, rule, words } from "./fields.js";
-import { checkName, copyJson } from "./json.js";
+import { anything, between, type Check, duration, DURATION_MAX_MS, fields, listOf, rule, words } from "./fields.js";
+import { checkName, copyJson, type Path } from "./json.js";
+
+const SIGNALS_MAX = 32;
 
 const checkPolicy = fields({
   severity: words("info", "warning", "error"),
   downstream: words("continue", "skip", "fail"),
 });
+
+const checkRetryFields = fields({
+  maxAttempts: positiveInteger,
+  initialDelayMs: duration,
+  maxDelayMs: duration,
+  exponentialBase: between(1, 1_000),
+  jitter: between(0, 1),
+  nonRetryable: listOf(text),
+});
+
+/** The fields that a step and its undo have in common. */
+const ATTEMPT_FIELDS = {
+  input: anything,
+  node: assertPath,
+  needs: checkNeeds,
+  retry: checkRetry,
+  timeoutMs: between(1, DURATION_MAX_MS),
+  totalTimeoutMs: between(1, DURATION_MAX_MS),
+} satisfies Record<Exclude<keyof UndoDefinition, "type">, Check>;
+
+const checkUndoFields = fields({ type: checkName, ...ATTEMPT_FIELDS }, ["type"]);
+const checkSleep = rule(SLEEP_RULE, (sleep: unknown) => wakeTimeOf(sleep, 0) !== null);
 
 const checkFields = fields(
   {
@@ -31,10 +59,16 @@ const checkFields = fields(
     ),
     type: checkName,
     dependencies: listOf(text),
-    input: anything,
-    node: assertPath,
-    needs: checkNeeds,
+    ...ATTEMPT_FIELDS,
     signal: checkName,
+    firstOf: listOf(
+      rule(`${NAME_RULE}, other than "${TIMEOUT}"`, (name) => isName(name) && name !== TIMEOUT),
+      SIGNALS_MAX,
+    ),
+    sleep: (option, sleep) => isReference(sleep) || checkSleep(option, sleep),
+    when: record,
+    undo: checkUndoShape,
+    runOnCancel: flag,
     workflow: (option, workflow: Workflow) => check(option, toObject(workflow)),
     map: fields(
       {
@@ -48,38 +82,50 @@ const checkFields = fields(
     trigger: words(...TRIGGER_RULES),
     priority: rule("a number", Number.isFinite),
     estimateMs: duration,
-    retry: fields({
-      maxAttempts: positiveInteger,
-      initialDelayMs: duration,
-      maxDelayMs: duration,
-      exponentialBase: between(1, 1_000),
-      jitter: between(0, 1),
-      nonRetryable: listOf(text),
-    }),
-    timeoutMs: between(1, DURATION_MAX_MS),
-    totalTimeoutMs: between(1, DURATION_MAX_MS),
     allowFailure: (option, policy: boolean | object) => typeof policy === "boolean" || checkPolicy(option, policy),
     agentId: checkName,
     description: text,
-  } satisfies Record<keyof StepDefinition, Parameters<typeof listOf>[0]>,
+  } satisfies Record<keyof StepDefinition, Check>,
   ["id"],
 );
 
 const checkNamed = fields({ name: checkName, version: positiveInteger }, ["name"]);
-const checkWhole = fields({ name: checkName, version: positiveInteger, steps: list, maxParallel: positiveInteger }, [
-  "steps",
-]);
+const checkWhole = fields(
+  { name: checkName, version: positiveInteger, steps: list, maxParallel: positiveInteger, output: record },
+  ["steps"],
+);
 
 const isKey = (key: unknown): boolean => typeof key === "string" || typeof key === "number";
 const checkWay = fields({ $from: listOf(rule("a text or a number", isKey)) });
 
-const PLACES = ["node", "needs", "signal", "workflow"] as const;
+const PLACES = ["node", "needs", "signal", "firstOf", "sleep", "workflow"] as const;
+
+/** Fields that mean nothing, or would be ambiguous, beside another field. */
+const EXCLUDED: readonly (readonly [keyof StepDefinition, readonly (keyof StepDefinition)[]])[] = [
+  ["signal", ["retry", "undo", "runOnCancel"]],
+  ["firstOf", ["retry", "undo", "runOnCancel", "totalTimeoutMs", "input"]],
+  ["sleep", ["retry", "undo", "runOnCancel", "totalTimeoutMs", "timeoutMs", "input"]],
+  ["runOnCancel", ["undo"]],
+];
+
+/** What the check of one step needs to know of the others. */
+interface Siblings {
+  readonly byId: ReadonlyMap<string, StepDefinition>;
+  /** The signals of the steps checked so far. */
+  readonly signals: Set<string>;
+}
 
 /** A copy of it. @throws InvalidOptionError, InvalidPathError, UnsupportedPayloadError, DependencyError */
 export function checkWorkflow(workflow: Workflow): WorkflowDefinition | WorkflowName {
-  const copied = copyJson("workflow", toObject(workflow));
+  const copied = copyJson("workflow", toObject(workflow), sleepAsText);
   check("workflow", copied);
   return copied;
+}
+
+/** A `Date` is accepted as the `sleep` of a step, also in an inline child, and is stored as a string. */
+function sleepAsText(value: unknown, path: Path): string | undefined {
+  const isSleep = /^workflow(\.steps\.\d+|\.workflow\.\d+|\.workflow)+\.sleep$/.test(path.join("."));
+  return isSleep && isDate(value) ? (value.toJSON() ?? String(value)) : undefined;
 }
 
 export function toObject(workflow: Workflow): WorkflowDefinition | WorkflowName {
@@ -88,42 +134,111 @@ export function toObject(workflow: Workflow): WorkflowDefinition | WorkflowName 
 }
 
 /** @throws InvalidOptionError */
-export function checkVariables({ steps }: WorkflowDefinition, variables: Values): void {
-  for (const step of steps) {
-    const missing = namesIn(step, "variable").find((name) => !Object.hasOwn(variables, name));
+export function checkVariables({ steps, output }: WorkflowDefinition, variables: Values): void {
+  const demand = (names: readonly string[], user: string): void => {
+    const missing = names.find((name) => !Object.hasOwn(variables, name));
     if (missing !== undefined)
-      throw new InvalidOptionError(`variables.${missing}`, undefined, `given (null will do): step ${step.id} needs it`);
+      throw new InvalidOptionError(`variables.${missing}`, undefined, `given (null will do): ${user} needs it`);
+  };
+  for (const step of steps) {
+    const { id, undo, sleep } = step;
+    demand(namesIn(step, "variable"), `step ${id}`);
+    if (typeof undo === "object") demand(namesIn(undo, "variable"), `the undo of step ${id}`);
+    if (!isReference(sleep) || sleep.$from[0] !== "variable") continue;
+    const value = fillIn(sleep, { variables, item: null, result: () => null });
+    if (wakeTimeOf(value, 0) === null)
+      throw new InvalidOptionError(
+        `variables.${sleep.$from.slice(1).join(".")}`,
+        value,
+        `${SLEEP_RULE}: step ${id} sleeps by it`,
+      );
   }
+  demand(namesIn({ input: output }, "variable"), "the output");
 }
 
 function check(option: string, workflow: WorkflowDefinition | WorkflowName): void {
   if (Object.keys(record(option, workflow)).every((key) => key === "name" || key === "version"))
     return checkNamed(option, workflow);
   checkWhole(option, workflow);
-  const { steps } = workflow as WorkflowDefinition;
+  const { steps, output } = workflow as WorkflowDefinition;
   between(1, STEPS_MAX)(`${option}.steps.length`, steps.length as never);
-  for (const [place, step] of steps.entries())
-    checkStep(`${option}.steps[${isName(step?.id) ? step.id : place}]`, step, steps);
+  const optionOf = (step: StepDefinition, place: number): string =>
+    `${option}.steps[${isName(step?.id) ? step.id : place}]`;
+  for (const [place, step] of steps.entries()) checkFields(optionOf(step, place), step);
+  const siblings = { byId: new Map(steps.map((step) => [step.id, step])), signals: new Set<string>() };
+  for (const [place, step] of steps.entries()) checkStep(optionOf(step, place), step, siblings);
+  checkLateReferences(`${option}.output`, output, [], siblings);
   const graph = graphOf(workflow as WorkflowDefinition);
   if ("reason" in graph) throw new DependencyError(graph);
 }
 
-function checkStep(option: string, step: StepDefinition, all: readonly StepDefinition[]): void {
-  checkFields(option, step);
-  const { retry, signal, map, input } = step;
-  const [place, other] = PLACES.filter((each) => step[each] !== undefined);
-  if (other !== undefined) throw new InvalidOptionError(`${option}.${other}`, step[other], `left out beside ${place}`);
-  if (retry?.maxDelayMs !== undefined)
-    atLeast(`${option}.retry.maxDelayMs`, retry.maxDelayMs, "initialDelayMs", retry.initialDelayMs ?? 0);
-  if (signal !== undefined && retry !== undefined)
-    throw new InvalidOptionError(`${option}.retry`, retry, "left out beside signal");
-  if (signal !== undefined && all.find((each) => each.signal === signal) !== step) {
-    throw new InvalidOptionError(`${option}.signal`, signal, "a name for which no other step waits");
-  }
-  for (const reference of referencesIn(input))
-    checkReference(`${option}.input`, reference, map === undefined ? [] : ["item"]);
+function checkStep(option: string, step: StepDefinition, siblings: Siblings): void {
+  const { map, input, sleep, undo } = step;
+  checkCombination(option, step);
+  checkSignals(option, step, siblings);
+  checkWhen(`${option}.when`, step, siblings);
+  const more = map === undefined ? [] : ["item"];
+  for (const reference of referencesIn(input)) checkReference(`${option}.input`, reference, more);
+  for (const reference of referencesIn(sleep)) checkReference(`${option}.sleep`, reference, more);
   for (const reference of referencesIn(map?.over)) checkReference(`${option}.map.over`, reference, []);
-  if (map?.order === "depth") checkDepth(option, step, all);
+  if (typeof undo === "object") checkLateReferences(`${option}.undo.input`, undo.input, more, siblings);
+  if (map?.order === "depth") checkDepth(option, step, siblings);
+}
+
+function checkCombination(option: string, step: Partial<StepDefinition>): void {
+  const has = (field: keyof StepDefinition): boolean => step[field] !== undefined && step[field] !== false;
+  const reject = (field: keyof StepDefinition | undefined, beside: string | undefined): void => {
+    if (field !== undefined)
+      throw new InvalidOptionError(`${option}.${field}`, step[field], `left out beside ${beside}`);
+  };
+  const [place, other] = PLACES.filter(has);
+  reject(other, place);
+  for (const [field, excluded] of EXCLUDED) if (has(field)) reject(excluded.find(has), field);
+}
+
+function checkRetry(option: string, retry: NonNullable<StepDefinition["retry"]>): void {
+  checkRetryFields(option, retry);
+  if (retry.maxDelayMs !== undefined)
+    atLeast(`${option}.maxDelayMs`, retry.maxDelayMs, "initialDelayMs", retry.initialDelayMs ?? 0);
+}
+
+function checkUndoShape(option: string, undo: unknown): void {
+  if (typeof undo === "string") checkName(option, undo);
+  else if (typeof undo === "object" && undo !== null && !Array.isArray(undo)) {
+    checkUndoFields(option, undo);
+    checkCombination(option, undo);
+  } else if (undo !== false)
+    throw new InvalidOptionError(option, undo, "the type of an executor, an object with such a type, or false");
+}
+
+function checkSignals(option: string, step: StepDefinition, { signals }: Siblings): void {
+  if (step.firstOf?.length === 0) throw new InvalidOptionError(`${option}.firstOf.length`, 0, "at least 1");
+  for (const name of signalsOf(step)) {
+    const field = step.firstOf === undefined ? "signal" : "firstOf";
+    if (signals.has(name))
+      throw new InvalidOptionError(`${option}.${field}`, name, "a name for which no other step waits");
+    signals.add(name);
+  }
+}
+
+function checkWhen(option: string, { when }: StepDefinition, { byId }: Siblings): void {
+  for (const [id, wanted] of when === undefined ? [] : Object.entries(when)) {
+    const { firstOf, timeoutMs, map } = byId.get(id) ?? {};
+    if (firstOf === undefined || map !== undefined)
+      throw new InvalidOptionError(option, id, "keyed by the id of a firstOf step that is not mapped");
+    const names = [wanted].flat();
+    if (names.length === 0) throw new InvalidOptionError(`${option}.${id}.length`, 0, "at least 1");
+    for (const name of names)
+      words(...firstOf, ...(timeoutMs === undefined ? [] : [TIMEOUT]))(`${option}.${id}`, name as never);
+  }
+}
+
+/** Checks references that are filled in after every step has ended, and so add no dependency for the graph to check. */
+function checkLateReferences(option: string, value: unknown, more: readonly string[], { byId }: Siblings): void {
+  for (const reference of referencesIn(value)) checkReference(option, reference, more);
+  const unknown = namesIn({ input: value }, "result").find((id) => !byId.has(id));
+  if (unknown !== undefined)
+    throw new InvalidOptionError(option, unknown, "with resultOf() only for steps of this workflow");
 }
 
 function checkReference(option: string, reference: Reference, more: readonly string[]): void {
@@ -133,13 +248,11 @@ function checkReference(option: string, reference: Reference, more: readonly str
   if (source !== "item") text(`${option}.$from[1]`, name as string);
 }
 
-function checkDepth(
-  option: string,
-  { map, trigger = "all_success", input }: StepDefinition,
-  all: readonly StepDefinition[],
-): void {
+function checkDepth(option: string, step: StepDefinition, { byId }: Siblings): void {
+  const { map, trigger = "all_success", input, sleep, runOnCancel } = step;
+  if (runOnCancel === true) throw new InvalidOptionError(`${option}.runOnCancel`, true, "left out, to go depth first");
   const [source, id, ...path] = isReference(map?.over) ? map.over.$from : [];
-  if (source !== "result" || path.length > 0 || all.find((each) => each?.id === id)?.map === undefined) {
+  if (source !== "result" || path.length > 0 || byId.get(String(id))?.map === undefined) {
     throw new InvalidOptionError(
       `${option}.map.over`,
       map?.over,
@@ -150,7 +263,7 @@ function checkDepth(
     throw new InvalidOptionError(`${option}.trigger`, trigger, "all_success, to go depth first");
   if (map?.nameBy !== undefined)
     throw new InvalidOptionError(`${option}.map.nameBy`, map.nameBy, `left out: the names are those of ${id}`);
-  if (namesIn({ input }, "result").includes(String(id))) {
+  if (namesIn({ input, sleep }, "result").includes(String(id))) {
     throw new InvalidOptionError(
       `${option}.input`,
       input,

@@ -1,4 +1,5 @@
 /** Objects whose fields each have a rule. */
+import { DURATION_MAX_MS } from "../../../machines/workflows/times.js";
 import { InvalidOptionError } from "../../errors.js";
 import { known, list, oneOf, record } from "../../option-checks.js";
 
@@ -43,8 +44,7 @@ export function between(min: number, max: number): Check {
   );
 }
 
-/** Thirty years: a workflow may wait for longer than a timer can. */
-export const DURATION_MAX_MS = 1e12;
+export { DURATION_MAX_MS };
 
 export const duration = between(0, DURATION_MAX_MS);
 export const count = rule("an integer >= 0", (value: number) => Number.isSafeInteger(value) && value >= 0);

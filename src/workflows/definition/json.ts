@@ -1,30 +1,49 @@
 /** What a run keeps is JSON. What would come back as something else is refused where it is given. */
+import { exceedsBytes } from "../../../machines/state/value-size.js";
 import { isName, NAME_RULE } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
+import { expandsTooFar } from "../../protocol/expanded-size.js";
 
 const JSON_DEPTH_MAX = 100;
 const KEPT_LENGTH_MAX = 2_000;
+/** A value above this size is checked for shared parts before it is copied. */
+const MEASURED_BYTES = 262_144;
+
+/** The keys that lead to a part of a value, after the name of the value. */
+export type Path = readonly (string | number)[];
+
+/** Gives the JSON that stands for a value which is no JSON, or undefined to have that value rejected. */
+export type Substitute = (value: unknown, path: Path) => unknown;
 
 /**
- * A copy that shares nothing with the value, without the properties that are undefined.
+ * Returns a copy that shares nothing with the value, without the properties that are undefined.
  *
- * @throws UnsupportedPayloadError with the way to what is no JSON
+ * @throws UnsupportedPayloadError with the path to the part that is no JSON
  */
-export function copyJson<Value>(field: string, value: Value): Value {
-  return value === undefined ? value : (copy(value, [field]) as Value);
+export function copyJson<Value>(field: string, value: Value, substitute?: Substitute): Value {
+  if (value === undefined) return value;
+  if (exceedsBytes(value, MEASURED_BYTES) && expandsTooFar(value))
+    throw refuse([field], "is too large, because parts that it refers to many times are stored each time");
+  return copy(value, [field], substitute) as Value;
 }
 
-/** As `copyJson`. @throws InvalidOptionError if it takes more */
-export function boundedJson<Value>(field: string, value: Value, bytesMax: number): Value {
-  const copied = copyJson(field, value);
+/** As `copyJson`, for a value of at most `bytesMax` as JSON. @throws InvalidOptionError if it is larger */
+export function boundedJson<Value>(field: string, value: Value, bytesMax: number, substitute?: Substitute): Value {
+  const rule = `at most ${bytesMax} bytes (valueBytesMax; keep large data elsewhere, and pass its name)`;
+  if (bytesMax !== Infinity && exceedsBytes(value, bytesMax))
+    throw new InvalidOptionError(field, `more than ${bytesMax} bytes`, rule);
+  const copied = copyJson(field, value, substitute);
   const bytes = Buffer.byteLength(JSON.stringify(copied) ?? "");
-  if (bytes <= bytesMax) return copied;
-  throw new InvalidOptionError(
-    field,
-    bytes,
-    `at most ${bytesMax} bytes (valueBytesMax; keep large data elsewhere, and pass its name)`,
-  );
+  if (bytes > bytesMax) throw new InvalidOptionError(field, bytes, rule);
+  return copied;
 }
+
+/** As `boundedJson`, for what an executor returned: `undefined` in a list becomes null, so finished work does not fail. */
+export function boundedResult(value: unknown, bytesMax: number): unknown {
+  return boundedJson("result", value, bytesMax, nullForUndefined);
+}
+
+const nullForUndefined: Substitute = (value) => (value === undefined ? null : undefined);
 
 /** @throws InvalidOptionError */
 export function checkName(option: string, value: string): string {
@@ -41,33 +60,43 @@ export function shortText(text: string): string {
 
 type Way = (string | number)[];
 
-function copy(value: unknown, way: Way): unknown {
+function copy(value: unknown, way: Way, substitute: Substitute | undefined): unknown {
   if (typeof value === "string" || typeof value === "boolean" || value === null || Number.isFinite(value)) return value;
-  if (typeof value !== "object")
-    throw refuse(way, `must be JSON, got ${typeof value === "number" ? value : typeof value}`);
+  if (typeof value !== "object" || !(Array.isArray(value) || isPlain(value))) {
+    const replacement = substitute?.(value, way);
+    if (replacement === undefined) throw refuse(way, `must be JSON, got ${kindOf(value)}`);
+    return replacement;
+  }
   if (way.length > JSON_DEPTH_MAX)
     throw refuse(way.slice(0, 4), `contains itself, or has more than ${JSON_DEPTH_MAX} levels`);
-  if (!Array.isArray(value)) return copyObject(value as Record<string, unknown>, way);
+  if (!Array.isArray(value)) return copyObject(value as Record<string, unknown>, way, substitute);
   const copied: unknown[] = [];
-  for (const each of value) copied.push(copyAt(each, copied.length, way));
+  for (const each of value) copied.push(copyAt(each, copied.length, way, substitute));
   return copied;
 }
 
-function copyObject(value: Record<string, unknown>, way: Way): unknown {
+function isPlain(value: object): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
-  const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
-  if (!isPlain) throw refuse(way, `must be JSON, got an instance of ${prototype.constructor.name}`);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+function kindOf(value: unknown): string {
+  if (typeof value === "object") return `an instance of ${(Object.getPrototypeOf(value) as object).constructor.name}`;
+  return typeof value === "number" ? String(value) : typeof value;
+}
+
+function copyObject(value: Record<string, unknown>, way: Way, substitute: Substitute | undefined): unknown {
   const copied: Record<string, unknown> = {};
   for (const key of Object.keys(value)) {
     if (key === "__proto__") throw refuse(way, "must not have a property __proto__");
-    if (value[key] !== undefined) copied[key] = copyAt(value[key], key, way);
+    if (value[key] !== undefined) copied[key] = copyAt(value[key], key, way, substitute);
   }
   return copied;
 }
 
-function copyAt(value: unknown, key: string | number, way: Way): unknown {
+function copyAt(value: unknown, key: string | number, way: Way, substitute: Substitute | undefined): unknown {
   way.push(key);
-  const copied = copy(value, way);
+  const copied = copy(value, way, substitute);
   way.pop();
   return copied;
 }

@@ -1,0 +1,48 @@
+/** The stored form of the error that failed a step's attempt. */
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import { exceedsBytes } from "../../../machines/state/value-size.js";
+import type { StepError } from "../../../machines/workflows/retry.js";
+import { propertyOf } from "../../mishaps.js";
+import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
+import { copyJson } from "./json.js";
+
+/** Above what `toStoredError` produces. */
+const STORED_BYTES_MAX = 16_384;
+
+/** Converts what an executor threw. Keeps its cause, the parts of an `AggregateError`, and `details`. Never throws. */
+export function toStepError(thrown: unknown): StepError {
+  return { name: "Error", ...toStoredError(thrown), ...retryHintsOf(thrown) };
+}
+
+/**
+ * Reads an error that is plain data already: the answer of a node or a worker, or the `error` of `updateStep`. Anything
+ * that does not have the fields of a `StepError`, or is too large, is treated as a thrown value. Never throws.
+ */
+export function readStepError(given: unknown): StepError {
+  try {
+    if (exceedsBytes(given, STORED_BYTES_MAX)) return toStepError(given);
+    const { isFinal: _isFinal, retryAfterMs: _retryAfterMs, ...stored } = copyJson("error", given as StepError);
+    return isStored(stored)
+      ? { name: "Error", ...(stored as StoredError), ...retryHintsOf(given) }
+      : toStepError(given);
+  } catch {
+    return toStepError(given);
+  }
+}
+
+const isText = (value: unknown): boolean => typeof value === "string" && value !== "" && value.isWellFormed();
+
+const FIELDS = new Map<string, (value: unknown) => boolean>([
+  ["name", isText],
+  ["message", (message) => message === "" || isText(message)],
+  ["code", isText],
+  ["stack", isText],
+  ["details", () => true],
+  ["cause", isStored],
+  ["errors", (errors) => Array.isArray(errors) && errors.every(isStored)],
+]);
+
+function isStored(value: unknown): boolean {
+  if (propertyOf(value, "message") === undefined) return false;
+  return Object.entries(value as object).every(([field, each]) => FIELDS.get(field)?.(each) === true);
+}
