@@ -51,7 +51,10 @@ export function parseYaml(text: string): ParsedYaml {
   const problem = encodingProblem(text);
   const [error] = document.errors;
   if (text.includes("\0")) throw new YamlError(problem ?? "", positionOf(text, 0));
-  if (error !== undefined) throw new YamlError(reasonOf(error.code), positionOf(text, error.pos[0]));
+  if (error !== undefined)
+    throw new YamlError(pastingMistakeIn(text) ?? reasonOf(error.code), positionOf(text, error.pos[0]));
+  const mistake = isScalar(document.contents) ? pastingMistakeIn(text) : undefined;
+  if (mistake !== undefined) throw new YamlError(mistake, positionOf(text, 0));
   checkAliases(document, text);
   const warnings = document.warnings.map(({ code, pos }) => `line ${positionOf(text, pos[0]).line}: ${reasonOf(code)}`);
   return {
@@ -59,6 +62,14 @@ export function parseYaml(text: string): ParsedYaml {
     fields: fieldsOf(document, text),
     warnings: problem === undefined ? warnings : [problem, ...warnings],
   };
+}
+
+/** Mistakes that come with text copied from a web page, and that the parser reports as something else. */
+function pastingMistakeIn(text: string): string | undefined {
+  if (/^```/m.test(text)) return "it contains a Markdown code fence; remove the lines of backticks";
+  if (/^ *\/\//m.test(text)) return "it contains a // comment; comments start with #";
+  const at = text.search(/(?<=^ *|:)\u00A0/m);
+  return at === -1 ? undefined : `line ${positionOf(text, at).line} has a no-break space; use an ordinary space`;
 }
 
 function reasonOf(code: ErrorCode): string {

@@ -29,7 +29,8 @@ export class ConfigFile {
     }
     this.data = (data ?? {}) as Record<string, unknown>;
     this.#fields = fields;
-    this.warnings = warnings.map((warning) => `${path}: ${warning}`);
+    const empty = path !== undefined && data === null ? ["it contains no settings"] : [];
+    this.warnings = [...warnings, ...empty].map((warning) => `${path}: ${warning}`);
   }
 
   /**
