@@ -4,7 +4,14 @@ import type { Attempt, Beat, Desk, Stream, StreamName } from "./desk.js";
 import { abort, hear, recover, retry } from "./guardian.js";
 import { dropMail } from "./mail.js";
 import { refuseLarge } from "./refusals.js";
-import type { AttemptEnd, Briefing, Delivery, FieldsOf, Refused } from "./requests.js";
+import {
+  type AttemptEnd,
+  type Briefing,
+  type Delivery,
+  type FieldsOf,
+  hasWorkspaces,
+  type Refused,
+} from "./requests.js";
 import { release } from "./resources.js";
 
 const FRESH_ATTEMPT = {
@@ -17,7 +24,11 @@ const FRESH_ATTEMPT = {
   verdict: null,
 } as const;
 
-export function begin(desk: Desk, { task, token, supply }: FieldsOf<"stream.begin">): Briefing | null {
+export function begin(
+  desk: Desk,
+  { task, token, supply }: FieldsOf<"stream.begin">,
+  logProcess?: string,
+): Briefing | null {
   const stream = streamOfTask(desk, task);
   if (stream?.state !== "queued") return null; // WG1
   const { lease, caller: worker } = desk.asker;
@@ -26,7 +37,8 @@ export function begin(desk: Desk, { task, token, supply }: FieldsOf<"stream.begi
   desk.changeStream(stream, { token });
   desk.move(stream, "stream.began", `attempt ${stream.failures + 1} at ${worker}`);
   beat(desk, attempt, { hasProgressed: true });
-  return briefingOf(desk, stream);
+  const isOnDisk = logProcess !== undefined && hasWorkspaces(desk.settings(stream.group));
+  return { ...briefingOf(desk, stream), ...(isOnDisk && { logProcess }) };
 }
 
 function streamOfTask(desk: Desk, task: string): Stream | null {

@@ -4,9 +4,13 @@ import { clip, type Desk, type Group, type Stream } from "./desk.js";
 import { describeConflict } from "./file-changes.js";
 import { abort, watchProgress } from "./guardian.js";
 import { closeMailboxes } from "./mail.js";
-import { type Chore, type FieldsOf, hasWorkspaces } from "./requests.js";
+import { refuse } from "./refusals.js";
+import { type Chore, type FieldsOf, hasWorkspaces, type Refused } from "./requests.js";
 import { waitingAttempts } from "./resources.js";
 import { hasResult, isLost } from "./workstream.js";
+
+/** Begins the stored message of a group whose merge failed, in every release. */
+const MERGE_FAILED = "the files could not be merged";
 
 export function advance(desk: Desk, group: string): void {
   if (desk.group(group).state !== "running" || desk.group(group).isTidying) return;
@@ -73,9 +77,8 @@ export function callCheckpoint(desk: Desk, group: string): void {
   for (const attempt of desk.attempts(group)) desk.inform(attempt, { type: "checkpoint.due" });
 }
 
-function converge(desk: Desk, group: string): void {
+function converge(desk: Desk, group: string, settings = desk.settings(group)): void {
   const merging = desk.streams(group).flatMap(({ id, state }) => (state === "arrived" ? [id] : []));
-  const settings = desk.settings(group);
   desk.changeGroup(group, { merging, isCheckpointDue: false });
   if (settings.convergence === "checkpoint") desk.wake(`checkpoint ${group}`, null);
   if (!hasWorkspaces(settings)) publish(desk, group);
@@ -93,7 +96,30 @@ export function endMerge(
   }
   desk.changeGroup(group, { merging: null, conflicts });
   const why = error ?? conflicts.map(describeConflict).join("; ");
-  stopGroup(desk, group, { state: "failed", message: clip(`the files could not be merged: ${why}`) });
+  stopGroup(desk, group, { state: "failed", message: clip(`${MERGE_FAILED}: ${why}`) });
+}
+
+export function hasFailedMerge({ ending }: Group): boolean {
+  return ending?.state === "failed" && ending.message.startsWith(MERGE_FAILED);
+}
+
+/** Reopens a group whose merge failed. Does nothing if the merge has been retried already. */
+export function retryMerge(desk: Desk, { group, lastWins }: FieldsOf<"group.retryMerge">): Refused | null {
+  const { name, state, ending } = desk.group(group);
+  if (ending === null) return null;
+  if (!hasFailedMerge(desk.group(group)))
+    return refuse("MERGE_NOT_FAILED", `group ${name} has no merge to retry: ${ending.message}`);
+  if (state === "running")
+    return refuse("GROUP_RUNNING", `group ${name} is still stopping its streams; retry when converge() has rejected`);
+  desk.changeGroup(group, { state: "running", ending: null, conflicts: [], sinceMs: desk.facts.nowMs });
+  desk.delete("ended", group);
+  desk.wake(`forget ${group}`, null);
+  desk.note({ group }, "merge.retried");
+  // A stream that the failure cancelled begins a new life cycle, with what it had saved.
+  for (const stream of desk.streams(group).filter((each) => each.state === "cancelled"))
+    desk.changeStream(stream, { state: "pending", message: "", sinceMs: desk.facts.nowMs });
+  converge(desk, group, { ...desk.settings(group), ...(lastWins && { fileAccess: "shared_write" }) });
+  return null;
 }
 
 function publish(desk: Desk, group: string): void {
@@ -152,7 +178,7 @@ export function endGroup(desk: Desk, group: string): void {
   const ending = isWhole(streams) ? null : (desk.group(group).ending ?? failed);
   const state = ending?.state ?? "converged";
   desk.changeGroup(group, { state, ending, sinceMs: desk.facts.nowMs });
-  closeMailboxes(desk, streams);
+  if (!hasFailedMerge(desk.group(group))) closeMailboxes(desk, streams); // WG7: retryMerge may run its streams again
   desk.note({ group }, `group.${state}`, ending?.message);
   desk.rouse(group, "convergences");
   desk.set("ended", group, true);

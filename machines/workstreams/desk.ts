@@ -56,6 +56,8 @@ export interface Attempt extends StreamName {
   readonly isReceiving: boolean;
   /** It has given up a wait for a message, and has had neither one nor progress since: it may be about to wait again. */
   readonly isPolling: boolean;
+  /** It has given up a wait for a lock or a resource, and has had neither a grant nor progress since. */
+  readonly isRetrying?: boolean;
   /** It holds a lock or a resource that somebody waits for. */
   readonly isInTheWay: boolean;
   /**

@@ -13,10 +13,13 @@ export function expectationsIn(desk: Desk, group: string): (attempt: Attempt) =>
   const needed = new Set(streams.flatMap(({ state, dependencies }) => (state === "pending" ? dependencies : [])));
   const sendersTo = sendersAmong(desk, streams, waiting);
   const receivers = desk.attempts(group).filter(({ isReceiving }) => isReceiving);
+  const holders = new Set(demandsOf(desk).flatMap(({ token, granted }) => (granted === null ? [] : [token])));
   return (attempt) => {
     const { id, token, isReceiving, isInTheWay } = attempt;
     const mayGetMail = isReceiving && sendersTo(attempt).length > 0;
-    if (mayGetMail || waiting.has(token) || desk.stream(attempt).state === "paused") return "excused";
+    if (waiting.has(token) || desk.stream(attempt).state === "paused") return "excused";
+    // Between two tries for a lock that the receiver holds, the sender looks free: the receiver's time must go on.
+    if (mayGetMail) return holders.has(token) ? "nothing" : "excused";
     const isOnlySender = receivers.some(
       (each) => each.id !== id && sendersTo(each).every((sender) => sender.id === id),
     );
@@ -24,7 +27,7 @@ export function expectationsIn(desk: Desk, group: string): (attempt: Attempt) =>
   };
 }
 
-/** Who can send without getting a message first. One that waits for a resource may wait for just what the receiver holds. */
+/** Who can send without getting a message first. One that waits for a resource, or keeps trying, may wait for just what the receiver holds. */
 function sendersAmong(
   desk: Desk,
   streams: readonly Stream[],
@@ -35,7 +38,8 @@ function sendersAmong(
     return attempt === undefined ? state === "queued" : !isListening(attempt) && !waiting.has(attempt.token);
   });
   const all = [...free, ...streams.filter(({ token }) => token !== null && waiting.has(token))];
-  return ({ isInTheWay }) => (isInTheWay ? free : all);
+  const unhindered = free.filter(({ token }) => desk.attempt(token)?.isRetrying !== true);
+  return ({ isInTheWay }) => (isInTheWay ? unhindered : all);
 }
 
 export function isListening({ isReceiving, isPolling }: Attempt): boolean {

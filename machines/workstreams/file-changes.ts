@@ -80,3 +80,50 @@ export function fileAbove(versions: Versions, path: string): string | null {
 export function describeConflict({ path, streams: [first, second] }: FileConflict): string {
   return `${path} was changed by ${first ?? "somebody outside the group"} and by ${second}`;
 }
+
+export interface FolderMerge extends Omit<Merge, "target"> {
+  /** The mode of each folder of the target, in octal. */
+  readonly target: Versions;
+  /** The files of the target after the merge. */
+  readonly files: Versions;
+}
+
+/**
+ * Merges changes of folders, whose version is their mode. A change with equal versions marks a folder that holds a
+ * changed file: it returns with that mode if another stream has deleted it. Authors are kept as `path/`.
+ */
+export function planFolders({ target, files, deliveries, lastWins, ...earlier }: FolderMerge): MergePlan {
+  const [merged, authors] = [new Map(target), new Map(earlier.authors)];
+  const conflicts: FileConflict[] = [];
+  for (const { stream, changes } of deliveries) {
+    for (const { path, before, after } of changes) {
+      const present = merged.get(path) ?? null;
+      if (present !== null && after !== null && before === after) continue;
+      const hasClash = present !== null && before !== null && after !== null && present !== before && present !== after;
+      if (hasClash && !lastWins) conflicts.push({ path, streams: [authors.get(`${path}/`) ?? null, stream] });
+      const isCreatedTwice = present !== null && before === null && after !== null;
+      setVersion(merged, path, isCreatedTwice ? stricterMode(present, after) : after);
+      authors.set(`${path}/`, stream);
+    }
+  }
+  for (const path of [...merged.keys(), ...files.keys()].flatMap(foldersAbove))
+    if (!merged.has(path)) setVersion(merged, path, target.get(path) ?? null);
+  const fileAt = (path: string): string | null => (files.has(path) ? path : fileAbove(files, path));
+  for (const path of merged.keys()) {
+    const [file, author] = [fileAt(path), authors.get(`${path}/`)];
+    if (file !== null && author !== undefined)
+      conflicts.push({ path: file, streams: [authors.get(file) ?? null, author] });
+  }
+  // A file that replaces a folder removes it by itself.
+  const changes = changesBetween(target, merged).filter(({ path }) => fileAt(path) === null);
+  return { changes, authors, conflicts };
+}
+
+function stricterMode(one: string, other: string): string {
+  return (Number.parseInt(one, 8) & Number.parseInt(other, 8)).toString(8);
+}
+
+/** The folders that contain a path, outermost first. */
+export function foldersAbove(path: string): readonly string[] {
+  return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
+}

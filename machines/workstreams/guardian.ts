@@ -22,8 +22,8 @@ export function hear(desk: Desk, attempt: Attempt, { hasProgressed }: { readonly
     if (each.watch === "on") countAnew(desk, each, timeoutMs);
     else forgive(desk, each);
   }
-  if (!attempt.isPolling) return;
-  desk.changeAttempt(attempt, { isPolling: false });
+  if (!attempt.isPolling && attempt.isRetrying !== true) return;
+  desk.changeAttempt(attempt, { isPolling: false, isRetrying: false });
   desk.touched.add(attempt.group);
 }
 

@@ -47,6 +47,7 @@ function post(desk: Desk, reader: Stream, slip: Slip): void {
   desk.set(mailboxOf(reader), String(slip.number), slip);
   const attempt = desk.attempt(reader.token);
   if (attempt?.isReceiving !== true) return;
+  forgive(desk, attempt);
   desk.changeAttempt(attempt, { isReceiving: false });
   desk.touched.add(attempt.group);
   desk.inform(attempt, { type: "attempt.mailed" });

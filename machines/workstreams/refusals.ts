@@ -8,6 +8,7 @@ export type WorkstreamRefusalCode =
   | "GROUP_EXISTS"
   | "GROUP_ENDED"
   | "GROUP_RUNNING"
+  | "MERGE_NOT_FAILED"
   | "TOO_MANY_GROUPS"
   | "UNKNOWN_STREAM"
   | "STREAM_EXISTS"

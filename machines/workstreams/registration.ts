@@ -1,7 +1,9 @@
 /** Groups and their streams come and go. Asking twice is the same as asking once. */
 import { isSameData } from "../state/plain-data.js";
 import { addChore } from "./chores.js";
+import { hasFailedMerge } from "./convergence.js";
 import type { Desk, Group, Stream } from "./desk.js";
+import { closeMailboxes } from "./mail.js";
 import { refuse, refuseLarge, unknownGroup } from "./refusals.js";
 import type { FieldsOf, GroupSettings, OpenedGroup, Refused, StreamWish } from "./requests.js";
 
@@ -21,13 +23,16 @@ export function findGroup(desk: Desk, name: string): OpenedGroup | Refused {
   return id === undefined ? unknownGroup(name) : { id, isNew: false, settings: desk.settings(id) };
 }
 
-export function openGroup(desk: Desk, { name, settings, streams }: FieldsOf<"group.open">): OpenedGroup | Refused {
+export function openGroup(
+  desk: Desk,
+  { name, settings, streams, nonce }: FieldsOf<"group.open">,
+): OpenedGroup | Refused {
   const found = findGroup(desk, name);
   if ("id" in found)
     return refuseOther(name, found.settings, settings) ?? register(desk, found.id, streams ?? []) ?? found;
   const full = makeRoom(desk);
   if (full !== null) return full;
-  const id = String(desk.facts.token());
+  const id = newGroupId(desk, nonce);
   desk.set("names", name, id);
   desk.set("settings", id, settings);
   desk.changeGroup(id, { ...FRESH_GROUP, name, sinceMs: desk.facts.nowMs, isSealed: streams !== null } satisfies Group);
@@ -35,8 +40,15 @@ export function openGroup(desk: Desk, { name, settings, streams }: FieldsOf<"gro
   return register(desk, id, streams ?? []) ?? { id, isNew: true, settings };
 }
 
+/** The id names the group's folder in the target. Tokens alone repeat in another tree, and after a log in memory restarts. */
+function newGroupId(desk: Desk, nonce: string | undefined): string {
+  if (nonce === undefined) return String(desk.facts.token());
+  if (desk.get("origin", "id") === undefined) desk.set("origin", "id", nonce);
+  return `${desk.facts.token()}-${desk.get("origin", "id") as string}`;
+}
+
 function refuseOther(name: string, present: GroupSettings, wanted: GroupSettings): Refused | null {
-  const option = (Object.keys(present) as (keyof GroupSettings)[]).find(
+  const option = (Object.keys({ ...present, ...wanted }) as (keyof GroupSettings)[]).find(
     (key) => !isSameData(present[key], wanted[key]),
   );
   if (option === undefined) return null;
@@ -55,6 +67,7 @@ function makeRoom(desk: Desk): Refused | null {
 export function removeGroup(desk: Desk, group: string): Refused | null {
   const { name, state } = desk.group(group);
   if (state === "running") return refuse("GROUP_RUNNING", `group ${name} has not ended; cancel it first`);
+  if (hasFailedMerge(desk.group(group))) closeMailboxes(desk, desk.streams(group));
   addChore(desk, { kind: "sweep", group, settings: desk.settings(group) });
   for (const table of ["streams", "input", "result", "partial", "beats", "deliveries", "events"])
     desk.clear(`${table} ${group}`);
@@ -70,7 +83,7 @@ export function register(desk: Desk, group: string, wishes: readonly StreamWish[
   for (const wish of wishes) {
     const present = wishOf(desk, group, wish.id);
     if (fresh.has(wish.id) || (present !== null && !isSameData(present, wish))) {
-      const remedy = "use another id; to run the group anew, remove it or use another name";
+      const remedy = "use another id; to run the group again, remove it or use another name";
       return refuse(
         "STREAM_EXISTS",
         `group ${desk.group(group).name} has another stream with the id ${wish.id}: ${remedy}`,

@@ -26,8 +26,13 @@ export interface GroupSettings {
   readonly checkpointIntervalMs: number;
   /** The directory that the streams change; all their workers must see it at this path. @default null: no files */
   readonly target: string | null;
-  /** Names of files and directories, at any depth, that are neither copied nor merged, besides `.git` and `node_modules`. @default [] */
+  /**
+   * What is neither copied nor merged, besides `.git` and `node_modules`. An entry with `/` or `*` is a `.gitignore`
+   * pattern; any other entry is a literal name at any depth. @default []
+   */
   readonly ignore: readonly string[];
+  /** Also ignores what the target's `.gitignore` files list. @default false */
+  readonly gitignore?: boolean;
   /** Whether each stream works in a copy of the target, or all in the target itself. @default "isolated" */
   readonly workspace: (typeof WORKSPACE_TYPES)[number];
   /** A file has one writer; or any number, and the last one wins; or none. @default "exclusive_write" */
@@ -58,6 +63,11 @@ export interface GroupSettings {
 
 export function hasWorkspaces(settings: GroupSettings): settings is GroupSettings & { readonly target: string } {
   return settings.target !== null && settings.workspace === "isolated";
+}
+
+/** The origin that a group's id ends in: it is the same for all groups of one log. Empty if the id has none. */
+export function originOf(group: string): string {
+  return group.split("-")[1] ?? "";
 }
 
 export interface StreamWish {
@@ -153,6 +163,8 @@ export interface Briefing {
   /** The changed files that were saved with `partial`. */
   readonly saved: string | null;
   readonly isCheckpointDue: boolean;
+  /** If the log is in memory, the process that has it: the group cannot outlive that process. */
+  readonly logProcess?: string;
 }
 
 type OfGroup<Fields = unknown> = { readonly group: string } & Readonly<Fields>;
@@ -168,7 +180,13 @@ interface Exchanges {
     null,
   ];
   "group.open": [
-    { readonly name: string; readonly settings: GroupSettings; readonly streams: readonly StreamWish[] | null },
+    {
+      readonly name: string;
+      readonly settings: GroupSettings;
+      readonly streams: readonly StreamWish[] | null;
+      /** A random id. The first one becomes the log's origin, which is part of the id of each group with workspaces. */
+      readonly nonce?: string;
+    },
     OpenedGroup,
   ];
   "group.find": [{ readonly name: string }, OpenedGroup];
@@ -176,7 +194,8 @@ interface Exchanges {
   "group.register": [OfGroup<{ streams: readonly StreamWish[] }>, null];
   /** The group may end as soon as the streams that it has have ended. */
   "group.seal": [OfGroup, null];
-  "group.cancel": [OfGroup<{ reason: string }>, null];
+  "group.cancel": [OfGroup<{ reason: string; by?: string }>, null];
+  "group.retryMerge": [OfGroup<{ lastWins: boolean }>, null];
   "group.remove": [OfGroup, null];
   /** Answers whether the counter is past `after`, or the group has ended; if not, `group.changed` is told when it is. */
   "group.wait": [OfGroup<{ counter: Counter; after: number }>, boolean];

@@ -90,7 +90,10 @@ export function release(desk: Desk, attempt: Attempt, id: number | "all"): void 
     if (each.token !== attempt.token || (id !== "all" && each.id !== id)) continue;
     desk.delete("demands", keyOf(each));
     if (id !== "all") desk.note(attempt, "resource.released", describeShares(each.shares, each.granted));
-    if (id !== "all" && each.granted === null) desk.isWaitGivenUp = true;
+    if (id !== "all" && each.granted === null) {
+      desk.isWaitGivenUp = true;
+      desk.changeAttempt(attempt, { isRetrying: true });
+    }
     changed(desk, attempt);
   }
 }
@@ -126,6 +129,7 @@ function grant(desk: Desk, attempt: Attempt, waiting: Demand, holdings: Holdings
   const held = { ...waiting, granted, sinceMs: desk.facts.nowMs };
   desk.set("demands", keyOf(held), held);
   holdings.add(held);
+  if (attempt.isRetrying === true) desk.changeAttempt(attempt, { isRetrying: false });
   const isFull = shares.every(({ name, wanted }) => amounts[name] === wanted);
   desk.note(attempt, isFull ? "resource.granted" : "resource.offered", describeShares(shares, granted));
   changed(desk, attempt);

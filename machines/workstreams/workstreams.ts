@@ -13,7 +13,7 @@
 import type { Effects, LogMachine } from "../state/log-machine.js";
 import { beat, begin, endAttempt, endTask, loseAttempt, save } from "./attempts.js";
 import { attend, choreOf, handOut } from "./chores.js";
-import { advance, callCheckpoint, endGroup, endMerge, stopGroup } from "./convergence.js";
+import { advance, callCheckpoint, endGroup, endMerge, retryMerge, stopGroup } from "./convergence.js";
 import { type Attempt, clip, Desk, type Group } from "./desk.js";
 import { watchHolders } from "./expectations.js";
 import { endGrace, endPatience, forgive, recover, timeOut, watchDeadlocks } from "./guardian.js";
@@ -45,8 +45,10 @@ export const WORKSTREAMS_LIMITS: Required<WorkstreamsOptions> = {
 
 const NOBODY = { lease: "", caller: null };
 
+/** `logProcess` identifies the process whose memory holds the log, if one does. */
 export function createWorkstreams(
   options: WorkstreamsOptions = {},
+  logProcess?: string,
 ): LogMachine<WorkstreamRequest, WorkstreamAnswer, WorkstreamNotice> {
   const limits = { ...WORKSTREAMS_LIMITS, ...options };
   return {
@@ -56,7 +58,7 @@ export function createWorkstreams(
     maySpanRecords: true,
     decide: (tables, proposal, facts) => {
       const desk = new Desk(tables, { facts, limits, asker: proposal });
-      const answer = decide(desk, proposal.request);
+      const answer = decide(desk, proposal.request, logProcess);
       return isRefused(answer) ? answer : { ...settle(desk), answer };
     },
     left: (tables, lease, facts) => settle(leave(new Desk(tables, { facts, limits, asker: NOBODY }), lease)),
@@ -85,7 +87,7 @@ function settle(desk: Desk): Effects<WorkstreamNotice> {
   return desk.effects;
 }
 
-function decide(desk: Desk, request: WorkstreamRequest): Outcome {
+function decide(desk: Desk, request: WorkstreamRequest, logProcess: string | undefined): Outcome {
   switch (request.type) {
     case "worker.attend":
       attend(desk, desk.asker.lease, request.types);
@@ -99,7 +101,7 @@ function decide(desk: Desk, request: WorkstreamRequest): Outcome {
     case "group.list":
       return desk.values<Group>("groups").map(({ name, state, sinceMs }) => ({ name, state, sinceMs }));
     case "stream.begin":
-      return begin(desk, request);
+      return begin(desk, request, logProcess);
     default:
       return "group" in request ? decideOfGroup(desk, request) : decideOfAttempt(desk, request);
   }
@@ -117,11 +119,13 @@ function decideOfGroup(desk: Desk, request: Extract<WorkstreamRequest, { readonl
       return null;
     case "group.cancel": {
       const message = clip(
-        `${desk.asker.caller ?? "somebody"} cancelled the group${request.reason && `: ${request.reason}`}`,
+        `${request.by ?? desk.asker.caller ?? "an unknown caller"} cancelled the group${request.reason && `: ${request.reason}`}`,
       );
       stopGroup(desk, group, { state: "cancelled", message });
       return null;
     }
+    case "group.retryMerge":
+      return retryMerge(desk, request);
     case "group.remove":
       return removeGroup(desk, group);
     case "group.wait":
@@ -149,7 +153,7 @@ function decideOfAttempt(
 ): Outcome {
   const attempt = desk.attempt(request.token);
   if (attempt?.lease !== desk.asker.lease) {
-    return refuse("STALE_TOKEN", `the attempt with token ${request.token} has ended: nothing that it says counts`); // WG1
+    return refuse("STALE_TOKEN", `the attempt with token ${request.token} has ended, so its requests are rejected`); // WG1
   }
   switch (request.type) {
     case "attempt.beat":

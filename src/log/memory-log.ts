@@ -6,6 +6,7 @@
 import type { Clock } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
 import type { Log, LogReader, OpenLog } from "./log.js";
+import { processIdentity } from "./process-identity.js";
 
 export interface MemoryLogOptions {
   /** Decides when a turn ends; simulations pass their own. @default the process's real time */
@@ -17,6 +18,13 @@ const RECORD_BYTES_MAX = 1_048_576;
 
 /** Records read in one turn: whoever begins to read a long log does not hold up everything else. */
 const READ_AT_ONCE = 256;
+
+const memoryLogs = new WeakSet<object>();
+
+/** Identifies the process with which a log's records end. Undefined for a log that may outlive this process. */
+export function processOfLog(log: object): string | undefined {
+  return memoryLogs.has(log) ? processIdentity() : undefined;
+}
 
 /**
  * Keeps logs in the memory of this process: the default where one process decides.
@@ -32,7 +40,7 @@ const READ_AT_ONCE = 256;
  */
 export function memoryLog({ clock = realClock }: MemoryLogOptions = {}): Log {
   const logs = new Map<string, Records>();
-  return {
+  const log: Log = {
     silenceMs: Infinity,
     leaseMs: 10_000,
     recordBytesMax: RECORD_BYTES_MAX,
@@ -42,6 +50,8 @@ export function memoryLog({ clock = realClock }: MemoryLogOptions = {}): Log {
       return new OpenMemoryLog(records, reader, clock);
     },
   };
+  memoryLogs.add(log);
+  return log;
 }
 
 class Records {

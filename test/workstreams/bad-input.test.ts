@@ -70,7 +70,7 @@ it("names the option that is wrong", () =>
     const calls = {
       convergance: open({ convergance: "barrier" }),
       timeoutMs: open({ timeoutMs: 1_000, heartbeatIntervalMs: 900 }),
-      "ignore[0]": open({ ignore: ["*.log"] }),
+      "ignore[0]": open({ ignore: [""] }),
       "resources.gpu": open({ resources: { gpu: 0.5 } }),
       "streams[0].id": open({ streams: [{}] }),
       "streams[0].dependencies": open({ streams: [{ id: "a", dependencies: "b" }] }),

@@ -3,13 +3,16 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { ConvergenceFailedError } from "../../src/index.js";
-import type {
-  GroupOptions,
-  RunningWorkstream,
-  WorkstreamGroup,
-  WorkstreamHandler,
-  WorkstreamWorkOptions,
+import { ConvergenceFailedError, createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
+import {
+  type GroupOptions,
+  hosting,
+  type HostingOptions,
+  type RunningWorkstream,
+  type WorkstreamGroup,
+  type WorkstreamHandler,
+  workstreams,
+  type WorkstreamWorkOptions,
 } from "../../src/services.js";
 import { unlessAborted } from "../../src/async/abort.js";
 
@@ -95,3 +98,22 @@ export async function filesIn(top: string, folder = top): Promise<Record<string,
   }
   return files;
 }
+
+/** A started root with its log in memory, until the end of the test. */
+export async function rootInMemory(options: HostingOptions = {}): Promise<Node> {
+  const node = createNode({
+    path: "shop",
+    transport: memoryTransport(),
+    ...hosting(memoryLog(), { leaseMs: 60_000, ...options }),
+  });
+  await node.start();
+  onTestFinished(() => node.stop());
+  return node;
+}
+
+/** Runs each group in a tree of its own, in real time and without retries. */
+export const runInMemory: Run = async (handlers, options) => {
+  const service = workstreams(await rootInMemory());
+  await service.work(handlers);
+  return service.open("g", { streams: streamsOf(handlers), retriesMax: 0, fallback: "fail", ...options });
+};

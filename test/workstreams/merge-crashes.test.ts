@@ -36,7 +36,7 @@ async function revocableLocks() {
   onTestFinished(() => shop.stop());
   let held: HeldLock | undefined;
   const acquire: Locks["acquire"] = async (...asked) => (held = await locks(shop).acquire(...asked));
-  return { locks: { acquire } as Locks, revoke: () => held?.release() };
+  return { locks: { acquire } as Locks, clock: shop.clock, hasGroup: async () => true, revoke: () => held?.release() };
 }
 
 // The commit, two deletions, two files, the ledger, the end of the commit.
@@ -52,7 +52,7 @@ it.each([1, 2, 3, 4, 5, 6, 7])("is all or nothing at rename %i, and changes noth
   await workspace.open();
   await fs.rm(workspace.folder, { recursive: true });
   await fs.cp(await folderWith(AFTER), workspace.folder, { recursive: true });
-  const deliveries = [{ stream: "a", changes: (await workspace.pack()) ?? "" }];
+  const deliveries = [{ stream: "a", changes: (await workspace.pack({ isLast: true })) ?? "" }];
 
   const { stalled, wake } = stallAtRename(number);
   const first = target.merge(deliveries).catch(() => {});

@@ -4,20 +4,10 @@ import fs from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
-import { hosting, workstreams } from "../../src/services.js";
-import { installed, onPath } from "../support/debian-package.js";
-import { failureOf, filesIn, folderWith, pair, type Run, streamsOf } from "./kit.js";
+import { requiredProgram } from "../support/required-programs.js";
+import { failureOf, filesIn, folderWith, pair, runInMemory as run } from "./kit.js";
 
-const run: Run = async (handlers, options) => {
-  const shop = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog(), { leaseMs: 60_000 }) });
-  await shop.start();
-  onTestFinished(() => shop.stop());
-  await workstreams(shop).work(handlers);
-  return workstreams(shop).open("g", { streams: streamsOf(handlers), retriesMax: 0, fallback: "fail", ...options });
-};
-
-const GIT = onPath("git") ?? (await installed("git", () => onPath("git"), "git was not found: install it"));
+const GIT = await requiredProgram("git");
 const git = (cwd: string, ...args: string[]) =>
   execFileSync(GIT, args, { cwd, env: {}, stdio: "pipe", encoding: "utf8" });
 

@@ -1,6 +1,7 @@
 /** What the parts of one attempt share. */
 import type { AnswerTo, FieldsOf, GroupSettings, RequestType } from "../../../machines/workstreams/requests.js";
 import type { Clock } from "../../time/clock.js";
+import type { Until, Within } from "./line.js";
 
 export interface AttemptPort {
   /** Of the stream. */
@@ -14,5 +15,7 @@ export interface AttemptPort {
   readonly say: <Type extends Extract<RequestType, `attempt.${string}`>>(
     type: Type,
     fields: Omit<FieldsOf<Type>, "token">,
+    until?: Until,
   ) => Promise<AnswerTo<Type>>;
+  readonly within: Within;
 }

@@ -10,12 +10,11 @@ import { StreamAbortedError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import { propertyOf, textOf } from "../../mishaps.js";
 import type { UsedLease } from "../client/used-lease.js";
-import { locks } from "../locks/locks.js";
 import { stores } from "../store/store.js";
 import type { AttemptPort } from "./attempt-port.js";
 import { copyOf } from "./copy.js";
 import { FileAccess } from "./files/file-access.js";
-import { checkTarget, Target } from "./files/target.js";
+import { checkTarget, targetOf } from "./files/target.js";
 import { Workspace } from "./files/workspace.js";
 import { Grants } from "./grants.js";
 import { Heart } from "./heart.js";
@@ -64,16 +63,17 @@ export class Attempt {
 
   constructor(options: AttemptOptions) {
     const { line, lease, group, id, token, briefing } = options;
-    const [{ settings }, { signal }, { node }] = [briefing, this.#abort, line];
-    const say: AttemptPort["say"] = (type, fields) => this.#follow(propose(lease, type, { ...fields, token } as never));
+    const [{ settings }, { signal }, { node, within }] = [briefing, this.#abort, line];
+    const say: AttemptPort["say"] = (type, fields, until) =>
+      this.#follow(propose(lease, type, { ...fields, token } as never, until));
     this.#options = options;
-    this.#port = { id, settings, signal, say, clock: node.clock, throwIfAborted: () => this.#throwIfAborted() };
+    this.#port = { id, settings, signal, say, within, clock: node.clock, throwIfAborted: () => this.#throwIfAborted() };
     this.#heart = new Heart(this.#port);
     this.#mailbox = new Mailbox(this.#port);
     this.#grants = new Grants(this.#port);
     const attempt = { lease, signal, follow: this.#follow };
-    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, attempt });
-    const target = hasWorkspaces(settings) ? new Target({ locks: locks(node), group, settings, signal }) : null;
+    this.#state = new StateInStore({ store: stores(node), group, type: settings.state, stream: id, attempt, within });
+    const target = hasWorkspaces(settings) ? targetOf(line, { group, settings, signal }) : null;
     this.#workspace = target === null ? null : new Workspace(target, options, briefing);
     this.#isCheckpointDue = briefing.isCheckpointDue;
   }
@@ -151,7 +151,7 @@ export class Attempt {
     const result = await handler(this.#handle(dependencies));
     await this.#mailbox.flush();
     this.#throwIfAborted();
-    return { kind: "returned", result, changes: await this.#saves.run(() => this.#pack()) };
+    return { kind: "returned", result, changes: await this.#saves.run(() => this.#pack({ isLast: true })) };
   }
 
   /** To look at the lease ends it if its time is up: after a stall no timer has told yet. */
@@ -168,7 +168,7 @@ export class Attempt {
   #handle(dependencies: RunningWorkstream["dependencies"]): RunningWorkstream {
     const { id, token, briefing } = this.#options;
     const { name: group, input, partial, attempt, settings } = briefing;
-    const files = new FileAccess(this.#port, this.#grants, this.#workspace?.folder ?? settings.target);
+    const files = new FileAccess(this.#port, this.#grants, this.#workspace);
     const signal = (): AbortSignal => this.#signal();
     const stream: RunningWorkstream = {
       id,
@@ -188,8 +188,9 @@ export class Attempt {
       report: this.#heart.report,
       heartbeat: this.#heart.heartbeat,
       onQuery: this.#heart.onQuery,
-      save: async (value) => void (await this.#save(value, { isCheckpoint: false })),
-      checkpoint: (value) => this.#checkpoint(value),
+      save: async (value, wait) =>
+        void (await this.#port.within(wait, () => this.#save(value, { isCheckpoint: false }))),
+      checkpoint: (value, wait) => this.#port.within(wait, () => this.#checkpoint(value)),
       send: this.#mailbox.send,
       broadcast: this.#mailbox.broadcast,
       receive: this.#mailbox.receive,
@@ -219,7 +220,7 @@ export class Attempt {
     return this.#saves.run(async () => {
       if (this.#hasEnded) this.#throwIfAborted();
       await this.#mailbox.flush();
-      const [changes, passed] = [await this.#pack(), this.#checkpointPassed.next()];
+      const [changes, passed] = [await this.#pack({ isLast: false }), this.#checkpointPassed.next()];
       // Its workspace may have been removed while it was packed.
       if (this.#hasEnded) this.#throwIfAborted();
       const isPaused = await this.#port.say("attempt.save", { partial, changes, read, isCheckpoint });
@@ -236,8 +237,8 @@ export class Attempt {
     await this.#state.sync();
   }
 
-  async #pack(): Promise<string | null> {
-    return (await this.#workspace?.pack()) ?? null;
+  async #pack(options: { readonly isLast: boolean }): Promise<string | null> {
+    return (await this.#workspace?.pack(options)) ?? null;
   }
 }
 

@@ -5,10 +5,9 @@ import type { FileConflict } from "../../../machines/workstreams/file-changes.js
 import { type Chore, hasWorkspaces } from "../../../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "../../mishaps.js";
 import type { UsedLease } from "../client/used-lease.js";
-import { locks } from "../locks/locks.js";
 import { stores } from "../store/store.js";
 import { tasks } from "../tasks/tasks.js";
-import { Target } from "./files/target.js";
+import { targetOf } from "./files/target.js";
 import { type Line, propose, surfaceUnlessOver } from "./line.js";
 import { statePrefix } from "./shared-state.js";
 import { SerialQueue } from "../../async/serial-queue.js";
@@ -126,7 +125,7 @@ export class Chores {
       for (const { key } of (await stores(node).list(statePrefix(group))).entries) await stores(node).delete(key);
     }
     if (!hasWorkspaces(settings)) return [];
-    const target = new Target({ locks: locks(node), group, settings, signal });
+    const target = targetOf(this.#line, { group, settings, signal });
     if (chore.kind === "merge") return target.merge(chore.deliveries);
     await target.tidy();
     return [];

@@ -45,17 +45,19 @@ export class Grants {
     const asked = this.#port.say("attempt.demand", { id, wanted });
     let released: Promise<void> | null = null;
     // A release that overtook its demand would release nothing.
-    const release = (): Promise<void> =>
-      (released ??= asked.then(
+    const release = (wait?: WorkstreamWaitOptions): Promise<void> => {
+      const releasing = (released ??= asked.then(
         () => this.#release(id),
         () => {},
       ));
+      return this.#port.within(wait, () => releasing);
+    };
     try {
       const granted = await unlessAborted(
         asked.then((answer) => answer ?? told),
         deadline.signal,
       );
-      return { ...granted, release, [Symbol.asyncDispose]: release };
+      return { ...granted, release, [Symbol.asyncDispose]: () => release() };
     } catch (error) {
       void release();
       throw error;

@@ -18,6 +18,9 @@ import { atLeast, delay, delayOrNone, flag, known, list, oneOf, positiveInteger,
 import { text } from "../client/request-checks.js";
 import { toNeeds } from "../tasks/task-options.js";
 import { copyOf } from "./copy.js";
+import { isPattern } from "./files/ignore-rules.js";
+import type { SendOptions } from "./running-workstream.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 
 export interface WorkstreamOptions {
   /** Names it in its group; at most 128 characters. */
@@ -55,18 +58,17 @@ export function resolveGroupOptions(options: GroupOptions): GroupSettings {
     ...resolveIsolation(options),
     ...resolveRecovery(options),
   };
-  known("options", options, ["streams", ...Object.keys(settings)]);
+  known("options", options, [...new Set(["streams", ...Object.keys(settings), "gitignore"])]);
   return settings;
 }
 
-function resolveIsolation({ target = null, ignore = [], ...options }: GroupOptions) {
-  for (const [place, each] of list("ignore", ignore).entries()) {
-    const option = `ignore[${place}]`;
-    if (/[/*]/.test(text(option, each))) throw new InvalidOptionError(option, each, "a name, not a path or a pattern");
-  }
+function resolveIsolation({ target = null, ignore = [], gitignore = false, ...options }: GroupOptions) {
+  for (const [place, each] of list("ignore", ignore).entries()) text(`ignore[${place}]`, each);
   return {
     target: target === null ? null : resolve(text("target", target)),
     ignore: [...new Set([...ALWAYS_IGNORED, ...ignore])],
+    // Left out when off, so that the settings equal those that an earlier release opens the group with.
+    ...(flag("gitignore", gitignore) && { gitignore }),
     workspace: oneOf("workspace", options.workspace ?? "isolated", WORKSPACE_TYPES),
     fileAccess: oneOf("fileAccess", options.fileAccess ?? "exclusive_write", FILE_ACCESSES),
   };
@@ -90,7 +92,11 @@ function resolveRecovery(options: GroupOptions) {
   };
 }
 
-export function toStreamWishes(streams: readonly WorkstreamOptions[]): readonly StreamWish[] {
+/** Workers of earlier releases lack this capability. They would take a pattern for a name, and merge what it matches. */
+export const KNOWS_PATTERNS = { workstreamPatterns: true } as const;
+
+export function toStreamWishes(streams: readonly WorkstreamOptions[], settings?: GroupSettings): readonly StreamWish[] {
+  const hasPatterns = settings?.gitignore === true || settings?.ignore.some(isPattern) === true;
   return list("streams", streams).map((stream, place) => {
     const option = `streams[${place}]`;
     known(option, record(option, stream), ["id", "type", "capabilities", "dependencies", "input"]);
@@ -98,7 +104,7 @@ export function toStreamWishes(streams: readonly WorkstreamOptions[]): readonly 
     return {
       id: shortName(`${option}.id`, id),
       type: shortName(`${option}.type`, type),
-      needs: toNeeds(`${option}.capabilities`, capabilities),
+      needs: { ...toNeeds(`${option}.capabilities`, capabilities), ...(hasPatterns && KNOWS_PATTERNS) },
       dependencies: list(`${option}.dependencies`, dependencies).map((each, at) =>
         shortName(`${option}.dependencies[${at}]`, each),
       ),
@@ -107,9 +113,14 @@ export function toStreamWishes(streams: readonly WorkstreamOptions[]): readonly 
   });
 }
 
-export function toLetter(to: string | null, body: unknown, options: { readonly isDurable?: boolean } = {}): Letter {
-  known("options", record("options", options), ["isDurable"]);
+export function toLetter(to: string | null, body: unknown, options: SendOptions = {}): Letter {
+  known("options", record("options", options), ["isDurable", "timeoutMs", "signal"]);
   return { to, body: copyOf("body", body), isDurable: flag("isDurable", options.isDurable ?? false) };
+}
+
+/** Picks the wait options out of a call's other options. */
+export function waitIn({ timeoutMs, signal }: WorkstreamWaitOptions = {}): WorkstreamWaitOptions {
+  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
 }
 
 export function shortName(option: string, value: string): string {

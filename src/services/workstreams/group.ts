@@ -1,20 +1,32 @@
 /** A group of workstreams, for whoever opens it or looks at it. The handle keeps nothing: the group goes on without it. */
 import type {
   Contention,
+  FieldsOf,
   GroupEvent,
+  GroupSettings,
   GroupStatus,
   Letter,
   OpenedGroup,
   WorkstreamStatus,
 } from "../../../machines/workstreams/requests.js";
 import { hasResult, isLost } from "../../../machines/workstreams/workstream.js";
-import { ConvergenceFailedError, RequestRefusedError } from "../../errors.js";
+import { ConvergenceFailedError, RequestRefusedError, WrongStateError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
 import { flag, known, record } from "../../option-checks.js";
+import { WAIT_OPTIONS } from "../client/client.js";
 import { text } from "../client/request-checks.js";
 import { stores } from "../store/store.js";
 import { tasks } from "../tasks/tasks.js";
-import { count, toLetter, toStreamWishes, type WorkstreamOptions } from "./group-options.js";
-import { type Line, propose } from "./line.js";
+import type {
+  ByStream,
+  CancelGroupOptions,
+  Convergence,
+  EventsOptions,
+  RetryMergeOptions,
+  WorkstreamGroup,
+} from "./group-api.js";
+import { count, toLetter, toStreamWishes, waitIn, type WorkstreamOptions } from "./group-options.js";
+import { type Line, propose, type Until } from "./line.js";
 import type { SendOptions } from "./running-workstream.js";
 import { type SharedState, StateInStore } from "./shared-state.js";
 import { deadlineOf } from "../../async/deadline.js";
@@ -22,61 +34,7 @@ import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
 import { type WorkstreamWaitOptions } from "./waiting.js";
 
-type ByStream<Value> = Readonly<Record<string, Value>>;
-
-/** What has come together so far. */
-export interface Convergence<Result = unknown> {
-  /** Counts the group's convergences from 1. A slow reader gets several as one. */
-  readonly number: number;
-  /** The streams that have converged since this loop's last turn. */
-  readonly merged: readonly string[];
-  /** Of all streams that have converged. */
-  readonly results: ByStream<Result>;
-  /** What the others have saved last. */
-  readonly partials: ByStream<unknown>;
-  /** The others: each with its state, since when, and why. */
-  readonly missing: readonly WorkstreamStatus[];
-}
-
-interface EventsOptions extends WorkstreamWaitOptions {
-  /** Goes on after the event with this number. @default 0 */
-  readonly after?: number;
-  /** Follows the group to its end. @default false */
-  readonly isLive?: boolean;
-}
-
-/** All methods throw RequestRefusedError (`UNKNOWN_GROUP`) once the group is removed, and NodeEndedError. */
-export interface WorkstreamGroup<Result = unknown> extends AsyncIterable<Convergence<Result>> {
-  readonly name: string;
-  /** False if a group of this name was there: this is that one. */
-  readonly isNew: boolean;
-  readonly state: SharedState;
-  /**
-   * Adds streams, all or none; each starts as soon as its dependencies have results. To register the same again does nothing.
-   *
-   * @throws RequestRefusedError (`CYCLIC_DEPENDENCIES`, `UNKNOWN_DEPENDENCY`, `STREAM_EXISTS`, `TOO_MANY_STREAMS`, `GROUP_ENDED`, `REGISTRATION_OFF`)
-   */
-  register(...streams: readonly WorkstreamOptions[]): Promise<void>;
-  /** Waits until all streams have converged, and gives their results by id. A timeout ends the wait, not the group. @throws ConvergenceFailedError, WaitTimeoutError */
-  converge(options?: WorkstreamWaitOptions): Promise<ByStream<Result>>;
-  /** Each convergence as it happens, until the group has ended; `for await (… of group)` does the same. Throws as `converge` does. */
-  convergences(options?: WorkstreamWaitOptions): AsyncIterable<Convergence<Result>>;
-  /** As a stream's `send`. @throws LeaseLostError, too: then nobody can say whether it was sent */
-  send(to: string, body: unknown, options?: SendOptions): Promise<void>;
-  broadcast(body: unknown, options?: SendOptions): Promise<readonly string[]>;
-  /** How far its convergence is, and why each stream is where it is. */
-  status(): Promise<GroupStatus>;
-  /** The streams that have not ended, with their workers and latest heartbeats. */
-  activeStreams(): Promise<readonly WorkstreamStatus[]>;
-  /** The files and resources that are waited for, with who holds them. */
-  contentions(): Promise<readonly Contention[]>;
-  /** What has happened in it, oldest first: states of streams, grants, steps of the guardian, convergences. */
-  events(options?: EventsOptions): AsyncIterable<GroupEvent>;
-  /** Aborts its streams, and resolves when the group has ended. What has converged stays. */
-  cancel(reason?: string): Promise<void>;
-  /** Forgets an ended group with its results and shared state, and frees its name. @throws RequestRefusedError (`GROUP_RUNNING`) */
-  remove(): Promise<void>;
-}
+export type { Convergence, WorkstreamGroup };
 
 export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   readonly name: string;
@@ -84,20 +42,32 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   readonly state: SharedState;
   readonly #line: Line;
   readonly #group: string;
+  readonly #settings: GroupSettings;
   /** A seal must not overtake a registration, nor a message the one before it. */
   readonly #changes = new SerialQueue();
 
   constructor(line: Line, name: string, { id, isNew, settings }: OpenedGroup) {
     this.name = name;
     this.isNew = isNew;
-    this.state = new StateInStore({ store: stores(line.node), group: id, type: settings.state, stream: null });
+    this.state = new StateInStore({
+      store: stores(line.node),
+      group: id,
+      type: settings.state,
+      stream: null,
+      within: line.within,
+    });
     this.#line = line;
     this.#group = id;
+    this.#settings = settings;
   }
 
-  async register(...streams: readonly WorkstreamOptions[]): Promise<void> {
-    const registration = { group: this.#group, streams: toStreamWishes(streams) };
-    await this.#changes.run(() => this.#line.insist("group.register", registration));
+  async register(...given: readonly (WorkstreamOptions | WorkstreamWaitOptions)[]): Promise<void> {
+    const wait = isWait(given.at(-1)) ? (given.at(-1) as WorkstreamWaitOptions) : undefined;
+    const streams = given.slice(0, wait === undefined ? undefined : -1) as readonly WorkstreamOptions[];
+    const registration = { group: this.#group, streams: toStreamWishes(streams, this.#settings) };
+    await this.#line.within(wait, (until) =>
+      this.#changes.run(() => this.#line.insist("group.register", registration, until)),
+    );
   }
 
   async converge(options: WorkstreamWaitOptions = {}): Promise<ByStream<Result>> {
@@ -125,7 +95,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     for (let last: Convergence<Result> | undefined; ;) {
       const after = last?.number ?? 0;
       await this.#line.untilChanged({ group, counter: "convergences", after }, signal);
-      const status = await unlessAborted(this.#line.ask("group.describe", { group }), signal);
+      const status = await unlessAborted(this.#line.ask("group.describe", { group }, signal), signal);
       if (status.convergences > after) yield (last = await unlessAborted(this.#gather(status, last?.results), signal));
       if (status.state === "converged") return;
       if (status.state !== "running") throw await unlessAborted(this.#failure(status), signal);
@@ -133,24 +103,26 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
   }
 
   async send(to: string, body: unknown, options?: SendOptions): Promise<void> {
-    await this.#post(toLetter(text("to", to), body, options));
+    await this.#post(toLetter(text("to", to), body, options), options);
   }
 
   async broadcast(body: unknown, options?: SendOptions): Promise<readonly string[]> {
-    return this.#post(toLetter(null, body, options));
+    return this.#post(toLetter(null, body, options), options);
   }
 
-  async status(): Promise<GroupStatus> {
-    const status = await this.#line.ask("group.describe", { group: this.#group });
-    return { ...status, streams: await Promise.all(status.streams.map((stream) => this.#explain(stream))) };
+  status(wait?: WorkstreamWaitOptions): Promise<GroupStatus> {
+    return this.#line.within(wait, async (until) => {
+      const status = await this.#line.ask("group.describe", { group: this.#group }, until);
+      return { ...status, streams: await Promise.all(status.streams.map((stream) => this.#explain(stream))) };
+    });
   }
 
-  async activeStreams(): Promise<readonly WorkstreamStatus[]> {
-    return (await this.status()).streams.filter((stream) => !hasResult(stream) && !isLost(stream));
+  async activeStreams(wait?: WorkstreamWaitOptions): Promise<readonly WorkstreamStatus[]> {
+    return (await this.status(wait)).streams.filter((stream) => !hasResult(stream) && !isLost(stream));
   }
 
-  contentions(): Promise<readonly Contention[]> {
-    return this.#line.ask("group.contentions", { group: this.#group });
+  contentions(wait?: WorkstreamWaitOptions): Promise<readonly Contention[]> {
+    return this.#line.within(wait, (until) => this.#line.ask("group.contentions", { group: this.#group }, until));
   }
 
   async *events(options: EventsOptions = {}): AsyncGenerator<GroupEvent> {
@@ -160,7 +132,10 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     using deadline = deadlineOf(wait, { clock: this.#line.node.clock, what: `the end of ${this.name}` });
     for (let after = count("after", first); ;) {
       const place = { group: this.#group, after };
-      const { events, hasEnded } = await unlessAborted(this.#line.ask("group.events", place), deadline.signal);
+      const { events, hasEnded } = await unlessAborted(
+        this.#line.ask("group.events", place, deadline.signal),
+        deadline.signal,
+      );
       after = events.at(-1)?.number ?? after;
       if (events.length > 0) yield* events;
       else if (hasEnded || !isLive) return;
@@ -168,23 +143,34 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     }
   }
 
-  async cancel(reason?: string): Promise<void> {
-    const group = this.#group;
-    await this.#line.insist("group.cancel", { group, reason: reason === undefined ? "" : text("reason", reason) });
-    const end = { group, counter: "convergences", after: Number.MAX_SAFE_INTEGER } as const;
-    while ((await this.#line.ask("group.describe", { group })).state === "running") {
-      await this.#line.untilChanged(end, new AbortController().signal);
+  async cancel(given: CancelGroupOptions | string = {}): Promise<void> {
+    const options = typeof given === "string" ? { reason: given } : given;
+    const cancellation = cancellationOf(options);
+    await this.#line.within(waitIn(options), (until) =>
+      cancelGroup(this.#line, { ...cancellation, group: this.#group }, until),
+    );
+  }
+
+  async retryMerge(options: RetryMergeOptions = {}): Promise<void> {
+    known("options", record("options", options), ["lastWins", "timeoutMs", "signal"]);
+    const retry = { group: this.#group, lastWins: flag("lastWins", options.lastWins ?? false) };
+    try {
+      await this.#line.within(waitIn(options), (until) => this.#line.insist("group.retryMerge", retry, until));
+    } catch (error) {
+      // A root of an earlier release takes the request for a message without a recipient.
+      if (propertyOf(error, "reason") !== "UNKNOWN_STREAM") throw error;
+      throw new WrongStateError("retryMerge needs a newer root; upgrade the root, then call it again");
     }
   }
 
-  async remove(): Promise<void> {
-    await this.#line.insist("group.remove", { group: this.#group });
+  async remove(wait?: WorkstreamWaitOptions): Promise<void> {
+    await this.#line.within(wait, (until) => this.#line.insist("group.remove", { group: this.#group }, until));
   }
 
-  #post(letter: Letter): Promise<readonly string[]> {
-    return this.#changes.run(async () =>
-      propose(await this.#line.lease(), "group.send", { ...letter, group: this.#group }),
-    );
+  #post(letter: Letter, options: SendOptions | undefined): Promise<readonly string[]> {
+    const send = async (until: Until): Promise<readonly string[]> =>
+      propose(await this.#line.lease(), "group.send", { ...letter, group: this.#group }, until);
+    return this.#line.within(waitIn(options), (until) => this.#changes.run(() => send(until)));
   }
 
   async #gather({ streams, convergences }: GroupStatus, before: ByStream<Result> = {}): Promise<Convergence<Result>> {
@@ -220,6 +206,34 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
       throw error;
     }
   }
+}
+
+/** @throws InvalidOptionError */
+export function cancellationOf(options: CancelGroupOptions): Omit<FieldsOf<"group.cancel">, "group"> {
+  known("options", record("options", options), ["reason", "by", "timeoutMs", "signal"]);
+  const { reason, by } = options;
+  return {
+    reason: reason === undefined ? "" : text("reason", reason),
+    ...(by !== undefined && { by: text("by", by) }),
+  };
+}
+
+/** The cancellation is resent even if the caller stops waiting. */
+export async function cancelGroup(line: Line, cancellation: FieldsOf<"group.cancel">, until: Until): Promise<void> {
+  const { group } = cancellation;
+  await line.insist("group.cancel", cancellation);
+  while ((await line.ask("group.describe", { group }, until)).state === "running")
+    await line.untilChanged({ group, counter: "convergences", after: Number.MAX_SAFE_INTEGER }, until);
+}
+
+/** A stream has an id, and wait options have none. */
+function isWait(last: unknown): boolean {
+  return (
+    typeof last === "object" &&
+    last !== null &&
+    Object.keys(last).length > 0 &&
+    Object.keys(last).every((key) => WAIT_OPTIONS.includes(key))
+  );
 }
 
 function idsOf(

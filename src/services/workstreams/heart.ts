@@ -36,9 +36,9 @@ export class Heart {
     this.#isAsked = false;
   };
 
-  readonly heartbeat: RunningWorkstream["heartbeat"] = async (status) => {
+  readonly heartbeat: RunningWorkstream["heartbeat"] = async (status, wait) => {
     this.report(status);
-    await this.#beat();
+    await this.#port.within(wait, () => this.#beat());
   };
 
   readonly onQuery: RunningWorkstream["onQuery"] = (listener) => {

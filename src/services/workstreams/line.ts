@@ -3,21 +3,31 @@ import type { AnswerTo, FieldsOf, RequestType, WorkstreamNotice } from "../../..
 import { codeOf, propertyOf, surface } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { answerOf } from "../client/answers.js";
-import { clientOf, type ServiceClient } from "../client/client.js";
+import { clientOf, type ServiceClient, waitOf } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
-import { Bell } from "./waiting.js";
+import { Bell, type WorkstreamWaitOptions } from "./waiting.js";
 import { unlessAborted } from "../../async/abort.js";
 
 const SERVICE = "workstreams";
+
+/** Aborts when the caller stops waiting. Undefined if it waits without a limit. */
+export type Until = AbortSignal | undefined;
 
 /** @throws RequestRefusedError, LeaseLostError, NotHostedError */
 export async function propose<Type extends RequestType>(
   lease: UsedLease,
   type: Type,
   fields: FieldsOf<Type> & object,
+  until?: Until,
 ): Promise<AnswerTo<Type>> {
-  return answerOf(await lease.propose({ service: SERVICE, request: { ...fields, type } })) as AnswerTo<Type>;
+  until?.throwIfAborted();
+  return answerOf(await lease.propose({ service: SERVICE, request: { ...fields, type } }, { until })) as AnswerTo<Type>;
 }
+
+export type Within = <Value>(
+  wait: WorkstreamWaitOptions | undefined,
+  work: (until?: Until) => Promise<Value>,
+) => Promise<Value>;
 
 export class Line {
   readonly node: Endpoint;
@@ -41,14 +51,38 @@ export class Line {
     return this.#client.lease();
   }
 
+  /** Bounds a call by the user's `{ timeoutMs, signal }`. @throws InvalidOptionError, WaitTimeoutError */
+  readonly within: Within = async (wait, work) => this.#client.within(waitOf(wait), work);
+
   /** Asks what changes nothing. */
-  async ask<Type extends RequestType>(type: Type, fields: FieldsOf<Type> & object): Promise<AnswerTo<Type>> {
-    return answerOf(await this.#client.ask({ service: SERVICE, request: { ...fields, type } })) as AnswerTo<Type>;
+  async ask<Type extends RequestType>(
+    type: Type,
+    fields: FieldsOf<Type> & object,
+    until?: Until,
+  ): Promise<AnswerTo<Type>> {
+    return answerOf(
+      await this.#client.ask({ service: SERVICE, request: { ...fields, type } }, until),
+    ) as AnswerTo<Type>;
   }
 
   /** Proposes what may be decided twice, under as many leases as it takes. */
-  insist<Type extends RequestType>(type: Type, fields: FieldsOf<Type> & object): Promise<AnswerTo<Type>> {
-    return this.underAnyLease((lease) => propose(lease, type, fields));
+  insist<Type extends RequestType>(
+    type: Type,
+    fields: FieldsOf<Type> & object,
+    until?: Until,
+  ): Promise<AnswerTo<Type>> {
+    return this.underAnyLease((lease) => propose(lease, type, fields, until));
+  }
+
+  /** False once the group is removed, and for a group of another log. */
+  async hasGroup(group: string, until?: Until): Promise<boolean> {
+    try {
+      await this.ask("group.contentions", { group }, until);
+      return true;
+    } catch (error) {
+      if (propertyOf(error, "reason") === "UNKNOWN_GROUP") return false;
+      throw error;
+    }
   }
 
   async underAnyLease<Value>(job: (lease: UsedLease) => Promise<Value>): Promise<Value> {
@@ -69,7 +103,7 @@ export class Line {
   }
 
   /** Resolves when the group's counter may have grown, or the group has ended. */
-  untilChanged(wait: FieldsOf<"group.wait">, signal: AbortSignal): Promise<void> {
+  untilChanged(wait: FieldsOf<"group.wait">, signal: AbortSignal = new AbortController().signal): Promise<void> {
     const changed = this.underAnyLease(async (lease) => {
       const bell = new Bell();
       const rung = bell.next();

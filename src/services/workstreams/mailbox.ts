@@ -2,9 +2,9 @@
 import type { Letter, WorkstreamMessage } from "../../../machines/workstreams/requests.js";
 import { text } from "../client/request-checks.js";
 import type { AttemptPort } from "./attempt-port.js";
-import { toLetter } from "./group-options.js";
+import { toLetter, waitIn } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
-import type { RunningWorkstream } from "./running-workstream.js";
+import type { RunningWorkstream, SendOptions } from "./running-workstream.js";
 import { Bell } from "./waiting.js";
 import { deadlineOf } from "../../async/deadline.js";
 import { SerialQueue } from "../../async/serial-queue.js";
@@ -25,11 +25,11 @@ export class Mailbox {
   }
 
   readonly send: RunningWorkstream["send"] = async (to, body, options) => {
-    await this.#post(toLetter(text("to", to), body, options));
+    await this.#post(toLetter(text("to", to), body, options), options);
   };
 
   readonly broadcast: RunningWorkstream["broadcast"] = async (body, options) =>
-    this.#post(toLetter(null, body, options));
+    this.#post(toLetter(null, body, options), options);
 
   readonly receive: RunningWorkstream["receive"] = async (options = {}) => {
     using deadline = deadlineOf(options, { ...this.#port, what: `a message for ${this.#port.id}` });
@@ -66,7 +66,9 @@ export class Mailbox {
     );
   }
 
-  #post(letter: Letter): Promise<readonly string[]> {
-    return this.#sends.run(() => this.#port.say("attempt.send", letter));
+  #post(letter: Letter, options: SendOptions | undefined): Promise<readonly string[]> {
+    return this.#port.within(waitIn(options), (until) =>
+      this.#sends.run(() => this.#port.say("attempt.send", letter, until)),
+    );
   }
 }

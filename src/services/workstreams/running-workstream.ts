@@ -11,7 +11,7 @@ export interface FileLock extends AsyncDisposable {
   /** The fencing token: larger than that of all grants before. */
   readonly token: number;
   /** Idempotent. */
-  release(): Promise<void>;
+  release(wait?: WorkstreamWaitOptions): Promise<void>;
 }
 
 export interface ResourceGrant extends FileLock {
@@ -21,7 +21,7 @@ export interface ResourceGrant extends FileLock {
   readonly isCounterOffer: boolean;
 }
 
-export interface SendOptions {
+export interface SendOptions extends WorkstreamWaitOptions {
   /** Kept for a stream that has not begun, and delivered again to each attempt until one has saved after reading it. @default false */
   readonly isDurable?: boolean;
 }
@@ -48,16 +48,18 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
   /** Notes progress and a status of at most 1 KB, which the next heartbeat carries. Sends nothing itself, unless the guardian has asked. @throws InvalidOptionError */
   readonly report: (status?: unknown) => void;
   /** As `report`, and sends a heartbeat now. */
-  readonly heartbeat: (status?: unknown) => Promise<void>;
+  readonly heartbeat: (status?: unknown, wait?: WorkstreamWaitOptions) => Promise<void>;
   /** Hears the guardian's soft recovery. Answer `stuck` by `report`, `deadlock` by giving something back. Replaces the listener before it. */
   readonly onQuery: (listener: (query: GuardianQuery) => unknown) => void;
   /** Keeps a partial result and the workspace for the next attempt. Works for `graceMs` after the guardian's abort, too. @throws RequestRefusedError (`TOO_LARGE`) */
-  save(this: void, partial: Saved): Promise<void>;
+  save(this: void, partial: Saved, wait?: WorkstreamWaitOptions): Promise<void>;
   /**
    * Marks a point at which the stream's work is consistent; call it often. If a checkpoint is due, it saves, waits for the other streams, and
    * resolves true with their files and state in view. Otherwise it counts as progress and resolves false at once.
+   *
+   * A timeout ends only the wait: leave the workspace alone until a later `save` has resolved, because it is still being updated.
    */
-  checkpoint(this: void, partial: Saved): Promise<boolean>;
+  checkpoint(this: void, partial: Saved, wait?: WorkstreamWaitOptions): Promise<boolean>;
   /** To one stream of the group, in the order of the calls. @throws RequestRefusedError (`UNKNOWN_STREAM`, `NOT_RECEIVING`, `MAILBOX_FULL`, `TOO_LARGE`) */
   readonly send: (to: string, body: unknown, options?: SendOptions) => Promise<void>;
   /** To all others that can get it; resolves with their ids. */
@@ -83,11 +85,16 @@ export interface RunningWorkstream<Input = unknown, Saved = unknown> {
     options?: WorkstreamWaitOptions & { readonly mode?: "read" | "write" },
   ) => Promise<FileLock>;
   /** Reads a text file of the workspace; under a read lock if that is shared with `exclusive_write`. @throws InvalidOptionError for a path outside the workspace */
-  readonly readFile: (path: string) => Promise<string>;
+  readonly readFile: {
+    (path: string, wait: WorkstreamWaitOptions): Promise<string>;
+    // A signature of its own, so that `paths.map(readFile)` compiles.
+    // oxlint-disable-next-line typescript/unified-signatures
+    (path: string): Promise<string>;
+  };
   /**
    * Replaces a file of the workspace atomically, and makes its directory; under a write lock if that is shared with `exclusive_write`.
    *
    * @throws InvalidOptionError for a path outside the workspace, WrongStateError in a `read_only` group
    */
-  readonly writeFile: (path: string, data: string | Uint8Array) => Promise<void>;
+  readonly writeFile: (path: string, data: string | Uint8Array, wait?: WorkstreamWaitOptions) => Promise<void>;
 }

@@ -5,11 +5,15 @@ import type { GroupSettings } from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { callable, known, positiveInteger, record } from "../../option-checks.js";
 import { answerOf } from "../client/answers.js";
+import { waitOf } from "../client/client.js";
 import { text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
 import { STORE } from "../host/store-pushes.js";
 import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store.js";
 import { copyOf } from "./copy.js";
+import { waitIn } from "./group-options.js";
+import type { Until, Within } from "./line.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 
 /** One version of a key. */
 export interface StateChange {
@@ -24,20 +28,28 @@ export interface StateChange {
   readonly stream: string | null;
 }
 
+interface ChangeLogOptions extends WorkstreamWaitOptions {
+  readonly limit?: number;
+}
+
 /** All methods throw what those of the store do. */
 export interface SharedState {
   /** All values as of the last `sync`, and one's own writes. A stream syncs when it begins, after a checkpoint, and every `syncIntervalMs`. */
   readonly snapshot: Readonly<Record<string, unknown>>;
   /** The latest value; undefined for none. */
-  get(key: string): Promise<unknown>;
+  get(key: string, wait?: WorkstreamWaitOptions): Promise<unknown>;
   /** Writes plain data. @throws WrongStateError if the state is `immutable` and the key has another value */
-  set(key: string, value: unknown): Promise<void>;
+  set(key: string, value: unknown, wait?: WorkstreamWaitOptions): Promise<void>;
   /** Writes what `change` makes of the value, as a new version, and returns it. If another stream writes meanwhile, `change` is called again. */
-  update<Value>(key: string, change: (value: Value | undefined) => Value | Promise<Value>): Promise<Value>;
-  /** Reads `snapshot` anew. */
-  sync(): Promise<void>;
+  update<Value>(
+    key: string,
+    change: (value: Value | undefined) => Value | Promise<Value>,
+    wait?: WorkstreamWaitOptions,
+  ): Promise<Value>;
+  /** Reads `snapshot` again. */
+  sync(wait?: WorkstreamWaitOptions): Promise<void>;
   /** Every version of every key that the store remembers, oldest first; with `limit` only the latest so many. */
-  changeLog(options?: { readonly limit?: number }): Promise<readonly StateChange[]>;
+  changeLog(options?: ChangeLogOptions): Promise<readonly StateChange[]>;
 }
 
 interface StatePort {
@@ -45,6 +57,7 @@ interface StatePort {
   readonly group: string;
   readonly type: GroupSettings["state"];
   readonly stream: string | null;
+  readonly within: Within;
   /** Of a stream: it writes under the lease of its attempt, until the signal aborts. */
   readonly attempt?: {
     readonly lease: UsedLease;
@@ -77,37 +90,50 @@ export class StateInStore implements SharedState {
     ));
   }
 
-  async get(key: string): Promise<unknown> {
-    return (await this.#read(key))?.value;
+  get(key: string, wait?: WorkstreamWaitOptions): Promise<unknown> {
+    return this.#port.within(wait, async (until) => (await this.#read(key, until))?.value);
   }
 
-  async set(key: string, value: unknown): Promise<void> {
-    const isWritten = await this.#write(key, value, this.#port.type === "immutable" ? 0 : null);
-    // A retry may set again what its first attempt has set.
-    if (isWritten || isSameData(await this.get(key), value)) return;
-    throw new WrongStateError(`the shared state is immutable, and ${key} has a value; make a new version by update`);
+  set(key: string, value: unknown, wait?: WorkstreamWaitOptions): Promise<void> {
+    return this.#port.within(wait, async (until) => {
+      const isWritten = await this.#write(key, value, { expected: this.#port.type === "immutable" ? 0 : null, until });
+      // A retry may set again what its first attempt has set.
+      if (isWritten || isSameData((await this.#read(key, until))?.value, value)) return;
+      throw new WrongStateError(`the shared state is immutable, and ${key} has a value; make a new version by update`);
+    });
   }
 
-  async update<Value>(key: string, change: (value: Value | undefined) => Value | Promise<Value>): Promise<Value> {
-    callable("change", change);
-    for (;;) {
-      const present = await this.#read(key);
-      const value = await change(present?.value as Value | undefined);
-      if (await this.#write(key, value, present?.revision ?? 0)) return value;
-    }
+  update<Value>(
+    key: string,
+    change: (value: Value | undefined) => Value | Promise<Value>,
+    wait?: WorkstreamWaitOptions,
+  ): Promise<Value> {
+    return this.#port.within(wait, async (until) => {
+      callable("change", change);
+      for (;;) {
+        const present = await this.#read(key, until);
+        const value = await change(present?.value as Value | undefined);
+        if (await this.#write(key, value, { expected: present?.revision ?? 0, until })) return value;
+      }
+    });
   }
 
-  async sync(): Promise<void> {
-    for (const entry of (await this.#port.store.list(this.#prefix)).entries) this.#learn(this.#toChange(entry));
+  async sync(wait?: WorkstreamWaitOptions): Promise<void> {
+    const { entries } = await this.#port.store.list(this.#prefix, waitOf(wait));
+    for (const entry of entries) this.#learn(this.#toChange(entry));
   }
 
-  async changeLog(options: { readonly limit?: number } = {}): Promise<readonly StateChange[]> {
-    known("options", record("options", options), ["limit"]);
+  async changeLog(options: ChangeLogOptions = {}): Promise<readonly StateChange[]> {
+    known("options", record("options", options), ["limit", "timeoutMs", "signal"]);
     const limit = positiveInteger("limit", options.limit ?? Number.MAX_SAFE_INTEGER);
+    return this.#port.within(waitIn(options), (until) => this.#changeLog(limit, until));
+  }
+
+  async #changeLog(limit: number, until: Until): Promise<readonly StateChange[]> {
     const latest = (all: readonly StoreVersion[]) =>
       all.toSorted((one, other) => one.revision - other.revision).slice(-limit);
     const versions: (readonly StoreVersion[])[] = [];
-    for (const entry of latest((await this.#port.store.list(this.#prefix)).entries))
+    for (const entry of latest((await this.#port.store.list(this.#prefix, endedBy(until))).entries))
       versions.push(await this.#versions(entry, limit));
     return latest(versions.flat()).map((version) => this.#toChange(version));
   }
@@ -124,31 +150,38 @@ export class StateInStore implements SharedState {
     return versions;
   }
 
-  async #read(key: string): Promise<StateChange | null> {
-    const entry = await this.#port.store.get(this.#prefix + text("key", key));
+  async #read(key: string, until: Until): Promise<StateChange | null> {
+    const entry = await this.#port.store.get(this.#prefix + text("key", key), endedBy(until));
     return entry === null ? null : this.#toChange(entry);
   }
 
   /** Only if the key is at the revision `expected`, unless that is null. */
-  async #write(name: string, given: unknown, expected: number | null): Promise<boolean> {
+  async #write(
+    name: string,
+    given: unknown,
+    { expected, until }: { readonly expected: number | null; readonly until: Until },
+  ): Promise<boolean> {
     const { stream } = this.#port;
     const value = copyOf("value", given);
     if (value === undefined) throw new InvalidOptionError("value", value, "plain data");
     const key = this.#prefix + text("key", name);
     const compare = expected === null ? [] : [{ key, revision: expected }];
     const success = [{ type: "put", key, value: { value, stream } satisfies Signed }] as const;
-    const { succeeded, revision } = await this.#transact({ compare, success });
+    const { succeeded, revision } = await this.#transact({ compare, success }, until);
     if (succeeded) this.#learn({ key: name, value: this.#guard(value), revision });
     return succeeded;
   }
 
   /** The store would take any lease of the node, also a new one. Under the attempt's the host refuses what comes too late (WG1). */
-  async #transact(transaction: StoreTransaction): Promise<StoreDecided> {
+  async #transact(transaction: StoreTransaction, until: Until): Promise<StoreDecided> {
     const { store, attempt } = this.#port;
-    if (attempt === undefined) return store.transaction(transaction);
+    if (attempt === undefined) return store.transaction(transaction, endedBy(until));
     attempt.signal.throwIfAborted();
+    until?.throwIfAborted();
     const request = { type: "store.transaction", failure: [], ...transaction };
-    return answerOf(await attempt.follow(attempt.lease.propose({ service: STORE, request }))) as StoreDecided;
+    return answerOf(
+      await attempt.follow(attempt.lease.propose({ service: STORE, request }, { until })),
+    ) as StoreDecided;
   }
 
   #learn({ key, value, revision }: Pick<StateChange, "key" | "value" | "revision">): void {
@@ -165,6 +198,10 @@ export class StateInStore implements SharedState {
   #guard(value: unknown): unknown {
     return this.#port.type === "immutable" ? freeze(value) : value;
   }
+}
+
+function endedBy(until: Until): WorkstreamWaitOptions {
+  return until === undefined ? {} : { signal: until };
 }
 
 /** Bytes cannot be frozen. */

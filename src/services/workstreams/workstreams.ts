@@ -1,18 +1,35 @@
 /** Parallel work that converges, for whoever is in the tree. */
+import { randomBytes } from "node:crypto";
 import { availableParallelism, hostname, totalmem } from "node:os";
-import type { Amounts, AttemptNews, GroupSummary, Supply } from "../../../machines/workstreams/requests.js";
+import {
+  type Amounts,
+  type AttemptNews,
+  type GroupSummary,
+  hasWorkspaces,
+  type Supply,
+} from "../../../machines/workstreams/requests.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import { callable, known, record } from "../../option-checks.js";
 import type { RunningTask } from "../tasks/claimed-task.js";
-import type { WorkOptions } from "../tasks/task-options.js";
+import { toCapabilities, type WorkOptions } from "../tasks/task-options.js";
 import { tasks } from "../tasks/tasks.js";
 import { Attempt } from "./attempt.js";
 import { Chores, type StreamOfTask, taskTypeOf } from "./chores.js";
-import { GroupHandle, type WorkstreamGroup } from "./group.js";
-import { amounts, type GroupOptions, resolveGroupOptions, shortName, toStreamWishes } from "./group-options.js";
-import { Line, propose } from "./line.js";
+import { cancelGroup, cancellationOf, GroupHandle } from "./group.js";
+import type { CancelGroupOptions, WorkstreamGroup } from "./group-api.js";
+import {
+  amounts,
+  type GroupOptions,
+  KNOWS_PATTERNS,
+  resolveGroupOptions,
+  shortName,
+  toStreamWishes,
+  waitIn,
+} from "./group-options.js";
+import { Line, propose, surfaceUnlessOver } from "./line.js";
 import type { WorkstreamHandler } from "./running-workstream.js";
+import type { WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../../async/abort.js";
 
 export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" | "metadata"> {
@@ -29,7 +46,7 @@ export interface WorkstreamWorker extends AsyncDisposable {
   /** Its name on the board of tasks. */
   readonly id: string;
   /** Takes no more streams; resolves when those that it runs have ended. Idempotent. */
-  close(): Promise<void>;
+  close(wait?: WorkstreamWaitOptions): Promise<void>;
 }
 
 export interface Workstreams {
@@ -41,6 +58,7 @@ export interface Workstreams {
   work(
     handlers: Readonly<Record<string, WorkstreamHandler>>,
     options?: WorkstreamWorkOptions,
+    wait?: WorkstreamWaitOptions,
   ): Promise<WorkstreamWorker>;
   /**
    * Opens a group of streams that converge together. With the name and options of one that exists it gives that one: a process that was
@@ -48,11 +66,17 @@ export interface Workstreams {
    *
    * @throws InvalidOptionError, NotHostedError, RequestRefusedError (`GROUP_EXISTS`, `TOO_MANY_GROUPS`, and those of `register`)
    */
-  open<Result = unknown>(name: string, options?: GroupOptions): Promise<WorkstreamGroup<Result>>;
+  open<Result = unknown>(
+    name: string,
+    options?: GroupOptions,
+    wait?: WorkstreamWaitOptions,
+  ): Promise<WorkstreamGroup<Result>>;
   /** A group that anybody has opened. @throws RequestRefusedError (`UNKNOWN_GROUP`) */
-  get<Result = unknown>(name: string): Promise<WorkstreamGroup<Result>>;
+  get<Result = unknown>(name: string, wait?: WorkstreamWaitOptions): Promise<WorkstreamGroup<Result>>;
   /** All groups that run or are still kept, oldest first. */
-  list(): Promise<readonly GroupSummary[]>;
+  list(wait?: WorkstreamWaitOptions): Promise<readonly GroupSummary[]>;
+  /** Cancels a group by its name, as its own `cancel` does. @throws RequestRefusedError (`UNKNOWN_GROUP`) */
+  cancel(name: string, options?: CancelGroupOptions): Promise<void>;
 }
 
 const services = new WeakMap<Endpoint, Workstreams>();
@@ -83,35 +107,67 @@ class WorkstreamsOfNode implements Workstreams {
     this.#chores = new Chores(line);
   }
 
-  async work(
+  work(
     handlers: Readonly<Record<string, WorkstreamHandler>>,
     options: WorkstreamWorkOptions = {},
+    wait?: WorkstreamWaitOptions,
+  ): Promise<WorkstreamWorker> {
+    return this.#line.within(wait, async (until) => {
+      const worker = await this.#startWorker(handlers, options);
+      // The caller has given up, and so has no handle to close.
+      if (until?.aborted === true) await worker.close().catch(surfaceUnlessOver);
+      return worker;
+    });
+  }
+
+  async #startWorker(
+    handlers: Readonly<Record<string, WorkstreamHandler>>,
+    options: WorkstreamWorkOptions,
   ): Promise<WorkstreamWorker> {
     known("options", record("options", options), ["capabilities", "metadata", "slots", "resources"]);
     const { resources, slots = 16, ...rest } = options;
-    const { node } = this.#line;
+    const { node, within } = this.#line;
     const id = `${node.path}/workstreams-${++this.#workers}`;
-    const ofTasks = this.#toTaskHandlers(handlers, supplyOf(id, resources));
-    const worker = await tasks(node).work(ofTasks, { ...rest, id, slots });
+    // A process that replaces this one has the same path, but resources of its own.
+    const ofTasks = this.#toTaskHandlers(handlers, supplyOf(`${id} ${node.boot}`, resources));
+    const capabilities = { ...toCapabilities(rest.capabilities ?? {}), ...KNOWS_PATTERNS };
+    const worker = await tasks(node).work(ofTasks, { ...rest, id, slots, capabilities });
     const leave = await this.#chores.attend(Object.keys(handlers));
     let closed: Promise<void> | null = null;
-    const close = (): Promise<void> => (closed ??= worker.close().then(leave));
-    return { id, close, [Symbol.asyncDispose]: close };
+    const close = (wait?: WorkstreamWaitOptions): Promise<void> =>
+      within(wait, () => (closed ??= worker.close().then(leave)));
+    return { id, close, [Symbol.asyncDispose]: () => close() };
   }
 
-  async open<Result>(name: string, options: GroupOptions = {}): Promise<WorkstreamGroup<Result>> {
+  async open<Result>(
+    name: string,
+    options: GroupOptions = {},
+    wait?: WorkstreamWaitOptions,
+  ): Promise<WorkstreamGroup<Result>> {
     const settings = resolveGroupOptions(options);
-    const streams = options.streams === undefined ? null : toStreamWishes(options.streams);
-    const opened = await this.#line.insist("group.open", { name: shortName("name", name), settings, streams });
+    const streams = options.streams === undefined ? null : toStreamWishes(options.streams, settings);
+    const nonce = hasWorkspaces(settings) ? { nonce: randomBytes(8).toString("hex") } : {};
+    const opening = { name: shortName("name", name), settings, streams, ...nonce };
+    const opened = await this.#line.within(wait, (until) => this.#line.insist("group.open", opening, until));
     return new GroupHandle(this.#line, name, opened);
   }
 
-  async get<Result>(name: string): Promise<WorkstreamGroup<Result>> {
-    return new GroupHandle(this.#line, name, await this.#line.ask("group.find", { name: shortName("name", name) }));
+  async get<Result>(name: string, wait?: WorkstreamWaitOptions): Promise<WorkstreamGroup<Result>> {
+    const wanted = { name: shortName("name", name) };
+    const found = await this.#line.within(wait, (until) => this.#line.ask("group.find", wanted, until));
+    return new GroupHandle(this.#line, name, found);
   }
 
-  list(): Promise<readonly GroupSummary[]> {
-    return this.#line.ask("group.list", {});
+  list(wait?: WorkstreamWaitOptions): Promise<readonly GroupSummary[]> {
+    return this.#line.within(wait, (until) => this.#line.ask("group.list", {}, until));
+  }
+
+  async cancel(name: string, options: CancelGroupOptions = {}): Promise<void> {
+    const cancellation = cancellationOf(options);
+    await this.#line.within(waitIn(options), async (until) => {
+      const { id } = await this.#line.ask("group.find", { name: shortName("name", name) }, until);
+      await cancelGroup(this.#line, { ...cancellation, group: id }, until);
+    });
   }
 
   #toTaskHandlers(handlers: Readonly<Record<string, WorkstreamHandler>>, supply: Supply) {

@@ -1,118 +1,106 @@
-/** Files and symbolic links below a directory, each by its version. As in Git, a directory is only there for what is in it. */
+/** Lists, compares and copies what is below a folder. */
 import { createHash } from "node:crypto";
-import { constants, createReadStream, realpathSync } from "node:fs";
-import { copyFile, lstat, mkdir, readdir, readFile, readlink, rmdir, symlink } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { constants, createReadStream } from "node:fs";
+import { copyFile, readFile, symlink } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { setVersion } from "../../../../machines/workstreams/file-changes.js";
-import { codeOf } from "../../../mishaps.js";
+import {
+  forEachFile,
+  modeOf,
+  namesIn,
+  native,
+  readLink,
+  setTime,
+  statsOf,
+  timeOf,
+  unlessMissing,
+} from "./file-system.js";
+import type { IgnoreRules } from "./ignore-rules.js";
 
 /** Larger files are hashed in parts. */
 const WHOLE_BYTES_MAX = 262_144;
-/** Files that are open at a time. */
-const OPEN_FILES_MAX = 16;
+const LINK = "link ";
 
-export async function unlessMissing<Value>(operation: Promise<Value>): Promise<Value | null> {
-  try {
-    return await operation;
-  } catch (error) {
-    if (codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR") return null;
-    throw error;
-  }
+/** The version of a file that is known to exist, but was not hashed. */
+export const UNREAD = "unread";
+
+/** The content of a folder. Paths are relative, with `/`. */
+export class Listing {
+  /** Files and links, each with its version. */
+  readonly files = new Map<string, string>();
+  /** Each with its mode, and after the folder that contains it. */
+  readonly folders = new Map<string, string>();
+  /** Modification times, in microseconds. */
+  readonly times = new Map<string, number>();
+  /** Sockets, pipes and devices. */
+  readonly specialFiles: string[] = [];
+  /** The ignored `node_modules` folders. */
+  readonly packageFolders: string[] = [];
 }
 
-/** The one name of an absolute path, as far as it exists. Synchronous, so that locks are asked for in the order of the calls. */
-export function followLinks(path: string): string {
-  try {
-    return realpathSync.native(path);
-  } catch {
-    return path === dirname(path) ? path : join(followLinks(dirname(path)), basename(path));
-  }
-}
+/** Translates the destination of the link at `path` when it crosses between the target and a workspace. */
+export type LinkTranslation = (path: string, destination: string) => string;
 
-/** Some at a time. After a failure nothing is under way any more. */
-export async function forEachFile<Item>(
-  items: readonly Item[],
-  job: (item: Item, place: number) => Promise<unknown>,
-): Promise<void> {
-  const rest = items.entries();
-  const work = async (): Promise<void> => {
-    for (const [place, item] of rest) await job(item, place);
-  };
-  const ends = await Promise.allSettled(Array.from({ length: OPEN_FILES_MAX }, work));
-  for (const end of ends) if (end.status === "rejected") throw end.reason;
-}
+const UNCHANGED: LinkTranslation = (_, destination) => destination;
 
-/** Relative, with `/`. */
-export async function pathsBelow(folder: string, ignore: readonly string[]): Promise<readonly string[]> {
-  const [paths, prefixes]: [string[], string[]] = [[], [""]];
+/** Lists everything below `top`, or below its subfolder `below`, without hashing. */
+export async function listBelow(top: string, rules: IgnoreRules | null, below = ""): Promise<Listing> {
+  const listing = new Listing();
+  const prefixes = [below === "" ? "" : `${below}/`];
   for (const prefix of prefixes) {
-    const reading = readdir(join(folder, prefix), { withFileTypes: true });
-    for (const entry of (await (prefix === "" ? reading : unlessMissing(reading))) ?? []) {
-      if (ignore.includes(entry.name)) continue;
-      if (entry.isDirectory()) prefixes.push(`${prefix}${entry.name}/`);
-      else paths.push(prefix + entry.name);
+    await rules?.enter(prefix);
+    const paths = (await namesIn(join(top, prefix))).map((name) => prefix + name);
+    const allStats = await Promise.all(paths.map((path) => statsOf(join(top, path))));
+    for (const [place, path] of paths.entries()) {
+      const stats = allStats[place] ?? null;
+      if (stats === null) continue;
+      if (basename(path) === "node_modules") listing.packageFolders.push(path);
+      if (rules?.matches(path, { isFolder: stats.isDirectory() }) === true) continue;
+      listing.times.set(path, timeOf(stats));
+      if (stats.isFile() || stats.isSymbolicLink()) listing.files.set(path, UNREAD);
+      else if (!stats.isDirectory()) listing.specialFiles.push(path);
+      else {
+        listing.folders.set(path, modeOf(stats));
+        prefixes.push(`${path}/`);
+      }
     }
   }
-  return paths;
+  return listing;
 }
 
-/** In the order of the paths, without those that are gone meanwhile. */
-export async function versionsOf(folder: string, paths: readonly string[]): Promise<Map<string, string>> {
-  const versions = new Map(paths.map((path) => [path, ""]));
-  await forEachFile(paths, async (path) =>
-    setVersion(versions, path, await unlessMissing(versionOf(join(folder, path)))),
+/** Lists and hashes everything below `top`. */
+export async function scan(top: string, rules: IgnoreRules, translate = UNCHANGED): Promise<Listing> {
+  const listing = await listBelow(top, rules);
+  await forEachFile([...listing.files.keys()], async (path) =>
+    setVersion(listing.files, path, await versionOf(top, path, translate)),
   );
-  return versions;
+  return listing;
 }
 
-/** Null for what is neither file nor link, such as a socket. */
-export async function versionOf(file: string): Promise<string | null> {
-  const [stats, hash] = [await lstat(file), createHash("sha256")];
-  if (stats.isSymbolicLink()) return `link ${await readlink(file)}`;
-  if (!stats.isFile()) return null;
-  if (stats.size <= WHOLE_BYTES_MAX) hash.update(await readFile(file));
-  else for await (const part of createReadStream(file)) hash.update(part as Uint8Array);
-  return `${(stats.mode & 0o777).toString(8)} ${hash.digest("base64")}`;
+/** Null for what is missing, or neither file nor link. */
+export async function versionOf(top: string, path: string, translate = UNCHANGED): Promise<string | null> {
+  const file = join(top, path);
+  const read = async (): Promise<string | null> => {
+    const [stats, hash] = [await statsOf(file), createHash("sha256")];
+    if (stats?.isSymbolicLink() === true) return LINK + translate(path, await readLink(file));
+    if (stats?.isFile() !== true) return null;
+    if (stats.size <= WHOLE_BYTES_MAX) hash.update(await readFile(native(file)));
+    else for await (const part of createReadStream(native(file))) hash.update(part as Uint8Array);
+    return `${modeOf(stats)} ${hash.digest("base64")}`;
+  };
+  return unlessMissing(read());
 }
 
-/** With its mode; a link stays a link, and a socket or a pipe is left out. File systems that can share the blocks do. */
-export async function copyEntry({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
-  const stats = await lstat(from);
-  if (stats.isSymbolicLink()) await symlink(await readlink(from), to);
-  else if (stats.isFile()) await copyFile(from, to, constants.COPYFILE_FICLONE);
-}
-
-/** Makes the file's directory, and removes empty directories that stand in its place. */
-export async function makeRoomFor(file: string): Promise<void> {
-  await mkdir(dirname(file), { recursive: true });
-  if (await isFolder(file)) await removeEmpty(file);
-}
-
-export async function isFolder(path: string): Promise<boolean> {
-  return (await unlessMissing(lstat(path)))?.isDirectory() === true;
-}
-
-async function removeEmpty(folder: string): Promise<void> {
-  for (const name of await readdir(folder))
-    if (await isFolder(join(folder, name))) await removeEmpty(join(folder, name));
-  await rmdir(folder);
-}
-
-/** Removes the directories above a deleted path as far as they are empty. */
-export async function prune(folder: string, path: string): Promise<void> {
-  try {
-    for (let above = dirname(path); above !== "."; above = dirname(above)) await rmdir(join(folder, above));
-  } catch {
-    // Something else is in it.
-  }
-}
-
-/** Whoever reads the file sees the old content or the new. */
-export async function writeAtomically(file: string, data: string | Uint8Array): Promise<void> {
-  const { default: write } = await import("write-file-atomic");
-  await write(file, typeof data === "string" ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength));
-}
-
-export async function readJson(file: string): Promise<unknown> {
-  return JSON.parse(await readFile(file, "utf8"));
+/** Copies a file or a link with its mode and time. File systems that can share the blocks do. */
+export async function copyEntry(
+  from: string,
+  to: string,
+  translate = (destination: string) => destination,
+): Promise<void> {
+  const stats = await statsOf(from);
+  if (stats?.isSymbolicLink() === true) await symlink(native(translate(await readLink(from))), native(to));
+  // For a missing file this throws, with its name.
+  else if (stats === null || stats.isFile()) await copyFile(native(from), native(to), constants.COPYFILE_FICLONE);
+  else return;
+  if (stats !== null) await setTime(to, timeOf(stats));
 }

@@ -1,40 +1,34 @@
 /**
  * The directory that a group changes. What the group keeps on disk lies in it, on the same file system:
  *
- *   .workstreams/<group>/<stream>-<token>/      the workspace of an attempt
- *   .workstreams/<group>/<stream>-<token>.<n>/  what it has saved or handed in: changes.json, and the changed files below files/
- *   .workstreams/<group>/ledger.json            what is merged; it changes together with the target
+ *   .workstreams/<group>/format.json             see leftovers.ts
+ *   .workstreams/<group>/<stream>-<token>/       the workspace of an attempt
+ *   .workstreams/<group>/<stream>-<token>.owner  the process that works in it
+ *   .workstreams/<group>/<stream>-<token>.<n>/   a parcel: what it has saved or handed in
+ *   .workstreams/<group>/ledger.json             what is merged; it changes together with the target
  */
-import { constants } from "node:fs";
-import { access, mkdir, rm, stat, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import {
-  type FileChange,
-  type FileConflict,
-  type MergePlan,
-  planMerge,
-} from "../../../../machines/workstreams/file-changes.js";
-import type { Delivery, GroupSettings } from "../../../../machines/workstreams/requests.js";
-import { InvalidOptionError, WrongStateError } from "../../../errors.js";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { FileConflict } from "../../../../machines/workstreams/file-changes.js";
+import { type Delivery, type GroupSettings, originOf } from "../../../../machines/workstreams/requests.js";
+import { sleep } from "../../../async/sleep.js";
+import { InvalidOptionError } from "../../../errors.js";
+import { codeOf, propertyOf } from "../../../mishaps.js";
+import type { Clock } from "../../../time/clock.js";
 import type { HeldLock } from "../../locks/held-lock.js";
-import type { Locks } from "../../locks/locks.js";
-import { Commits, type CommitStep } from "./commit.js";
-import {
-  copyEntry,
-  followLinks,
-  forEachFile,
-  isFolder,
-  pathsBelow,
-  prune,
-  readJson,
-  unlessMissing,
-  versionsOf,
-} from "./file-tree.js";
-
-export const OWN_FOLDER = ".workstreams";
+import { locks, type Locks } from "../../locks/locks.js";
+import { type Line, surfaceUnlessOver } from "../line.js";
+import { type Commit, Commits, NO_CHANGES, TargetBusyError } from "./commit.js";
+import { followLinks, forEachFile, isFolder, makeFolder, readJson, removeAll, removeIfEmpty } from "./file-system.js";
+import { IgnoreRules, OWN_FOLDER } from "./ignore-rules.js";
+import { abandonedHomes, checkFormat, removeDeadWorkspaces, writeFormat } from "./leftovers.js";
+import { plan, stage } from "./merge.js";
+import { type Parcel, readParcel } from "./parcel.js";
 
 interface TargetPort {
   readonly locks: Locks;
+  readonly clock: Clock;
+  readonly hasGroup: (group: string) => Promise<boolean>;
   readonly group: string;
   readonly settings: GroupSettings & { readonly target: string };
   /** Ends the wait for the lock. */
@@ -46,160 +40,181 @@ interface Ledger {
   readonly authors: readonly (readonly [path: string, stream: string])[];
 }
 
-/** A delivery as it lies on disk. */
-export interface Parcel {
-  readonly name: string;
-  readonly changes: readonly FileChange[];
-  /** The directory with the changed files. */
-  readonly files: string;
+/** Codes of the file system, and reasons of the lock service, that may pass by themselves. */
+const TEMPORARY: ReadonlySet<unknown> = new Set([
+  ...[
+    "EAGAIN",
+    "EBUSY",
+    "EDQUOT",
+    "EINTR",
+    "EIO",
+    "EMFILE",
+    "ENFILE",
+    "ENOMEM",
+    "ENOSPC",
+    "ESTALE",
+    "ETIMEDOUT",
+    "ETXTBSY",
+  ],
+  ...["QUEUE_FULL", "TOO_MANY_LOCKS"],
+]);
+/** How long temporary errors are retried, unless the group's `timeoutMs` is less. */
+const RETRY_MS = 60_000;
+const [FIRST_DELAY_MS, DELAY_MAX_MS] = [50, 2_000];
+
+export function targetOf(line: Line, port: Pick<TargetPort, "group" | "settings" | "signal">): Target {
+  const { node } = line;
+  return new Target({
+    ...port,
+    locks: locks(node),
+    clock: node.clock,
+    hasGroup: (id) => line.hasGroup(id, port.signal),
+  });
 }
 
 export class Target {
   readonly folder: string;
   /** The group's own directory. */
   readonly home: string;
-  readonly ignore: readonly string[];
+  readonly rules: IgnoreRules;
   readonly #port: TargetPort;
+  readonly #own: string;
   readonly #commits: Commits;
   readonly #ledger: string;
 
   constructor(port: TargetPort) {
     this.#port = port;
     this.folder = followLinks(port.settings.target);
-    this.home = join(this.folder, OWN_FOLDER, port.group);
-    this.ignore = [...port.settings.ignore, OWN_FOLDER];
-    this.#commits = new Commits(join(this.folder, OWN_FOLDER));
-    this.#ledger = join(OWN_FOLDER, port.group, "ledger.json");
+    this.#own = join(this.folder, OWN_FOLDER);
+    this.home = join(this.#own, port.group);
+    this.rules = new IgnoreRules(this.folder, port.settings);
+    this.#commits = new Commits(this.#own, originOf(port.group));
+    this.#ledger = `${OWN_FOLDER}/${port.group}/ledger.json`;
   }
 
-  /** No merge of any group is under way or half done while the job runs. */
+  /** Runs a job while no merge of the tree is running or half done. Temporary errors before the job are retried. */
   async locked<Value>(mode: "read" | "write", job: (held: HeldLock) => Promise<Value>): Promise<Value> {
-    const { locks, signal } = this.#port;
-    await using held = await locks.acquire(`workstreams:${this.folder.slice(-200)}`, { mode, signal });
-    if (mode === "write") await this.#commits.recover(held.token);
-    else if (await this.#commits.hasLeftovers(held.token))
-      return await held.release().then(() => this.locked("write", job));
+    await using held = await this.#retrying(() => this.#lock(mode));
     return await job(held);
   }
 
   /** Git would otherwise find the target's repository above a workspace, and `git reset` there would change the target. */
-  async makeHome(): Promise<void> {
-    await mkdir(this.home, { recursive: true });
+  async makeHome(logProcess: string | undefined): Promise<void> {
+    if (await checkFormat(this.home)) return removeDeadWorkspaces(this.home).catch(surfaceUnlessOver);
+    // Another tree may remove the empty parent in between.
+    await makeFolder(this.home).catch(() => makeFolder(this.home));
     await writeFile(join(this.home, ".git"), "gitdir: (a workspace has no repository)\n");
     // Not `*`: tools that heed ignore files above them would skip every file of a workspace.
     await writeFile(join(this.home, ".gitignore"), "/*\n");
+    await writeFormat(this.home, logProcess);
+    await this.#removeAbandoned().catch(surfaceUnlessOver);
   }
 
-  async parcel(name: string): Promise<Parcel> {
-    const changes = (await readJson(join(this.home, name, "changes.json"))) as readonly FileChange[];
-    return { name, changes, files: join(this.home, name, "files") };
+  parcel(name: string): Promise<Parcel> {
+    return readParcel(join(this.home, name));
   }
 
   /** Those that are not in the target yet. To be asked under the lock. */
   async unmerged(deliveries: readonly Delivery[]): Promise<readonly (Parcel & { readonly stream: string })[]> {
     const { merged } = await this.#readLedger();
-    const rest = deliveries.filter(({ changes }) => !merged.includes(changes));
-    return Promise.all(rest.map(async ({ stream, changes }) => Object.assign(await this.parcel(changes), { stream })));
+    const parcels = [];
+    for (const { stream, changes } of deliveries)
+      if (!merged.includes(changes)) parcels.push({ ...(await this.parcel(changes)), stream });
+    return parcels;
   }
 
   /** Moves all the files in, or none if there is a conflict. May be repeated. */
   async merge(deliveries: readonly Delivery[]): Promise<readonly FileConflict[]> {
-    let conflicts: readonly FileConflict[] = [];
-    const gather = async (held: HeldLock, draft: string): Promise<readonly CommitStep[]> => {
-      // The draft is there while the lock is certainly ours: so the next holder will find it (FC2).
-      held.signal.throwIfAborted();
-      const parcels = await this.unmerged(deliveries);
-      const plan = await this.#plan(parcels);
-      conflicts = plan.conflicts;
-      return conflicts.length > 0 ? [] : this.#stage(draft, plan, parcels);
-    };
-    if (deliveries.length === 0) return conflicts;
-    await this.locked("write", async (held) => {
-      await this.#commits.make(held.token, (draft) => gather(held, draft));
-      if (conflicts.length === 0) await forEachFile(deliveries, ({ changes }) => this.discard(changes));
-    });
-    return conflicts;
+    return deliveries.length === 0 ? [] : this.#retrying(() => this.#mergeOnce(deliveries));
   }
 
   /** Removes a parcel or a workspace. */
   discard(name: string): Promise<void> {
-    return rm(join(this.home, name), { recursive: true, force: true, maxRetries: 3 });
+    return removeAll(join(this.home, name));
   }
 
   /** Removes all that the group has on disk. */
   tidy(): Promise<void> {
     return this.locked("write", async () => {
+      await checkFormat(this.home);
       await this.discard("");
-      await prune(this.folder, dirname(this.#ledger));
+      await this.#removeAbandoned();
+      await removeIfEmpty(this.#own);
     });
+  }
+
+  async #lock(mode: "read" | "write"): Promise<HeldLock> {
+    const held = await this.#port.locks.acquire(`workstreams:${this.folder.slice(-200).toWellFormed()}`, {
+      mode,
+      signal: this.#port.signal,
+    });
+    try {
+      if (mode === "write") await this.#commits.recover(held.token);
+      if (mode === "write" || (await this.#commits.leftovers(held.token)).length === 0) return held;
+    } catch (error) {
+      await held.release();
+      throw error;
+    }
+    await held.release();
+    return this.#lock("write");
+  }
+
+  /** Another tree's merge is waited for without a limit of its own: it ends, or comes to count as abandoned. */
+  async #retrying<Value>(job: () => Promise<Value>): Promise<Value> {
+    const { clock, signal, settings } = this.#port;
+    let budgetMs = Math.min(RETRY_MS, settings.timeoutMs);
+    for (let delayMs = FIRST_DELAY_MS; ; delayMs = Math.min(2 * delayMs, DELAY_MAX_MS)) {
+      try {
+        return await job();
+      } catch (error) {
+        const isTemporary = TEMPORARY.has(codeOf(error)) || TEMPORARY.has(propertyOf(error, "reason"));
+        if (isTemporary && budgetMs > 0) budgetMs -= delayMs;
+        else if (!(error instanceof TargetBusyError)) throw error;
+      }
+      // At random, so that two trees do not keep colliding.
+      await sleep(clock, delayMs * (0.5 + Math.random()), signal);
+      signal.throwIfAborted();
+    }
+  }
+
+  async #mergeOnce(deliveries: readonly Delivery[]): Promise<readonly FileConflict[]> {
+    await using held = await this.#lock("write");
+    await checkFormat(this.home);
+    let conflicts: readonly FileConflict[] = [];
+    await this.#commits.make(held.token, async (draft): Promise<Commit> => {
+      // The draft is there while the lock is certainly ours: so the next holder will find it (FC2).
+      held.signal.throwIfAborted();
+      const [parcels, ledger] = [await this.unmerged(deliveries), await this.#readLedger()];
+      const lastWins = this.#port.settings.fileAccess === "shared_write";
+      const input = { target: this.folder, rules: this.rules, parcels, authors: new Map(ledger.authors), lastWins };
+      const planned = await plan(input);
+      ({ conflicts } = planned);
+      if (conflicts.length > 0) return NO_CHANGES;
+      const commit = await stage(draft, planned, input);
+      const next: Ledger = {
+        merged: [...ledger.merged, ...parcels.map(({ name }) => name)],
+        authors: [...planned.authors],
+      };
+      await writeFile(join(draft, String(commit.steps.length)), JSON.stringify(next));
+      return { ...commit, steps: [...commit.steps, { path: this.#ledger, isDeletion: false }] };
+    });
+    // The merge is done; a parcel that cannot be removed now goes with the group.
+    if (conflicts.length === 0) await forEachFile(deliveries, ({ changes }) => this.discard(changes).catch(() => {}));
+    return conflicts;
+  }
+
+  async #removeAbandoned(): Promise<void> {
+    for (const home of await abandonedHomes(this.#own, this.#port)) await this.#commits.trash(home);
   }
 
   async #readLedger(): Promise<Ledger> {
-    return (
-      ((await unlessMissing(readJson(join(this.folder, this.#ledger)))) as Ledger | null) ?? { merged: [], authors: [] }
-    );
-  }
-
-  /** Only the files that were changed are read; of the others it is enough to know that they are there. */
-  async #plan(deliveries: readonly (Parcel & { readonly stream: string })[]): Promise<MergePlan> {
-    const changed = new Set(deliveries.flatMap(({ changes }) => changes.map(({ path }) => path)));
-    const paths = await pathsBelow(this.folder, this.ignore);
-    const versions = await versionsOf(
-      this.folder,
-      paths.filter((path) => changed.has(path)),
-    );
-    const target = new Map(paths.map((path) => [path, versions.get(path) ?? "unread"]));
-    const authors = new Map((await this.#readLedger()).authors);
-    return planMerge({ target, authors, deliveries, lastWins: this.#port.settings.fileAccess === "shared_write" });
-  }
-
-  async #stage(
-    draft: string,
-    { changes, authors }: MergePlan,
-    parcels: readonly Parcel[],
-  ): Promise<readonly CommitStep[]> {
-    const sources = sourcesOf(parcels);
-    await forEachFile(changes, async ({ path, after }, place) => {
-      await this.#checkWay(path, sources);
-      if (after !== null) await copyEntry({ from: sources.get(path) ?? "", to: join(draft, String(place)) });
-    });
-    const merged = [...(await this.#readLedger()).merged, ...parcels.map(({ name }) => name)];
-    await writeFile(
-      join(draft, String(changes.length)),
-      JSON.stringify({ merged, authors: [...authors] } satisfies Ledger),
-    );
-    return [
-      ...changes.map(({ path, after }) => ({ path, isDeletion: after === null })),
-      { path: this.#ledger, isDeletion: false },
-    ];
-  }
-
-  /** Whatever would stop a commit half way is to be found before it. */
-  async #checkWay(path: string, changed: ReadonlyMap<string, string>): Promise<void> {
-    const file = join(this.folder, path);
-    const kept = (await isFolder(file))
-      ? (await pathsBelow(file, [])).find((each) => !changed.has(`${path}/${each}`))
-      : undefined;
-    if (kept !== undefined)
-      throw new WrongStateError(`${path} cannot become a file: it holds ${kept}, which is ignored`);
-    let above = dirname(file);
-    while (above !== this.folder && !(await isFolder(above))) above = dirname(above);
-    await access(above, constants.W_OK);
-    if ((await stat(above)).dev === (await stat(this.home)).dev) return;
-    throw new WrongStateError(`${path} is on another file system than the target, and cannot be replaced atomically`);
+    return (await readJson<Ledger>(join(this.folder, this.#ledger))) ?? { merged: [], authors: [] };
   }
 }
 
-/** It is never created: a worker on another machine would then work in an empty one. @throws InvalidOptionError, which no retry mends */
+/** It is never created: a worker on another machine would then work in an empty one. @throws InvalidOptionError, without a retry */
 export async function checkTarget(target: string, worker: string): Promise<void> {
   if (await isFolder(followLinks(target))) return;
-  const rule = `a directory that exists at the worker ${worker} (create it, then remove() the group and open it anew)`;
+  const rule = `a directory that exists at the worker ${worker} (create it, then remove() the group and open it again)`;
   throw Object.assign(new InvalidOptionError("target", target, rule), { isFinal: true });
-}
-
-/** Where the latest version of each changed path lies. */
-export function sourcesOf(parcels: readonly Parcel[]): ReadonlyMap<string, string> {
-  return new Map(
-    parcels.flatMap(({ changes, files }) => changes.map(({ path }) => [path, join(files, path)] as const)),
-  );
 }
