@@ -1,10 +1,13 @@
 /** What the board does by itself: when a time is over, or where one record could not hold all. */
+import { admit, freeAllowances, placePermitted, placeThrottled } from "./admission.js";
 import type { Board } from "./board.js";
-import { admit, fill, placePermitted } from "./claims.js";
+import { fill } from "./claims.js";
 import { markWorkers } from "./doubts.js";
 import { endTask } from "./ends.js";
 import { explain } from "./explaining.js";
-import { forgetInTime } from "./retention.js";
+import { assignResumed, parkWaiting } from "./pauses.js";
+import { endWindow } from "./rate-limits.js";
+import { forgetDead, forgetInTime } from "./retention.js";
 import type { Task } from "./rows.js";
 import { shortenInTime } from "./trail.js";
 import { endLease } from "./workers.js";
@@ -13,11 +16,16 @@ type Ring = (board: Board, about: string) => void;
 
 const RINGS: Readonly<Record<string, Ring>> = {
   forget: forgetInTime,
+  dead: forgetDead,
   trail: shortenInTime,
   left: endLease,
   fill,
   mark: markWorkers,
   permit: placePermitted,
+  throttle: placeThrottled,
+  window: (board, window) => freeAllowances(board, ...endWindow(board, window)),
+  pause: parkWaiting,
+  resume: assignResumed,
   due: ofTask(admit),
   wait: ofTask(expire),
   run: ofTask(askOverdue),

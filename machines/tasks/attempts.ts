@@ -1,7 +1,8 @@
 /** What workers say about their claims. */
 import type { Board, Worker } from "./board.js";
-import { assign, closeClaim } from "./claims.js";
-import { endTask, failAttempt, releaseClaim, revoke } from "./ends.js";
+import { assign, refill } from "./claims.js";
+import { closeClaim, endTask, failAttempt, releaseClaim, revoke } from "./ends.js";
+import { beginWindow } from "./rate-limits.js";
 import { refuseClaimant, refuseFull, refuseValue, staleToken, unknownTask, unknownWorker } from "./refusals.js";
 import type { ClaimName, RequestOf, TaskAnswer, TaskOutcome } from "./requests.js";
 import { type Claim, toLoadRow } from "./rows.js";
@@ -25,10 +26,39 @@ export function claimByHand(board: Board, { worker: workerId, id }: RequestOf<"t
   if (worker === null) return { refusal: unknownWorker(workerId) };
   if (!board.has(id)) return { refusal: unknownTask(id) };
   const stand = board.stand(id);
-  if (stand.state !== "waiting") return { type: "task.taken", state: stand.state, worker: stand.worker };
   const task = board.task(id);
+  if (board.isPaused(task.type)) return loseClaim(board, id, workerId);
+  if (stand.state !== "waiting") return loseClaim(board, id, workerId);
   const refusal = refuseClaimant(worker, task) ?? refuseFull(worker, task.cost, board.load(workerId).used);
   return refusal === null ? { type: "task.claimed", assignment: assign(board, task, worker, 0) } : { refusal };
+}
+
+function loseClaim(board: Board, id: string, loser: string): TaskAnswer {
+  const { state, worker } = board.stand(id);
+  const message =
+    state === "running" ? `${worker} has it` : state === "waiting" ? "its type is paused" : `it is ${state}`;
+  board.note("task.claimLost", id, loser, { message });
+  board.counters.lost += 1;
+  return { type: "task.taken", state, worker };
+}
+
+/** These count for a void claim too: its handler may still run. */
+export function reportRunning(board: Board, request: RequestOf<"task.started" | "task.share">): TaskOutcome {
+  const claim = ownClaim(board, request);
+  if (claim === undefined) return { refusal: staleToken(request.token) };
+  if (request.type === "task.started") beginWindow(board, claim.token);
+  else share(board, claim);
+  return NOTED;
+}
+
+/** A claim that took all slots of its worker keeps only those of its task. */
+function share(board: Board, claim: Claim): void {
+  const cost = Math.min(claim.cost, board.has(claim.task) ? board.task(claim.task).cost : claim.cost);
+  board.setClaim({ ...claim, cost });
+  const worker = ownWorker(board, claim.worker);
+  if (worker === null) return;
+  const load = board.load(claim.worker);
+  refill(board, worker, { ...load, used: load.used - claim.cost + cost });
 }
 
 /** The handler has ended. */
@@ -78,7 +108,7 @@ function timeOut(board: Board, claim: Claim): void {
   const message = `it took longer than ${task.runMs} ms`;
   revoke(board, board.stand(task.id), message);
   blame(board, claim.worker);
-  failAttempt(board, task, { error: { message }, isFinal: false });
+  failAttempt(board, task, { error: { message, code: "TIMED_OUT" }, isFinal: false });
 }
 
 /** Counted now: a handler that hangs may never end. */

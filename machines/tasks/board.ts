@@ -4,12 +4,14 @@
  * `tasks` has what each task is, `stands` how it stands (see `stand`), `ends` how it ended, `failures` what went wrong, `progress` what its worker said;
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
- * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts` and `trail.ts`.
+ * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts`, `trail.ts`, `rate-limits.ts`, `pauses.ts`, `coalescing.ts`,
+ * `counters.ts` and `retention.ts`.
  */
 import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
 import type { Facts, Proposal, Tables } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
+import { Counters } from "./counters.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
 import { type NoteDetails, type NotedOperation, Notes } from "./notes.js";
@@ -17,6 +19,7 @@ import type { TaskEnd, TaskNotice, TasksOptions, WorkerWish } from "./requests.j
 import {
   type Claim,
   type ClaimRow,
+  type DeadRow,
   type EndRow,
   firstStand,
   type Load,
@@ -67,6 +70,9 @@ const DECISION_BYTES = 196_608;
 /** What a change or a notice is taken to weigh, beside its names and users' values. */
 const ROW_BYTES = 48;
 
+/** A new root restarts timers up to this long, so that neither its outage nor its clock cuts them short. */
+const RESTARTED_MAX_MS = 60_000;
+
 const NO_ROWS: readonly never[] = [];
 
 /** About what a user's value takes in a record, bytes. */
@@ -83,6 +89,9 @@ export class Board extends Draft<TaskNotice> {
   readonly token: () => number;
   /** What this decision did. */
   readonly notes = new Notes();
+  readonly counters = new Counters();
+  /** This decision writes what a root of version 2 would misread. */
+  usesFlowControl = false;
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
   /** Fast because: to look up tables by their names was a fifth of a decision. */
@@ -91,6 +100,9 @@ export class Board extends Draft<TaskNotice> {
   readonly workers = this.table("workers");
   readonly loads = this.table("loads");
   readonly queues = this.table("queues");
+  readonly dead = this.table("dead");
+  readonly paused = this.table("paused");
+  readonly starting = this.table("starting");
   readonly #stands = this.table("stands");
   #bytes = 0;
   /** Fast because: one request reads the same stand many times, and a name that was just put together must be hashed anew. */
@@ -131,25 +143,48 @@ export class Board extends Draft<TaskNotice> {
     return latest?.id === id ? latest.table : (this.#latest[sort] = { id, table: this.table(`${sort} ${id}`) }).table;
   }
 
-  /** Deletes what may not be there. */
-  drop(table: string, key: string): void {
-    if (this.get(table, key) !== undefined) this.delete(table, key);
+  /** Deletes what may not be there. Returns whether it was. */
+  drop(table: string, key: string): boolean {
+    const isThere = this.get(table, key) !== undefined;
+    if (isThere) this.delete(table, key);
+    return isThere;
   }
 
   has(id: string): boolean {
-    return this.tasks.get(id) !== undefined;
+    return this.tasks.get(id) !== undefined || this.dead.get(id) !== undefined;
+  }
+
+  /** The row of a dead task that has moved to the archive, unless an older root has since reused its id. */
+  archived(id: string): DeadRow | undefined {
+    const row = this.dead.get(id) as DeadRow | undefined;
+    return row === undefined || this.tasks.get(id) !== undefined ? undefined : row;
+  }
+
+  row(id: string): TaskRow {
+    return (this.tasks.get(id) as TaskRow | undefined) ?? (this.dead.get(id) as DeadRow)[0];
+  }
+
+  isPaused(type: string): boolean {
+    return this.paused.get(type) !== undefined;
+  }
+
+  /** Names who asks: the given person or program, and the node. */
+  actor(by: string | undefined): string {
+    const { caller } = this.asker;
+    if (by === undefined) return caller ?? "somebody";
+    return caller === null ? by : `${by} (at ${caller})`;
   }
 
   /** Of a task that the board has, as `stand`. */
   task(id: string): Task {
-    return toTask(id, this.tasks.get(id) as TaskRow);
+    return toTask(id, this.row(id));
   }
 
   /** Only tasks that are under way have a row of their own for it: that table stays small. */
   stand(id: string): Stand {
     if (id === this.#standId && this.#stand !== null) return this.#stand;
     this.#standId = id;
-    const row = (this.#stands.get(id) as StandRow | undefined) ?? (this.ends.get(id) as EndRow | undefined)?.[0];
+    const row = (this.#stands.get(id) as StandRow | undefined) ?? this.#endRow(id)?.[0];
     return (this.#stand = row === undefined ? firstStand(this.tasks.get(id) as TaskRow) : toStand(row));
   }
 
@@ -197,8 +232,12 @@ export class Board extends Draft<TaskNotice> {
     this.tableOf("claims", lease).delete(String(token));
   }
 
+  #endRow(id: string): EndRow | undefined {
+    return (this.ends.get(id) as EndRow | undefined) ?? this.archived(id)?.[1];
+  }
+
   end(id: string): TaskEnd | undefined {
-    const row = this.ends.get(id) as EndRow | undefined;
+    const row = this.#endRow(id);
     if (row === undefined) return undefined;
     const [stand, message, by, result] = row;
     const { state, round } = toStand(stand);
@@ -212,7 +251,11 @@ export class Board extends Draft<TaskNotice> {
   }
 
   failures(id: string): readonly TaskFailure[] {
-    return this.#list("failures", id);
+    return this.archived(id)?.[2] ?? this.#list("failures", id);
+  }
+
+  progress(id: string): unknown {
+    return this.archived(id)?.[3] ?? this.get("progress", id);
   }
 
   /** Leases, beside that of its creator. */
@@ -245,6 +288,11 @@ export class Board extends Draft<TaskNotice> {
   /** At this time, whichever host there is then. */
   wakeAt(key: string, atMs: number): void {
     this.wake(key, Math.max(0, atMs - this.nowMs), atMs);
+  }
+
+  /** After this time. A new host restarts a short timer, and keeps the deadline of a long one. */
+  wakeAfter(key: string, afterMs: number): void {
+    this.wake(key, afterMs, afterMs > RESTARTED_MAX_MS ? this.nowMs + afterMs : undefined);
   }
 
   notify(lease: string, notice: TaskNotice): void {

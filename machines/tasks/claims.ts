@@ -1,41 +1,32 @@
 /** Who gets which task: claims, from the moment a task is due until its handler has ended. */
 import { type Board, weigh, type Worker } from "./board.js";
-import { findIdle, roomOf, setLoad } from "./crew.js";
-import {
-  dequeue,
-  enqueue,
-  findQueue,
-  givePermitBack,
-  nextPermitted,
-  nextTask,
-  openQueue,
-  queueFor,
-  takePermit,
-} from "./queues.js";
+import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
+import { dequeue, enqueue, findQueue, nextTask, openQueue, queueFor } from "./queues.js";
+import { awaitStart } from "./rate-limits.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
-import { type Claim, type Load, type Stand, type Task, toLoadRow } from "./rows.js";
+import { type Load, type Stand, type Task, toLoadRow } from "./rows.js";
 
-/** It is due: a worker gets it, or it waits. */
-export function admit(board: Board, task: Task): void {
-  if (task.limit === null || takePermit(board, task.limit)) place(board, task);
-  else {
-    board.set(`limited ${task.limit.key}`, task.id, true);
-    board.move(task.id, "task.limited");
-  }
-  limitWait(board, task);
-}
+/** Interruptions after which a task runs alone (TK10). */
+const ALONE_AFTER = 2;
+/** How long it runs alone at first. The bound frees a task that waits for another one at the same node. */
+const ALONE_MS = 30_000;
+const ALONE_GROWTH = 4;
+const ALONE_MAX_MS = 86_400_000;
 
-export function limitWait(board: Board, { id, waitMs }: Task): void {
-  if (waitMs !== null && board.stand(id).state !== "running") board.wake(board.alarmOf("wait", id), waitMs);
-}
-
-/** It has a permit if it needs one. Where others wait for the same, nobody who could run it has room (TK3). */
+/** It has passed its limits. Where others wait for the same, nobody who could run it has room (TK3). */
 export function place(board: Board, task: Task): void {
   const queue = queueFor(task, board.stand(task.id));
   const queueId = findQueue(board, queue);
-  const worker = queueId === undefined ? findIdle(board, queue, task.prefers) : null;
+  const worker = queueId === undefined && !board.isPaused(task.type) ? findWorker(board, task, queue) : null;
   if (worker === null) enqueue(board, task.id, queueId ?? openQueue(board, queue));
   else give(board, task, worker);
+}
+
+/** A retry prefers another idle worker to the one at which it failed, but does not wait for one. */
+function findWorker(board: Board, { id, prefers }: Task, demand: Demand): Worker | null {
+  const { attempts, worker: avoids } = board.stand(id);
+  const other = attempts > 0 && demand.avoids === null ? findIdle(board, { ...demand, avoids }, prefers) : null;
+  return other ?? findIdle(board, demand, prefers);
 }
 
 /** Gives a worker the most urgent tasks for which it has room (TK3); by an alarm, what one record does not hold. */
@@ -63,14 +54,21 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   const { queue, attempts, interruptions } = stand;
   const token = board.token();
   const isOffer = interruptions > 0; // TK5
+  // A caller of claim(id) has chosen the task, and the time to run it.
+  const aloneMs = answered > 0 ? aloneMsOf(board, interruptions) : undefined;
+  const taken = aloneMs === undefined ? cost : owner.slots + (owner.prefetch ?? 0);
+  const waitedMs = queuedMs(stand, board.nowMs);
   if (queue !== null) dequeue(board, id, queue);
   if (task.waitMs !== null) board.wake(board.alarmOf("wait", id), null);
   board.move(id, "task.claimed", { worker, token, lease });
-  board.setClaim({ lease, token, task: id, worker, cost, key: task.limit?.key ?? null, isVoid: false, isOffer });
+  board.setClaim({ lease, token, task: id, worker, cost: taken, key: task.limit?.key ?? null, isVoid: false, isOffer });
   const load = board.load(worker);
-  setLoad(board, owner, { ...load, used: load.used + cost, asked: Math.max(0, load.asked - answered) });
-  if (task.runMs !== null) board.wake(board.alarmOf("run", id), task.runMs);
+  setLoad(board, owner, { ...load, used: load.used + taken, asked: Math.max(0, load.asked - answered) });
+  if (task.runMs !== null) board.wakeAfter(board.alarmOf("run", id), task.runMs);
+  if (task.rateLimit !== null) awaitStart(board, token, task.rateLimit);
   board.note("task.claimed", id, worker);
+  board.notes.took(waitedMs);
+  board.counters.claimed(waitedMs, task.worker !== null);
   const bytes = weigh(input);
   const isLarge = bytes > INLINE_BYTES_MAX;
   board.count(task.type.length + (isLarge ? 0 : bytes) + (meta === null ? 0 : weigh(meta)));
@@ -86,33 +84,22 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     isLarge: isLarge || undefined,
     isOffer: isOffer || undefined,
     meta: meta ?? undefined,
-    queuedMs: owner.isMeasured === true ? queuedMs(stand, board.nowMs) : undefined,
+    queuedMs: owner.isMeasured === true ? waitedMs : undefined,
+    runMs: task.runMs ?? undefined,
+    isRated: task.rateLimit !== null || undefined,
+    aloneMs,
   };
+}
+
+/** Grows with each interruption, so that a task that takes long to kill its process is isolated before it is dead. */
+function aloneMsOf({ limits }: Board, interruptions: number): number | undefined {
+  const times = interruptions - Math.min(ALONE_AFTER, limits.interruptionsMax);
+  return times < 0 ? undefined : Math.min(ALONE_MS * ALONE_GROWTH ** times, ALONE_MAX_MS);
 }
 
 function queuedMs({ state, dueMs, sinceMs, attempts, interruptions }: Stand, nowMs: number): number {
   if (attempts + interruptions === 0) return Math.max(0, nowMs - dueMs);
   return state === "waiting" || state === "limited" ? nowMs - sinceMs : 0;
-}
-
-/** The handler has ended: its worker has room again, and others with its key may run (TK4). */
-export function closeClaim(board: Board, claim: Claim, how: "completed" | "failed" | "left"): void {
-  board.deleteClaim(claim);
-  // First, so that the next task with this key is among those of which the worker gets the most urgent.
-  if (claim.key !== null) freePermit(board, claim.key);
-  const worker = board.worker(claim.worker);
-  // Another process may have registered by this id since.
-  if (worker?.lease !== claim.lease) return;
-  const { used, asked, place: before, completed, failed, failedInRow } = board.load(claim.worker);
-  const failure = Number(how === "failed");
-  refill(board, worker, {
-    used: used - claim.cost,
-    asked,
-    place: before,
-    completed: completed + Number(how === "completed"),
-    failed: failed + failure,
-    failedInRow: how === "completed" ? 0 : failedInRow + failure,
-  });
 }
 
 /** A worker has more room than before. It joins the idle only if there is nothing for it: mostly it has its next task at once. */
@@ -121,19 +108,4 @@ export function refill(board: Board, worker: Worker, load: Load): void {
   fill(board, worker.worker);
   const filled = board.load(worker.worker);
   if (filled.place === null && roomOf(worker, filled) > 0) setLoad(board, worker, filled);
-}
-
-/** A task with this key has ended, or waits no more: the next ones may run. */
-export function freePermit(board: Board, key: string): void {
-  givePermitBack(board, key);
-  placePermitted(board, key);
-}
-
-export function placePermitted(board: Board, key: string): void {
-  while (!board.isFull) {
-    const next = nextPermitted(board, key);
-    if (next === null) return;
-    place(board, next);
-  }
-  board.wake(`permit ${key}`, 0);
 }

@@ -1,17 +1,20 @@
 /** Whoever needs something done: creates a task, needs it no more, or has it tried anew. */
-import type { Board } from "./board.js";
-import { admit, limitWait } from "./claims.js";
+import { admit, isKeyed, limitWait } from "./admission.js";
+import { type Board, weigh } from "./board.js";
+import { place } from "./claims.js";
+import { debounceInto, earlierOf, rememberLatest } from "./coalescing.js";
 import { endEarly, shortEnd } from "./ends.js";
 import { findObstacle } from "./obstacles.js";
-import { findQueue, queueFor } from "./queues.js";
-import { notEnded, refuseMore, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
-import type { RequestOf, TaskOutcome, TaskWish } from "./requests.js";
-import { type Task, termsOf, toTask, toTaskRow } from "./rows.js";
+import { dequeue, findQueue, queueFor } from "./queues.js";
+import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
+import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
+import { restore } from "./retention.js";
+import { type Task, termsOf, toTask, toTaskRow, usesFlowControl } from "./rows.js";
 import { CREATED } from "./short-forms.js";
 
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null): TaskOutcome {
-  const terms = termsOf(withPushTimeout(board, wish));
+  const terms = termsOf(withPushTimeout(board, withDelay(board, wish)));
   const task = toTask(wish.id, [
     wish.type,
     terms,
@@ -22,12 +25,24 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
     wish.input,
   ]);
   const { id, idempotencyKey } = task;
-  const known = board.has(id) ? id : idempotencyKey === null ? undefined : board.get("keys", idempotencyKey);
-  if (known !== undefined) return knownTask(board, known as string);
+  const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
+  if (known !== undefined) return knownTask(board, known);
+  const earlier = earlierOf(board, task);
+  if (earlier !== undefined && task.debounce !== null && board.stand(earlier).token === null) {
+    const tooLarge = refuseValue(board, "input", task.input);
+    if (tooLarge !== null) return { refusal: tooLarge };
+    debounceInto(board, earlier, task.input, task.debounce);
+    return knownTask(board, earlier);
+  }
   const obstacle = findObstacle(board, task);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
+  if (earlier !== undefined) replaceTask(board, earlier, task);
+  if (terms !== null && usesFlowControl(task)) {
+    board.usesFlowControl = true;
+    rememberLatest(board, task);
+  }
   const queueId = avoids === null ? queueToJoin(board, task) : null;
   board.add(id, toTaskRow(task, terms, queueId));
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
@@ -35,6 +50,23 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   board.note("task.created", id, task.worker);
   begin(board, task, queueId);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
+}
+
+function idOfKey(board: Board, key: string): string | undefined {
+  return (board.get("keys", key) ?? board.get("dead keys", key)) as string | undefined;
+}
+
+function replaceTask(board: Board, earlier: string, { id, replace }: Task): void {
+  if (replace === null || (board.stand(earlier).state === "running" && replace.cancelsRunning !== true)) return;
+  endEarly(board, earlier, { state: "cancelled", message: `task ${id} replaced it` });
+}
+
+/** Stores `runAtMs` and the first delay of a debounce as `delayMs`. */
+function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish {
+  if (wish.debounce !== undefined && wish.debounce !== null) return { ...wish, delayMs: wish.debounce.delayMs };
+  if (wish.runAtMs === undefined) return wish;
+  const { runAtMs, ...rest } = wish;
+  return { ...rest, delayMs: Math.max(0, runAtMs - nowMs) };
 }
 
 function knownTask(board: Board, id: string): TaskOutcome {
@@ -45,7 +77,7 @@ function knownTask(board: Board, id: string): TaskOutcome {
 
 /** The queue in which others like it wait already, if nothing else holds it back: nobody has room for it then (TK3). */
 function queueToJoin(board: Board, task: Task): string | null {
-  if (task.delayMs > 0 || task.limit !== null) return null;
+  if (task.delayMs > 0 || isKeyed(task)) return null;
   return findQueue(board, queueFor(task, { avoids: null, token: null })) ?? null;
 }
 
@@ -70,9 +102,15 @@ export function followTask(board: Board, id: string): TaskOutcome {
   return { type: "task.followed", round: board.stand(id).round, end: null };
 }
 
-export function cancelTask(board: Board, id: string, reason: string): TaskOutcome {
-  if (board.end(id) !== undefined) return { type: "task.cancelled", state: board.stand(id).state };
-  const message = `${board.asker.caller ?? "somebody"} cancelled it${reason === "" ? "" : `: ${reason}`}`;
+export function cancelTask(
+  board: Board,
+  id: string,
+  cancellation: Signed & { readonly ifState?: string },
+): TaskOutcome {
+  const { state } = board.stand(id);
+  const { reason, by, ifState = state } = cancellation;
+  if (board.end(id) !== undefined || state !== ifState) return { type: "task.cancelled", state };
+  const message = `${board.actor(by)} cancelled it${reason === "" ? "" : `: ${reason}`}`;
   endEarly(board, id, { state: "cancelled", message });
   return { type: "task.cancelled", state: "cancelled" };
 }
@@ -87,11 +125,30 @@ export function resolveTask(board: Board, { id, result }: RequestOf<"task.resolv
   return { type: "task.resolved", state: "completed" };
 }
 
+/** Reserves a task that no worker has for the named one, or with null lifts that. It keeps its permits. */
+export function pinTask(board: Board, id: string, worker: string | null): TaskOutcome {
+  const stand = board.stand(id);
+  const task = { ...board.task(id), worker };
+  const isTaken = stand.state === "running" || board.end(id) !== undefined;
+  const refusal = isTaken ? notWaiting(id, stand.state) : refuseNamedWorker(board, task);
+  if (refusal !== null) return { refusal };
+  const row = toTaskRow(task, { ...board.row(id)[1], worker }, null);
+  board.add(id, row);
+  board.count(weigh(row));
+  board.setStand(id, { ...stand, queue: null });
+  board.note("task.pushed", id, worker);
+  if (stand.queue === null) return { type: "task.pinned" };
+  dequeue(board, id, stand.queue);
+  place(board, task);
+  return { type: "task.pinned" };
+}
+
 /** As if it was created now. */
 export function redriveTask(board: Board, id: string): TaskOutcome {
   const { state, round } = board.stand(id);
   const refusal = board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board);
   if (refusal !== null) return { refusal };
+  restore(board, id);
   board.move(id, "task.redriven", {
     attempts: 0,
     interruptions: 0,

@@ -143,7 +143,7 @@ function withRoom(board: Board, id: string, demand: Demand): Worker | null {
   return hasRoom && isAble(worker, demand) && !isAvoided(board, id, demand) ? worker : null;
 }
 
-/** Whoever failed at it lets others try, if there are any. */
+/** The worker that a task avoids leaves it to the others, if there are any. */
 export function isAvoided(board: Board, id: string, demand: Demand): boolean {
   return demand.avoids === id && demand.worker === null && isAnyAble(board, demand, id);
 }

@@ -1,13 +1,11 @@
 /** What the board tells of itself. */
+import type { StoredError } from "../state/stored-error.js";
 import type { Capabilities, Needs } from "./fitting.js";
 import type { TaskState } from "./task.js";
 
-export interface TaskError {
-  readonly message: string;
-  /** Of the error, if it had one. */
-  readonly code?: string;
-  /** Where it was thrown: the first lines. */
-  readonly stack?: string;
+export interface TaskError extends StoredError {
+  /** The delay that the error asked for before the next attempt, in milliseconds. */
+  readonly retryAfterMs?: number;
 }
 
 export interface TaskSummary {
@@ -26,6 +24,8 @@ export interface TaskDescription extends TaskSummary {
   /** Why no worker in the tree can run it, while it waits for one; otherwise null. */
   readonly obstacle: string | null;
   readonly createdMs: number;
+  /** When a delayed task is due, in milliseconds since 1970; null in any other state. */
+  readonly dueMs: number | null;
   /** The node that created it, if known. */
   readonly by: string | null;
   readonly priority: number;
@@ -77,8 +77,26 @@ export interface TaskQueue {
   readonly sinceMs: number;
   /** No worker in the tree can run its tasks, whatever is free. */
   readonly isUnrunnable: boolean;
+  /** Its type is paused. */
+  readonly isPaused: boolean;
   /** Why its first task waits. */
   readonly explanation: string;
+}
+
+export interface PausedType {
+  readonly type: string;
+  /** When it was paused, in milliseconds since 1970. */
+  readonly sinceMs: number;
+  /** The `by` that was given, and the node that asked. */
+  readonly by: string;
+  readonly reason: string;
+}
+
+/** How many attempts were handed to workers since the log began, and how long they had waited since they were due. */
+export interface ClaimStats {
+  readonly count: number;
+  readonly meanWaitMs: number;
+  readonly maxWaitMs: number;
 }
 
 /** A task that is to remove a blocker. Its input says what blocks whom. */
@@ -100,6 +118,10 @@ export interface TasksStats {
   readonly slots: number;
   /** Slots in use. */
   readonly used: number;
+  /** All claims. `lost` counts the calls of `claim(id)` that found the task taken or otherwise unavailable. */
+  readonly claims: ClaimStats & { readonly lost: number };
+  /** The claims of tasks that were pushed or assigned to a named worker. */
+  readonly pushes: ClaimStats;
 }
 
 /** One operation of the board's: who did what, and when. */
@@ -116,4 +138,6 @@ export interface TrailEntry {
   /** The task that is to remove what blocks `task`. */
   readonly blocker?: string;
   readonly message?: string;
+  /** For `task.claimed`, how long the task had waited. For an entry that ends an attempt, the time since its claim. */
+  readonly durationMs?: number;
 }

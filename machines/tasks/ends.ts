@@ -1,7 +1,11 @@
 /** How tasks end or are tried again. */
+import { admit, freePermit, isKeyed, limitWait, park, passRateLimit, withdraw } from "./admission.js";
+import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
-import { admit, closeClaim, freePermit, limitWait, place, placePermitted } from "./claims.js";
-import { dequeue } from "./queues.js";
+import { refill } from "./claims.js";
+import { forgetLatest } from "./coalescing.js";
+import type { TaskFailure } from "./descriptions.js";
+import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
 import { keepEnd } from "./retention.js";
 import type { Claim, Stand, Task } from "./rows.js";
@@ -16,9 +20,8 @@ const EVENTS = {
 } as const;
 
 const FAILURES_MAX = 10;
-const BACKOFF_MAX_MS = 3_600_000;
-/** More would reach Infinity, and make NaN of no backoff at all. */
-const DOUBLINGS_MAX = 32;
+/** Each failure rewrites the list, so large errors push out earlier ones. */
+const FAILURES_BYTES_MAX = 32_768;
 
 /** Whoever wants to know is told. */
 export function endTask(board: Board, id: string, { state, message, by = null, result }: Ending): void {
@@ -26,8 +29,9 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   const stand = board.stand(id);
   board.move(id, EVENTS[state]);
   board.note(EVENTS[state], id, stand.worker, message === "" ? undefined : { message });
-  if (stand.state === "running") stopRunning(board, task);
+  if (stand.state === "running") stopRunning(board, task, stand);
   else stopWaiting(board, task, stand);
+  forgetLatest(board, task);
   const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
   const end = shortEnd(board, whole);
   endBlocking(board, end);
@@ -40,25 +44,33 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
 
 /** As it fits into a notice. */
 export function shortEnd(board: Board, end: TaskEnd): TaskEnd {
+  if (end.state === "dead") return withFailure(board, end);
   const bytes = weigh(end.result);
   const isInline = bytes <= INLINE_BYTES_MAX && !board.isFull;
   board.count(end.message.length + (isInline ? bytes : 0));
   return isInline || bytes === 0 ? end : { ...end, result: undefined, isLarge: true };
 }
 
-/** Takes back what it is to be woken for, and its place. */
-function stopWaiting(board: Board, { id, waitMs, limit }: Task, { state, queue }: Stand): void {
-  if (state === "delayed") return board.wake(board.alarmOf("due", id), null);
-  if (waitMs !== null) board.wake(board.alarmOf("wait", id), null);
-  if (queue !== null) dequeue(board, id, queue);
-  if (limit === null) return;
-  if (state === "waiting") return freePermit(board, limit.key);
-  board.delete(`limited ${limit.key}`, id);
-  placePermitted(board, limit.key);
+/** A task that died of interruptions has no failure at that time. */
+function withFailure(board: Board, end: TaskEnd): TaskEnd {
+  const last = board.failures(end.id).at(-1);
+  board.count(end.message.length + weigh(last));
+  if (last?.atMs !== board.stand(end.id).sinceMs) return end;
+  const { atMs: _atMs, worker: _worker, ...failure } = last;
+  return { ...end, taskType: board.row(end.id)[0], failure };
 }
 
-/** An attempt is over; whatever blocked it is nobody's concern any more. */
-function stopRunning(board: Board, { id, runMs }: Task): void {
+/** Takes back what it is to be woken for, and its place. */
+function stopWaiting(board: Board, task: Task, stand: Stand): void {
+  const { id, waitMs } = task;
+  if (stand.state === "delayed") return board.wake(board.alarmOf("due", id), null);
+  if (waitMs !== null) board.wake(board.alarmOf("wait", id), null);
+  withdraw(board, task, stand);
+}
+
+/** An attempt is over; whatever blocked it is nobody's concern any more. Call it right after the note of that. */
+function stopRunning(board: Board, { id, runMs }: Task, { sinceMs }: Stand): void {
+  board.notes.took(board.nowMs - sinceMs);
   if (runMs !== null) {
     board.wake(board.alarmOf("run", id), null);
     board.drop("overdue", id);
@@ -88,30 +100,32 @@ function endBlocking(board: Board, { id: blocker, state, by, message }: TaskEnd)
 
 type Failure = Pick<RequestOf<"task.fail">, "error" | "isFinal">;
 
-/** An attempt failed: another one follows, by another worker if there is one, unless it was the last. */
+/** An attempt failed: another one follows, unless it was the last. */
 export function failAttempt(board: Board, task: Task, { error, isFinal }: Failure): void {
   const { id } = task;
   const stand = board.stand(id);
   const attempts = stand.attempts + 1;
-  const failures = [...board.failures(id), { ...error, atMs: board.nowMs, worker: stand.worker ?? "" }];
-  board.set("failures", id, failures.slice(-FAILURES_MAX));
-  board.count(weigh(failures));
+  keepFailure(board, id, { ...error, atMs: board.nowMs, worker: stand.worker ?? "" });
   board.setStand(id, { ...stand, attempts });
-  if (isFinal || attempts >= task.attemptsMax) {
+  if (isFinal || attempts >= task.attemptsMax || !isRetryable(task, error)) {
     return endTask(board, id, { state: "dead", message: `attempt ${attempts} failed: ${error.message}` });
   }
   board.note("task.failed", id, stand.worker, { message: error.message });
-  takeBack(board, task, { avoids: stand.worker });
-  board.wakeAt(board.alarmOf("due", id), board.nowMs + backoffOf(task, attempts));
+  takeBack(board, task, { avoids: null });
+  const delayMs = backoffOf(task, board.stand(id), error);
+  if (delayMs === 0) admit(board, task);
+  else board.wakeAt(board.alarmOf("due", id), board.nowMs + delayMs);
 }
 
-/** From a failure to the next attempt, milliseconds. */
-export function backoffOf({ backoffMs }: Task, attempts: number): number {
-  return Math.min(backoffMs * 2 ** Math.min(attempts - 1, DOUBLINGS_MAX), Math.max(backoffMs, BACKOFF_MAX_MS));
+function keepFailure(board: Board, id: string, failure: TaskFailure): void {
+  const failures = [...board.failures(id), failure].slice(-FAILURES_MAX);
+  while (failures.length > 1 && weigh(failures) > FAILURES_BYTES_MAX) failures.shift();
+  board.set("failures", id, failures);
+  board.count(weigh(failures));
 }
 
 function takeBack(board: Board, task: Task, change: Partial<Stand>): void {
-  stopRunning(board, task);
+  stopRunning(board, task, board.stand(task.id));
   board.move(task.id, "task.returned", change);
 }
 
@@ -122,9 +136,14 @@ export function interruptClaim(board: Board, claim: Claim): void {
   const interruptions = board.stand(task.id).interruptions + Number(!claim.isOffer);
   if (interruptions > board.limits.interruptionsMax) return bury(board, claim, interruptions);
   board.deleteClaim(claim);
+  beginWindow(board, claim.token);
   board.note("task.interrupted", task.id, claim.worker);
   takeBack(board, task, { interruptions });
-  place(board, task);
+  if (!isKeyed(task) || !board.isPaused(task.type)) passRateLimit(board, task);
+  else {
+    park(board, task);
+    if (claim.key !== null) freePermit(board, claim.key);
+  }
   limitWait(board, task);
 }
 
@@ -142,6 +161,27 @@ export function releaseClaim(board: Board, claim: Claim, avoids: string | null):
   takeBack(board, task, avoids === null ? {} : { avoids });
   closeClaim(board, claim, "left");
   admit(board, task);
+}
+
+/** The handler has ended: its worker has room again, and others with its key may run (TK4). */
+export function closeClaim(board: Board, claim: Claim, how: "completed" | "failed" | "left"): void {
+  board.deleteClaim(claim);
+  beginWindow(board, claim.token);
+  // First, so that the next task with this key is among those of which the worker gets the most urgent.
+  if (claim.key !== null) freePermit(board, claim.key);
+  const worker = board.worker(claim.worker);
+  // Another process may have registered by this id since.
+  if (worker?.lease !== claim.lease) return;
+  const { used, asked, place: before, completed, failed, failedInRow } = board.load(claim.worker);
+  const failure = Number(how === "failed");
+  refill(board, worker, {
+    used: used - claim.cost,
+    asked,
+    place: before,
+    completed: completed + Number(how === "completed"),
+    failed: failed + failure,
+    failedInRow: how === "completed" ? 0 : failedInRow + failure,
+  });
 }
 
 /** Nothing more that is said by the claim counts; its handler is told to end (TK2). */

@@ -1,10 +1,12 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
+import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
-import type { TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
-import { backoffOf } from "./ends.js";
+import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
+import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
+import { throttledTable } from "./rate-limits.js";
 import type { Stand, Task } from "./rows.js";
 
 export function summaryOf({ id, type }: Task, { state, sinceMs, worker }: Stand): TaskSummary {
@@ -16,15 +18,20 @@ export function describeTask(board: Board, id: string): TaskDescription {
   const { by, createdMs, priority, cost, needs, attemptsMax } = task;
   const { attempts, interruptions } = stand;
   const known = { createdMs, by, priority, cost, needs, attempts, attemptsMax, interruptions };
-  const progress = board.get("progress", id);
+  const progress = board.progress(id);
   return {
     ...summaryOf(task, stand),
     explanation: explain(board, id),
     obstacle: stand.state === "waiting" ? (findObstacle(board, task)?.message ?? null) : null,
     ...known,
+    dueMs: stand.state === "delayed" ? dueMsOf(board, task, stand) : null,
     ...(progress !== undefined && { progress }),
     failures: board.failures(id),
   };
+}
+
+function dueMsOf(board: Board, task: Task, stand: Stand): number {
+  return stand.attempts === 0 ? stand.dueMs : stand.sinceMs + backoffOf(task, stand, board.failures(task.id).at(-1));
 }
 
 export function explain(board: Board, id: string): string {
@@ -33,12 +40,12 @@ export function explain(board: Board, id: string): string {
   switch (stand.state) {
     case "delayed":
       return stand.attempts === 0
-        ? `not due yet: it was created to begin ${task.delayMs} ms later, ${forMs} ms ago`
-        : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, backoffOf(task, stand.attempts) - forMs)} ms`;
+        ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${forMs} ms ago`
+        : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
     case "limited":
-      return explainLimit(board, task);
+      return explainPause(board, task) ?? explainLimit(board, task);
     case "waiting":
-      return findObstacle(board, task)?.message ?? explainWait(board, task, stand);
+      return explainPause(board, task) ?? findObstacle(board, task)?.message ?? explainWait(board, task, stand);
     case "running":
       return `${stand.worker} has run it for ${forMs} ms, attempt ${stand.attempts + 1} of ${task.attemptsMax}${explainAbsence(board, task, stand)}${explainBlocker(board, id)}`;
     default: {
@@ -54,7 +61,9 @@ function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: St
   if (board.isDoubted(lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
   const isOverdue = board.get("overdue", id) !== undefined;
-  return isOverdue ? `; its ${runMs} ms are over, but the worker does not answer: ${elsewhere}` : "";
+  return isOverdue
+    ? `; its ${runMs} ms are over, but the worker does not answer, or started it late: ${elsewhere}`
+    : "";
 }
 
 function explainBlocker(board: Board, id: string): string {
@@ -63,7 +72,16 @@ function explainBlocker(board: Board, id: string): string {
   return `; it is blocked: ${first.message}; help (task ${first.blocker}): ${explain(board, first.blocker)}`;
 }
 
-function explainLimit(board: Board, { limit }: Task): string {
+function explainPause(board: Board, { type }: Task): string | null {
+  const paused = board.paused.get(type) as PausedType | undefined;
+  return paused === undefined ? null : `${describePause(paused)}: it waits until the type is resumed`;
+}
+
+function explainLimit(board: Board, { id, limit, rateLimit }: Task): string {
+  if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined) {
+    const { key, max, perMs } = rateLimit;
+    return `the rate limit ${key} allows ${max} starts in ${perMs} ms: ${board.size(throttledTable(key))} tasks wait for it`;
+  }
   if (limit === null) return "waits for others with its key";
   return `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${limit.max} may: it waits until one of them ends`;
 }

@@ -24,7 +24,15 @@ const LETTERS = {
   "blocker.reported": "o",
   "blocker.resolved": "p",
   "blocker.left": "q",
+  "task.claimLost": "r",
+  "task.pushed": "s",
+  "task.debounced": "t",
+  "type.paused": "u",
+  "type.resumed": "v",
 } as const;
+
+/** A root of version 2 does not know the letters from here on. It takes the name from the entry's details instead. */
+const FIRST_NAMED = "r";
 
 const OPERATIONS = new Map<string, string>(Object.entries(LETTERS).map(([what, letter]) => [letter, what]));
 
@@ -35,28 +43,40 @@ export interface NoteDetails {
   readonly blocker?: string;
 }
 
-/** `names` has two lines for each operation, its task and its worker: no name is empty or has a line break. `details` are by place. */
+type Details = Partial<NoteDetails> & { readonly what?: string };
+
+/** `names` has two lines for each operation, its task and its worker: no name is empty or has a line break. `details` and `durations` are by place. */
 export type Stretch = readonly [
   atMs: number,
   by: string | null,
   letters: string,
   names: string,
-  details: Readonly<Record<number, NoteDetails>> | null,
+  details: Readonly<Record<number, Details>> | null,
+  durations?: readonly (number | null)[],
 ];
 
 export class Notes {
   readonly #letters: string[] = [];
   readonly #names: string[] = [];
-  #details: Record<number, NoteDetails> | null = null;
+  readonly #durations: (number | null)[] = [];
+  #details: Record<number, Details> | null = null;
 
   get length(): number {
     return this.#letters.length;
   }
 
   add(what: NotedOperation, task: string | null, worker: string | null, more?: NoteDetails): void {
-    if (more !== undefined) (this.#details ??= {})[this.length] = more;
-    this.#letters.push(LETTERS[what]);
+    const letter = LETTERS[what];
+    const details = letter < FIRST_NAMED ? more : { ...more, what };
+    if (details !== undefined) (this.#details ??= {})[this.length] = details;
+    this.#letters.push(letter);
+    this.#durations.push(null);
     this.#names.push(task ?? "", worker ?? "");
+  }
+
+  /** Gives the latest operation a duration. */
+  took(durationMs: number): void {
+    if (this.length > 0) this.#durations[this.length - 1] = Math.round(durationMs);
   }
 
   /** Whether an operation begins like this. */
@@ -65,18 +85,19 @@ export class Notes {
   }
 
   toStretch(atMs: number, by: string | null): Stretch {
-    return [atMs, by, this.#letters.join(""), this.#names.join("\n"), this.#details];
+    return [atMs, by, this.#letters.join(""), this.#names.join("\n"), this.#details, this.#durations];
   }
 }
 
 /** The entries whose operations begin like this; `first` is the number of the stretch's first one. */
 export function* entriesIn(stretch: Stretch, first: number, beginning: string): Iterable<TrailEntry> {
-  const [atMs, by, letters, lines, details] = stretch;
+  const [atMs, by, letters, lines, details, durations] = stretch;
   let names: readonly string[] | undefined;
   for (let place = 0; place < letters.length; place += 1) {
     const what = OPERATIONS.get(letters.charAt(place)) ?? "";
     if (!what.startsWith(beginning)) continue;
     const [task = "", worker = ""] = (names ??= lines.split("\n")).slice(2 * place, 2 * place + 2);
+    const durationMs = durations?.[place] ?? null;
     yield {
       number: first + place,
       atMs,
@@ -84,6 +105,7 @@ export function* entriesIn(stretch: Stretch, first: number, beginning: string): 
       by,
       ...(task !== "" && { task }),
       ...(worker !== "" && { worker }),
+      ...(durationMs !== null && { durationMs }),
       ...details?.[place],
     };
   }

@@ -4,7 +4,7 @@
  *
  * `queueIds` leads from what a queue is for to its id, `queues` back; `queue <id>` has its tasks. `open <…>` has the queues to look through for a
  * type, for a type and a label, or for one worker, `avoided <type>` those that wait for
- * another worker than the one at which their tasks failed. `permits` counts by key the tasks that run or are next, `limited <key>` has those behind them.
+ * another worker than the one that declined their tasks. `permits` counts by key the tasks that run or are next, `limited <key>` has those behind them.
  */
 import type { Board, Worker } from "./board.js";
 import { type Demand, isAble, isAvoided } from "./crew.js";
@@ -52,7 +52,9 @@ export function openQueue(board: Board, queue: Queue): string {
 
 export function enqueue(board: Board, id: string, queueId: string): void {
   board.tableOf("queue", queueId).set(id, true);
-  board.move(id, "task.queued", { queue: queueId });
+  const stand = board.stand(id);
+  if (stand.state === "waiting") board.setStand(id, { ...stand, queue: queueId });
+  else board.move(id, "task.queued", { queue: queueId });
 }
 
 export function dequeue(board: Board, id: string, queueId: string): void {
@@ -96,6 +98,7 @@ export function nextTask(board: Board, worker: Worker, room: number): string | n
 function headFor(board: Board, worker: Worker, room: number, queueId: string): string | null {
   const queue = board.queues.get(queueId) as Queue;
   if (queue.worker !== null && queue.worker !== worker.worker) return null;
+  if (board.isPaused(queue.type)) return null; // TK9
   if (queue.cost > room || !isAble(worker, queue) || isAvoided(board, worker.worker, queue)) return null;
   return board.tableOf("queue", queueId).first() ?? null;
 }

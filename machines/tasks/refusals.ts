@@ -19,6 +19,8 @@ export type TaskRefusalCode =
   | "NOT_ABLE"
   | "NO_ROOM"
   | "STALE_TOKEN"
+  | "NOT_WAITING"
+  | "ROOT_TOO_OLD"
   | "NOT_ENDED";
 
 export interface TaskRefusal extends Refusal {
@@ -45,7 +47,7 @@ export function refuseWorker(board: Board, { worker, types, metadata }: WorkerWi
   }
   const { maxWorkers } = board.limits;
   if (former !== undefined || board.workers.size < maxWorkers) return null;
-  const message = `${maxWorkers} workers are registered, as many as may (maxWorkers): raise the limit at the host`;
+  const message = `${maxWorkers} workers are registered, which is the limit (maxWorkers): raise it in the root's hosting options`;
   return { code: "TOO_MANY_WORKERS", message, details: { maxWorkers } };
 }
 
@@ -55,7 +57,7 @@ export function unknownWorker(worker: string): TaskRefusal {
 }
 
 export function unknownTask(id: string): TaskRefusal {
-  const message = `there is no task ${id}: it was never created, or has ended long ago and is forgotten`;
+  const message = `there is no task ${id}: it was never created, or it has ended and its retention is over`;
   return { code: "UNKNOWN_TASK", message, details: { id } };
 }
 
@@ -71,29 +73,23 @@ export function refuseTask(board: Board, { id, type, input, idempotencyKey }: Ta
 
 export function refuseBlocker(board: Board, id: string): TaskRefusal | null {
   if (board.blockers(id).length < BLOCKERS_MAX) return null;
-  const message = `task ${id} has ${BLOCKERS_MAX} blockers, as many as it may: wait until one is resolved`;
+  const message = `task ${id} has ${BLOCKERS_MAX} open blockers, which is the limit: wait until one is resolved`;
   return { code: "TOO_MANY_BLOCKERS", message, details: { id } };
 }
 
 export function refuseMore(board: Board): TaskRefusal | null {
   const { tasksMax } = board.limits;
   if (board.tasks.size - board.ends.size < tasksMax) return null;
-  const message = `${tasksMax} tasks have not ended, as many as may be (tasksMax): create this one later, or raise the limit at the host`;
+  const message = `${tasksMax} tasks are unfinished, which is the limit (tasksMax): try again later, or raise it in the root's hosting options`;
   return { code: "TOO_MANY_TASKS", message, details: { tasksMax } };
 }
 
 /** What is larger is kept elsewhere, and named. */
 export function refuseValue(board: Board, field: string, value: unknown): TaskRefusal | null {
-  return refuseBytes(field, weigh(value), board.limits);
-}
-
-export function refuseBytes(
-  field: string,
-  bytes: number,
-  { valueBytesMax }: { readonly valueBytesMax: number },
-): TaskRefusal | null {
+  const bytes = weigh(value);
+  const { valueBytesMax } = board.limits;
   if (bytes <= valueBytesMax) return null;
-  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and hand over its name`;
+  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and pass a reference to it`;
   return { code: "TOO_LARGE", message, details: { field, bytes, valueBytesMax } };
 }
 
@@ -103,7 +99,7 @@ export function refuseNamedWorker(board: Board, task: Task): TaskRefusal | null 
   if (id === null) return null;
   const worker = board.worker(id);
   if (worker === undefined) {
-    const message = `no worker ${id} is registered: see who is by workers()`;
+    const message = `no worker ${id} is registered: workers() lists those that are`;
     return { code: "UNKNOWN_WORKER", message, details: { worker: id } };
   }
   if (!worker.isPulling && worker.types.includes(type)) return refuseClaimant(worker, task);
@@ -135,11 +131,21 @@ export function refuseFull({ worker, slots }: Worker, cost: number, used: number
 
 /** Nobody but the present owner says how a task ended (TK2). */
 export function staleToken(token: number): TaskRefusal {
-  const message = `this process has no claim with token ${token}: that has ended, or is another one's, and nothing that is said by it counts`;
+  const message = `this process has no claim with token ${token}: the attempt has ended or belongs to another process, so this report was ignored`;
   return { code: "STALE_TOKEN", message, details: { token } };
 }
 
+export const ROOT_TOO_OLD: TaskRefusal = {
+  code: "ROOT_TOO_OLD",
+  message: "the root runs an older version of fractal-tree that lacks this task feature: upgrade the root first",
+};
+
+export function notWaiting(id: string, state: string): TaskRefusal {
+  const message = `task ${id} is ${state}: only a task that is delayed, limited or waiting can be assigned to a worker`;
+  return { code: "NOT_WAITING", message, details: { id, state } };
+}
+
 export function notEnded(id: string, state: string): TaskRefusal {
-  const message = `task ${id} is ${state}: only one that is dead, cancelled or expired is tried anew`;
+  const message = `task ${id} is ${state}: only a task that is dead, cancelled or expired can be redriven`;
   return { code: "NOT_ENDED", message, details: { id, state } };
 }

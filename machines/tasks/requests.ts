@@ -4,10 +4,16 @@
  * A worker is told `task.assigned` for whatever is to run, and `task.revoked` when it is to end it; it says how that went by
  * `task.complete`, `task.fail` or `task.release`, each with the token of the claim. Whoever created a task or follows it is told
  * `task.ended`. Inputs and results above `INLINE_BYTES_MAX` are not in notices: they are asked for by `task.read`.
+ *
+ * A root of version 2 treats an unknown request that has an `id` as `task.redrive`, and rejects one without as
+ * `UNKNOWN_TASK`. So no request that is added here may have a field `id`.
  */
 import type { Refusal } from "../state/log-machine.js";
+import type { StoredError } from "../state/stored-error.js";
+import type { RetryPolicy } from "../workflows/retry.js";
 import type {
   HelpTask,
+  PausedType,
   TaskDescription,
   TaskQueue,
   TaskError,
@@ -25,6 +31,51 @@ export interface TaskLimit {
   readonly max: number;
 }
 
+/** At most `max` handlers with this key start within any `perMs`. */
+export interface RateLimit {
+  readonly key: string;
+  readonly max: number;
+  readonly perMs: number;
+}
+
+/** Creations with the same type and key collapse into one task, which runs with the latest input. */
+export interface Debounce {
+  readonly key: string;
+  /** The task is due this long after the latest creation, in milliseconds. */
+  readonly delayMs: number;
+  /** The task is due at the latest this long after the first creation, in milliseconds. @default no limit */
+  readonly maxDelayMs?: number;
+}
+
+/** The new task cancels the unfinished one with the same type and key. */
+export interface Replace {
+  readonly key: string;
+  /** Also cancels the earlier task if it is running. @default false */
+  readonly cancelsRunning?: boolean;
+}
+
+/** The parts of a retry policy beside `attemptsMax` and `backoffMs`. */
+export type RetryShape = Omit<RetryPolicy, "maxAttempts" | "initialDelayMs">;
+
+/** All that is given must hold. */
+export interface TaskFilter {
+  readonly state: TaskState | null;
+  readonly taskType?: string;
+  readonly capability?: string;
+}
+
+/** What is left of a bulk operation. */
+export interface SweepRest {
+  readonly untilMs: number;
+  readonly count: number;
+}
+
+/** Why an operation is requested, and by which person or program. */
+export interface Signed {
+  readonly reason: string;
+  readonly by?: string;
+}
+
 export type TaskMeta = Readonly<Record<string, string>>;
 
 /** What is left out has its default. */
@@ -32,6 +83,8 @@ export interface TaskWish extends Partial<TaskTerms> {
   readonly id: string;
   /** Selects the worker's handler. */
   readonly type: string;
+  /** When it is due, by the root's clock. It is stored as `delayMs`. */
+  readonly runAtMs?: number;
 }
 
 export interface TaskTerms {
@@ -59,6 +112,10 @@ export interface TaskTerms {
   /** Of two tasks with the same key the second is the first. */
   readonly idempotencyKey: string | null;
   readonly ifUnrunnable: "wait" | "refuse";
+  readonly rateLimit: RateLimit | null;
+  readonly retry: RetryShape | null;
+  readonly debounce: Debounce | null;
+  readonly replace: Replace | null;
 }
 
 export interface WorkerWish {
@@ -73,6 +130,8 @@ export interface WorkerWish {
   readonly metadata?: unknown;
   /** It is told how long its tasks have waited. */
   readonly isMeasured?: true;
+  /** It understands `task.recalled`. */
+  readonly isRecallable?: true;
 }
 
 export interface ClaimName {
@@ -106,29 +165,44 @@ export type TaskRequest =
   | ({ readonly type: "worker.list" } & PageWish)
   | { readonly type: "worker.describe"; readonly worker: string }
   | { readonly type: "task.create"; readonly task: TaskWish }
+  /** As `task.create`, for a task with terms that a root of version 2 would ignore. */
+  | { readonly type: "task.add"; readonly task: TaskWish }
+  /** Reserves a task that has not started for one worker, or with null for none. */
+  | { readonly type: "task.pin"; readonly task: string; readonly worker: string | null }
+  | ({
+      readonly type: "task.sweep";
+      readonly action: "redrive" | "cancel";
+      readonly filter: TaskFilter;
+      readonly rest: SweepRest | null;
+    } & Signed)
+  | ({ readonly type: "type.pause"; readonly taskType: string } & Signed)
+  | { readonly type: "type.resume"; readonly taskType: string; readonly by?: string }
+  | ({ readonly type: "type.list" } & PageWish)
+  | { readonly type: "task.limits" }
+  /** As `task.list`, newest first. */
+  | ({ readonly type: "task.latest" } & TaskFilter & PageWish)
+  /** The handler of a rate-limited task has started. */
+  | ({ readonly type: "task.started" } & ClaimName)
+  /** A task that ran alone has done so for `aloneMs`: its worker takes others again. */
+  | ({ readonly type: "task.share" } & ClaimName)
   /** Has the client told how it ends. */
   | { readonly type: "task.follow"; readonly id: string }
   | { readonly type: "task.describe"; readonly id: string }
-  | ({
-      readonly type: "task.list";
-      readonly state: TaskState | null;
-      readonly taskType?: string;
-      readonly capability?: string;
-    } & PageWish)
+  | ({ readonly type: "task.list" } & TaskFilter & PageWish)
   | ({ readonly type: "queue.list" } & PageWish)
   | ({ readonly type: "blocker.list" } & PageWish)
   | { readonly type: "task.read"; readonly id: string; readonly what: "input" | "result" }
   | { readonly type: "task.claim"; readonly worker: string; readonly id: string }
   /** Takes up an offer. */
   | ({ readonly type: "task.begin" } & ClaimName)
-  /** The answer to the notice of this name. */
+  /** The handler has run for `runMs`. */
   | ({ readonly type: "task.overdue" } & ClaimName)
   | ({ readonly type: "task.complete"; readonly result?: unknown } & ClaimName)
   | ({ readonly type: "task.fail"; readonly error: TaskError; readonly isFinal: boolean } & ClaimName)
   /** Gives it back: this attempt does not count. What is declined goes to another worker, if there is one. */
   | ({ readonly type: "task.release"; readonly isDeclined: boolean } & ClaimName)
   | ({ readonly type: "task.progress"; readonly progress: unknown } & ClaimName)
-  | { readonly type: "task.cancel"; readonly id: string; readonly reason: string }
+  | ({ readonly type: "task.cancel"; readonly id: string; readonly ifState?: TaskState } & Signed)
   /** It is done, without a worker or whatever that does. */
   | { readonly type: "task.resolve"; readonly id: string; readonly result?: unknown }
   | { readonly type: "task.redrive"; readonly id: string }
@@ -167,6 +241,12 @@ export interface Assignment {
   readonly isLarge?: true | undefined;
   /** The handler is not to begin before `task.begin` is answered. */
   readonly isOffer?: true | undefined;
+  /** The worker times the attempt from the handler's start, and sends `task.overdue` after this long. */
+  readonly runMs?: number | undefined;
+  /** The worker sends `task.started`. */
+  readonly isRated?: true | undefined;
+  /** The task was interrupted repeatedly: the worker runs it alone for this long. */
+  readonly aloneMs?: number | undefined;
 }
 
 export interface TaskEnd {
@@ -182,15 +262,20 @@ export interface TaskEnd {
   readonly message: string;
   /** The worker that completed it, or the path of the node that said so; null if it was not completed. */
   readonly by: string | null;
+  /** The task's type and the error of its last attempt, if it is dead because that attempt failed. */
+  readonly taskType?: string;
+  readonly failure?: StoredError;
 }
 
 export type TaskNotice =
   | { readonly type: "task.assigned"; readonly assignment: Assignment }
-  /** Its `runMs` are over: a worker that lives says the same back, and the attempt has failed then. */
+  /** `runMs` have passed since the claim. A worker that does not time the attempt itself says the same back. */
   | ({ readonly type: "task.overdue" } & ClaimName)
   /** The claim is void: the handler is to end, and to say so. */
   | ({ readonly type: "task.revoked"; readonly message: string } & ClaimName)
   | TaskEnd
+  /** The type is paused: the worker gives back its tasks that have not started. */
+  | { readonly type: "task.recalled"; readonly taskType: string }
   /** Another process at the same path has registered by this id. */
   | { readonly type: "worker.replaced"; readonly worker: string }
   /** The tree took this process for dead: its workers get nothing new until it says the same back. */
@@ -230,6 +315,11 @@ export type TaskAnswer =
   | { readonly type: "task.cancelled"; readonly state: TaskState }
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
+  | { readonly type: "task.pinned" }
+  | { readonly type: "task.swept"; readonly count: number; readonly rest: SweepRest | null }
+  | { readonly type: "type.switched"; readonly isChanged: boolean }
+  | ({ readonly type: "type.listed" } & Page<PausedType>)
+  | { readonly type: "task.limits"; readonly valueBytesMax: number }
   | { readonly type: "task.counted"; readonly stats: TasksStats }
   | { readonly type: "trail.confirmed"; readonly last: number }
   | ({ readonly type: "trail.entries" } & TrailPage);
@@ -264,10 +354,14 @@ export interface TasksOptions {
   readonly ageingMs?: number;
   /** How often a task may lose its worker before it is dead: it may be what ends them. @default 5 */
   readonly interruptionsMax?: number;
-  /** How long and how many ended tasks are kept. @default 3_600_000 */
+  /** How long ended tasks are kept, in milliseconds. Dead ones follow `deadMs`. @default 3_600_000 */
   readonly endedMs?: number;
-  /** Results above 1 KB stay for 10 s all the same, so that their creators can fetch them. @default 10_000 */
+  /** How many ended tasks are kept. Results above 1 KB stay for 10 s all the same, so that their creators can fetch them. @default 10_000 */
   readonly endedMax?: number;
+  /** How long dead tasks are kept, in milliseconds. @default seven days, or `endedMs` if that is longer */
+  readonly deadMs?: number;
+  /** How many dead tasks are kept in addition to `endedMax`. @default 100_000 */
+  readonly deadMax?: number;
   /** Entries that the trail keeps; 0 for no trail. @default 50_000 */
   readonly trailMax?: number;
   /** How long it keeps them, milliseconds. @default 604_800_000, a week */

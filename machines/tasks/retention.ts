@@ -1,41 +1,97 @@
-/** How long ended tasks are kept: `ends` has them in the order in which they ended. */
+/**
+ * How long ended tasks are kept: `ends` has them in the order in which they ended.
+ *
+ * A dead task that leaves `ends` moves whole into `dead`, and its idempotency key into `dead keys`. There it has limits
+ * of its own, so successes cannot evict it. To a root that does not know these tables it is simply forgotten.
+ */
 import { type Board, weigh } from "./board.js";
 import { INLINE_BYTES_MAX, type TaskEnd } from "./requests.js";
-import type { EndRow } from "./rows.js";
+import { type DeadRow, type EndRow, toStand } from "./rows.js";
 
 /** How long a result that no notice holds is kept beyond `endedMax`. */
 const FETCH_MS = 10_000;
 
 export function keepEnd(board: Board, end: TaskEnd): void {
-  const { endedMax, endedMs } = board.limits;
+  const { endedMax, endedMs, deadMs } = board.limits;
   board.setEnd(end);
+  if (end.state === "dead" && deadMs < endedMs) return evict(board, end.id);
   if (board.ends.size === 1) board.wakeAt("forget", board.nowMs + endedMs);
   // Two for one: the limit may have been lowered.
   for (let rest = 2; rest > 0 && board.ends.size > endedMax; rest -= 1) {
     const oldest = board.ends.first() ?? "";
-    if (isToBeFetched(board, oldest)) return;
-    forget(board, oldest);
+    if (isToStay(board, oldest)) return;
+    evict(board, oldest);
   }
 }
 
-function isToBeFetched(board: Board, id: string): boolean {
-  const result = (board.ends.get(id) as EndRow)[3];
-  return weigh(result) > INLINE_BYTES_MAX && board.nowMs - board.stand(id).sinceMs < FETCH_MS;
+/** Its creator may still have to fetch the result, or moving it would overfill the record. */
+function isToStay(board: Board, id: string): boolean {
+  const [[state, sinceMs], , , result] = board.ends.get(id) as EndRow;
+  return state === "dead" ? board.isFull : weigh(result) > INLINE_BYTES_MAX && board.nowMs - sinceMs < FETCH_MS;
 }
 
 /** One alarm is set as long as there are ended tasks. */
 export function forgetInTime(board: Board): void {
+  // An older root may have dropped the alarm for the dead.
+  forgetDead(board);
   for (let id = board.ends.first(); id !== undefined; id = board.ends.first()) {
     const untilMs = board.stand(id).sinceMs + board.limits.endedMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("forget", untilMs);
-    forget(board, id);
+    evict(board, id);
   }
 }
 
-function forget(board: Board, id: string): void {
-  const { idempotencyKey } = board.task(id);
-  if (idempotencyKey !== null) board.delete("keys", idempotencyKey);
+function evict(board: Board, id: string): void {
+  const key = board.row(id)[1]?.idempotencyKey ?? null;
+  const end = board.ends.get(id) as EndRow;
+  // An older root may have reused the id.
+  dropDead(board, id);
+  if (end[0][0] === "dead") archive(board, id, end, key);
+  if (key !== null && board.get("keys", key) === id) board.delete("keys", key);
   board.tasks.delete(id);
   board.ends.delete(id);
   for (const table of ["failures", "progress"]) board.drop(table, id);
+}
+
+function archive(board: Board, id: string, end: EndRow, key: string | null): void {
+  const head = [board.row(id), end, board.failures(id)] as const;
+  const progress = board.progress(id);
+  const row: DeadRow = progress === undefined ? head : [...head, progress];
+  board.dead.set(id, row);
+  board.count(weigh(row));
+  if (key !== null) board.set("dead keys", key, id);
+  forgetDead(board);
+}
+
+/** One alarm is set as long as there are archived tasks. */
+export function forgetDead(board: Board): void {
+  const { deadMs, deadMax } = board.limits;
+  for (let id = board.dead.first(); id !== undefined; id = board.dead.first()) {
+    const diedMs = toStand((board.dead.get(id) as DeadRow)[1][0]).sinceMs;
+    const untilMs = board.dead.size > deadMax ? board.nowMs : diedMs + deadMs;
+    if (untilMs > board.nowMs || board.isFull) return board.wakeAt("dead", untilMs);
+    dropDead(board, id);
+  }
+}
+
+function dropDead(board: Board, id: string): void {
+  const row = board.dead.get(id) as DeadRow | undefined;
+  if (row === undefined) return;
+  const key = row[0][1]?.idempotencyKey ?? null;
+  if (key !== null && board.get("dead keys", key) === id) board.delete("dead keys", key);
+  board.dead.delete(id);
+}
+
+/** Moves an archived task back, so that it can be redriven. Does nothing for any other task. */
+export function restore(board: Board, id: string): void {
+  const row = board.archived(id);
+  if (row === undefined) return;
+  const [task, end, failures] = row;
+  const key = task[1]?.idempotencyKey ?? null;
+  dropDead(board, id);
+  board.add(id, task);
+  board.ends.set(id, end);
+  board.count(weigh(row));
+  if (failures.length > 0) board.set("failures", id, failures);
+  if (key !== null && board.get("keys", key) === undefined) board.set("keys", key, id);
 }

@@ -1,4 +1,5 @@
 /** What the log keeps of each task: lists instead of objects, and no defaults. The names of the fields would be most of a record. */
+import type { TaskFailure } from "./descriptions.js";
 import type { Needs } from "./fitting.js";
 import type { TaskTerms, TaskWish } from "./requests.js";
 import type { TaskState } from "./task.js";
@@ -32,6 +33,11 @@ const NO_TERMS: Terms = {};
 export function hasTerms(wish: TaskWish): boolean {
   for (const name in wish) if (name !== "id" && name !== "type" && name !== "input") return true;
   return false;
+}
+
+/** Whether a root of version 2 would misread the stored task. */
+export function usesFlowControl({ rateLimit, retry, debounce, replace }: TaskWish | Task): boolean {
+  return (rateLimit ?? retry ?? debounce ?? replace ?? null) !== null;
 }
 
 export function termsOf(wish: TaskWish): Terms | null {
@@ -69,6 +75,10 @@ export function toTask(id: string, row: TaskRow): Task {
     worker: wish.worker ?? null,
     idempotencyKey: wish.idempotencyKey ?? null,
     ifUnrunnable: wish.ifUnrunnable ?? "wait",
+    rateLimit: wish.rateLimit ?? null,
+    retry: wish.retry ?? null,
+    debounce: wish.debounce ?? null,
+    replace: wish.replace ?? null,
     by: row[2],
     creator: row[3],
     createdMs: row[4],
@@ -89,7 +99,7 @@ export interface Stand {
   readonly lease: string | null;
   readonly attempts: number;
   readonly interruptions: number;
-  /** The worker at which it failed last: another one is to try, if there is one. */
+  /** The worker that declined it, or that it is to help: it waits for another one, if there is one. */
   readonly avoids: string | null;
   /** How often it was redriven. */
   readonly round: number;
@@ -179,3 +189,6 @@ export function toClaim(lease: string, token: number, row: ClaimRow): Claim {
 }
 
 export type EndRow = readonly [stand: StandRow, message: string, by: string | null, result?: unknown];
+
+/** An archived dead task: see `retention.ts`. */
+export type DeadRow = readonly [task: TaskRow, end: EndRow, failures: readonly TaskFailure[], progress?: unknown];

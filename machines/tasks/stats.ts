@@ -1,5 +1,6 @@
 /** The board in numbers. */
 import type { Board, Worker } from "./board.js";
+import { countersOf } from "./counters.js";
 import type { Demand } from "./crew.js";
 import type { TasksStats } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
@@ -13,6 +14,7 @@ export function statsOf(board: Board): TasksStats {
     unrunnable: countUnrunnable(board),
     longestWaitMs: longestWaitMs(board),
     ...workers,
+    ...countersOf(board),
   };
 }
 
@@ -24,6 +26,7 @@ function countStates(board: Board): TasksStats["tasks"] {
   tasks.waiting = 0;
   for (const [id] of board.entries("queues")) tasks.waiting += board.size(`queue ${id}`);
   tasks.delayed += board.size("tasks") - Object.values(tasks).reduce((sum, count) => sum + count);
+  for (const [id] of board.dead.entries()) tasks.dead += Number(board.archived(id) !== undefined);
   return tasks;
 }
 

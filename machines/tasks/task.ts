@@ -5,7 +5,7 @@ import { lifecycleTable } from "../state/lifecycle.js";
 export type TaskState = "delayed" | "limited" | "waiting" | "running" | "completed" | "dead" | "cancelled" | "expired";
 
 export type TaskEvent =
-  /** It is due, but as many as may run with its key. */
+  /** It is due, but a concurrency limit or a rate limit holds it back, or it has such a limit and its type is paused. */
   | { readonly type: "task.limited" }
   /** It is due, and no worker that can run it has room. */
   | { readonly type: "task.queued" }
@@ -39,7 +39,7 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
       },
     },
     limited: {
-      description: "As many as may run with its key do so, or are next.",
+      description: "A concurrency limit or a rate limit holds it back.",
       on: {
         "task.queued": "waiting",
         "task.claimed": "running",
@@ -51,6 +51,7 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
     waiting: {
       description: "Waits for a worker that can run it and has room.",
       on: {
+        "task.limited": "limited",
         "task.claimed": "running",
         "task.completed": "completed",
         "task.cancelled": "cancelled",

@@ -9,17 +9,22 @@
  *      time on it counts only if the worker had said that it begins: many that die together would use the limit up by doing nothing.
  * TK6. Every task ends, or the board says what it waits for.
  * TK7. A decision fits into a record, however many tasks it concerns: the rest follows by an alarm, or is asked for again.
+ * TK8. No more handlers with one rate limit key start within any window than the limit allows, however late assignments arrive.
+ * TK9. No task of a paused type is assigned, and none that waits keeps a task of another type from its limits.
+ * TK10. A task that was interrupted repeatedly takes all slots of its worker, so that a task that kills its process dies alone.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
-import { claimByHand, ownWorker, report, settle } from "./attempts.js";
+import { claimByHand, ownWorker, report, reportRunning, settle } from "./attempts.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
-import { cancelTask, createTask, followTask, redriveTask, resolveTask } from "./creation.js";
+import { sweep } from "./bulk.js";
+import { cancelTask, createTask, followTask, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
-import { listBlockers, listQueues, listTasks, listWorkers } from "./lists.js";
-import { refuseWorker, unknownTask, unknownWorker } from "./refusals.js";
+import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
+import { pauseType, resumeType } from "./pauses.js";
+import { refuseWorker, ROOT_TOO_OLD, unknownTask, unknownWorker } from "./refusals.js";
 import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
 import { fullRequest, shortAssignment, shortNotice, shortOutcome } from "./short-forms.js";
 import { statsOf } from "./stats.js";
@@ -36,14 +41,19 @@ const DEFAULTS: TasksLimits = {
   interruptionsMax: 5,
   endedMs: 3_600_000,
   endedMax: 10_000,
+  deadMs: 604_800_000,
+  deadMax: 100_000,
   trailMax: 50_000,
   trailMs: 604_800_000,
 };
 
+/** The layout with rate limits, pauses, debounce, replace and retry policies. A log has it once one of them is used. */
+const FLOW_CONTROL_VERSION = 3;
+
 const HOST = { lease: "", caller: null };
 
 export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest, TaskAnswer, TaskNotice> {
-  const limits: TasksLimits = { ...DEFAULTS, ...options };
+  const limits: TasksLimits = { ...DEFAULTS, deadMs: Math.max(DEFAULTS.deadMs, options.endedMs ?? 0), ...options };
   const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
     const board = new Board(tables, { facts, limits, asker: HOST });
     act(board, about);
@@ -52,12 +62,15 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   return {
     name: "tasks",
     version: 2,
+    latestVersion: FLOW_CONTROL_VERSION,
     // Version 1 had other rows: only a board that was never used is the same.
     canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
     decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {
       const board = new Board(tables, { facts, limits, asker: proposal });
       const outcome = answer(board, proposal.request);
-      return "refusal" in outcome ? outcome : concluded(board).answering(outcome);
+      if ("refusal" in outcome) return outcome;
+      const decision = concluded(board).answering(outcome);
+      return board.usesFlowControl ? { ...decision, version: FLOW_CONTROL_VERSION } : decision;
     },
     left: byHost(endLease),
     doubted: byHost(doubt),
@@ -68,6 +81,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
 /** Each client gets one notice for all that concerns it. */
 function concluded(board: Board): Board {
   keepTrail(board);
+  if (!board.counters.isEmpty) board.set("counters", "", board.counters.addedTo(board));
   for (const [lease, notices] of board.news)
     if (notices.length > 0) board.tell(lease, { type: "batch", notices: notices.map(shortNotice) });
   return board;
@@ -78,6 +92,7 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
     case "batch":
       return answerBatch(board, request.requests);
     case "task.create":
+    case "task.add":
       return createTask(board, request.task);
     case "task.claim":
       return claimByHand(board, request);
@@ -89,11 +104,29 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
     case "task.progress":
     case "task.overdue":
       return report(board, request);
+    case "task.started":
+    case "task.share":
+      return reportRunning(board, request);
+    case "task.pin":
+      return board.has(request.task)
+        ? pinTask(board, request.task, request.worker)
+        : { refusal: unknownTask(request.task) };
+    case "task.sweep":
+      return sweep(board, request);
+    case "type.pause":
+      return pauseType(board, request);
+    case "type.resume":
+      return resumeType(board, request);
+    case "type.list":
+      return listPaused(board, request);
+    case "task.limits":
+      return { type: "task.limits", valueBytesMax: board.limits.valueBytesMax };
     case "task.block":
       return reportBlocker(board, request);
     case "worker.block":
       return reportWorkerBlocker(board, request);
     case "task.list":
+    case "task.latest":
       return listTasks(board, request);
     case "queue.list":
       return listQueues(board, request);
@@ -174,10 +207,12 @@ function ofTask(board: Board, request: OfTask): TaskOutcome {
     case "task.follow":
       return followTask(board, id);
     case "task.cancel":
-      return cancelTask(board, id, request.reason);
+      return cancelTask(board, id, request);
     case "task.resolve":
       return resolveTask(board, request);
-    default:
+    case "task.redrive":
       return redriveTask(board, id);
+    default:
+      return { refusal: ROOT_TOO_OLD };
   }
 }

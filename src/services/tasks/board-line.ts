@@ -3,11 +3,16 @@
  *
  * TB1. Requests are decided in the order in which they were made: one batch is under way, and the next has all that came meanwhile.
  * TB2. A request fails for its own fault only, or with the lease.
+ * TB3. A request whose caller has given up is dropped unless it was sent already.
  */
+import type { Refusal } from "../../../machines/state/log-machine.js";
 import { weigh } from "../../../machines/tasks/board.js";
+import { ROOT_TOO_OLD } from "../../../machines/tasks/refusals.js";
 import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
 import { fullAssignment, fullOutcome, shortRequest } from "../../../machines/tasks/short-forms.js";
+import { withDeadline } from "../../async/deadline.js";
 import { RequestRefusedError } from "../../errors.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
 import { answerOf } from "../client/answers.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -23,6 +28,7 @@ export interface BoardLinePort {
 
 interface Pending {
   readonly request: TaskRequest;
+  readonly until: AbortSignal | undefined;
   resolve(answer: TaskAnswer): void;
   reject(error: unknown): void;
 }
@@ -49,10 +55,38 @@ export class BoardLine {
   }
 
   /** @throws RequestRefusedError, LeaseLostError, … */
-  propose<Type extends TaskAnswer["type"]>(request: TaskRequest): Promise<AnswerTo<Type>> {
+  propose<Type extends TaskAnswer["type"]>(request: TaskRequest, until?: AbortSignal): Promise<AnswerTo<Type>> {
     return new Promise((resolve: (answer: AnswerTo<Type>) => void, reject) => {
-      if (this.#pending.push({ request, resolve, reject }) === 1) this.#sendSoon(BATCH_REQUESTS_MAX); // TB1
+      if (this.#pending.push({ request, until, resolve, reject }) === 1) this.#sendSoon(BATCH_REQUESTS_MAX); // TB1
     });
+  }
+
+  /**
+   * Proposes the end of an attempt, also if the lease has expired by this process's clock: it counts unless the root has
+   * ended the lease. A late one is waited for as long as a lease lasts. @throws RequestRefusedError, LeaseLostError
+   */
+  proposeEnd(request: TaskRequest, worker: string): Promise<TaskAnswer> {
+    if (this.lease.state === "lost") return this.#proposeLate(request, worker);
+    return this.propose(request).catch((error: unknown) => {
+      if (codeOf(error) !== "LEASE_LOST") throw error;
+      return this.#proposeLate(request, worker);
+    });
+  }
+
+  /** The worker unregisters first, or it would get its next task under a lease that is about to end. */
+  async #proposeLate(request: TaskRequest, worker: string): Promise<TaskAnswer> {
+    const requests = [{ type: "worker.unregister", worker }, request];
+    const late = (each: object) => this.lease.proposeLate({ service: TASKS, request: each });
+    const wait = { clock: this.#port.clock, what: "a late result" };
+    const outcome = await withDeadline({ timeoutMs: this.lease.leaseMs }, wait, () =>
+      Promise.all(requests.map(late)),
+    ).then(
+      ([, last]) => last,
+      () => undefined,
+    );
+    if (outcome?.status === "answered") return outcome.answer as TaskAnswer;
+    // The token is also stale if the lost answer to an earlier try was a success, so the outcome is unknown.
+    throw this.lease.signal.reason;
   }
 
   #sendSoon(countMax: number): void {
@@ -62,7 +96,14 @@ export class BoardLine {
   #nextBatch(countMax: number): readonly TaskRequest[] {
     const requests: TaskRequest[] = [];
     let bytes = 0;
-    for (const { request } of this.#pending) {
+    while (requests.length < this.#pending.length) {
+      const pending = this.#pending[requests.length] as Pending;
+      const { request, until } = pending;
+      if (until?.aborted === true) {
+        this.#pending.splice(requests.length, 1); // TB3
+        pending.reject(until.reason);
+        continue;
+      }
       bytes += bytesOf(request);
       if (requests.push(request) === countMax || bytes > BATCH_VALUE_BYTES) break;
     }
@@ -70,6 +111,7 @@ export class BoardLine {
   }
 
   async #send(requests: readonly TaskRequest[]): Promise<void> {
+    if (requests.length === 0) return;
     let answer: AnswerTo<"batch">;
     try {
       answer = answerOf(
@@ -98,14 +140,20 @@ export class BoardLine {
   }
 }
 
+/** A root of version 2 takes a request that it does not know for one about a task without an id. */
+export function refusedError(refusal: Refusal): RequestRefusedError {
+  const isUnknownRequest = refusal.code === "UNKNOWN_TASK" && propertyOf(refusal.details, "id") === undefined;
+  return new RequestRefusedError(isUnknownRequest ? ROOT_TOO_OLD : refusal);
+}
+
 function settle(pending: Pending, outcome: TaskOutcome): void {
-  if ("refusal" in outcome) pending.reject(new RequestRefusedError(outcome.refusal));
+  if ("refusal" in outcome) pending.reject(refusedError(outcome.refusal));
   else pending.resolve(outcome);
 }
 
 /** Of the frequent ones only what users put in. */
 function bytesOf(request: TaskRequest): number {
-  if (request.type === "task.create") return weigh(request.task.input);
+  if (request.type === "task.create" || request.type === "task.add") return weigh(request.task.input);
   if (request.type === "task.claim" || request.type === "worker.ask") return 0;
   return weigh(request.type === "task.complete" ? request.result : request);
 }

@@ -1,19 +1,24 @@
 /** One attempt at a task, at the worker that has it. */
-import type { TaskError } from "../../../machines/tasks/descriptions.js";
 import type { Assignment, RequestOf } from "../../../machines/tasks/requests.js";
 import type { Registry } from "../../calls/registry.js";
 import { TaskRevokedError } from "../../errors.js";
 import type { ActivityEnd } from "../../node/options/activity.js";
 import type { Measured } from "../../node/options/instruments.js";
 import { guardedController } from "../../guarded-signal.js";
-import { codeOf, propertyOf, surface, toError } from "../../mishaps.js";
-import { flag, known, record } from "../../option-checks.js";
+import { codeOf, surface } from "../../mishaps.js";
+import { duration, flag } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
+import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
+import type { Timer } from "../../time/clock.js";
+import type { HostWaitOptions } from "../client/client.js";
+import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
-import { askForHelp, type BlockerOptions } from "./task-blockers.js";
+import type { Isolated, Isolation } from "./isolation.js";
+import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
 import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
-import { packValue, shortText, unpackValue } from "./task-values.js";
+import { packResult, unpackValue } from "./task-values.js";
+import { waitIn } from "./task-waits.js";
 
 /** What a handler gets. */
 export interface RunningTask<Input = unknown> {
@@ -29,25 +34,36 @@ export interface RunningTask<Input = unknown> {
   /** Aborts when the task was cancelled or takes too long, when its worker's node ends, and when another worker may have it. */
   readonly signal: AbortSignal;
   /** Says how far it is: plain data, seen by `explain`. Of several at once only the latest is told; it need not be awaited. */
-  readonly progress: (value: unknown) => Promise<void>;
+  readonly progress: (value: unknown, wait?: HostWaitOptions) => Promise<void>;
   /**
    * Says what stops it: a worker with a handler `help` and the needed capabilities is asked at once, and whoever follows the trail hears it.
    * Resolves with what the helper returned; `resolve` does it by hand. It need not be awaited.
    *
    * @throws TaskFailedError if nobody could help, or this task has ended; InvalidOptionError at once
    */
-  readonly blocked: (options: BlockerOptions) => Promise<unknown>;
+  readonly blocked: (options: BlockerOptions, wait?: HostWaitOptions) => Promise<unknown>;
 }
 
 /** A task that was claimed by hand. `await using` gives it back unless it was completed or failed. */
 export interface ClaimedTask<Input = unknown> extends RunningTask<Input>, AsyncDisposable {
   /** @throws TaskRevokedError, RequestRefusedError (`TOO_LARGE`, `STALE_TOKEN`), LeaseLostError */
-  complete(result?: unknown): Promise<void>;
-  /** Another attempt follows, by another worker if there is one, unless `isFinal` or it was the last. */
-  fail(error: unknown, options?: { readonly isFinal?: boolean }): Promise<void>;
+  complete(result?: unknown, wait?: HostWaitOptions): Promise<void>;
+  /** Fails the attempt. Another one follows, unless the failure is final or this was the last. */
+  fail(error: unknown, options?: FailTaskOptions, wait?: HostWaitOptions): Promise<void>;
   /** Gives it back: that does not count as an attempt. */
-  release(): Promise<void>;
+  release(wait?: HostWaitOptions): Promise<void>;
 }
+
+/** Both override what the error says. */
+export interface FailTaskOptions {
+  /** No further attempt follows. */
+  readonly isFinal?: boolean;
+  /** The delay before the next attempt, in milliseconds, in place of the retry policy's. */
+  readonly retryAfterMs?: number;
+}
+
+/** How long a timeout is put off while the attempt's end is on its way, which the root may yet reject. */
+const CLOSING_MS = 1_000;
 
 type Closing = RequestOf<"task.complete" | "task.fail" | "task.release">;
 
@@ -60,6 +76,7 @@ export interface ClaimPort {
   readonly crew: {
     readonly board: RemoteBoard;
     readonly followed: FollowedTasks;
+    readonly isolation: Isolation;
     readonly claims: Registry<Claim, number>;
   };
   readonly owner: ClaimOwner;
@@ -79,6 +96,11 @@ export class Claim implements ClaimedTask {
   #abort: AbortController | null = null;
   #measured: Measured | undefined;
   #blockers = 0;
+  #isolated: Isolated | null = null;
+  #hasEntered = false;
+  #hasStarted = false;
+  #isClosing = false;
+  #timeout: Timer | null = null;
   #progress: { readonly value: unknown } | null = null;
   #telling: Promise<void> | null = null;
 
@@ -115,12 +137,31 @@ export class Claim implements ClaimedTask {
 
   abort(reason: unknown): void {
     (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
+    this.#stopTimeout();
+    if (this.#isolated !== null) this.#port.crew.isolation.giveUp(this.#isolated);
+    // No timer may keep the process alive.
+    if (codeOf(reason) === "NODE_ENDED") this.#leave();
   }
 
-  /** Whether the user's code is to get it; if not, it is given back. */
-  async prepare(): Promise<boolean> {
+  /** The root's timer has fired. It counts from the claim, so it decides only for a root that sends no `runMs`. */
+  overdue(): void {
+    if (this.#port.assignment.runMs === undefined) this.#timeOut("it took longer than its timeoutMs");
+  }
+
+  /** Gives the task back if its handler has not started. */
+  recall(): void {
+    if (this.#hasStarted) return;
+    this.abort(new TaskRevokedError(this.id, "its type was paused"));
+    void this.giveBack();
+  }
+
+  /** Whether the user's code is to get it; if not, it is given back. A task that the user has chosen waits for no other. */
+  async prepare(options?: { readonly isChosen: true }): Promise<boolean> {
     const { assignment, line, crew } = this.#port;
+    const entering = !this.isAborted && this.#enter(options !== undefined);
+    this.#hasEntered = typeof entering === "boolean" ? entering : await entering;
     try {
+      if (!this.#hasEntered) return await this.giveBack().then(() => false);
       if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
       if (line.lease.state !== "lost" && !this.isAborted) return this.#begin();
@@ -128,10 +169,52 @@ export class Claim implements ClaimedTask {
       unlessOver(error);
     }
     await this.giveBack();
+    this.#leave();
     return false;
   }
 
+  /** A helper must not wait for the task that it is to unblock. */
+  #enter(isChosen: boolean): true | Promise<boolean> {
+    const { aloneMs } = this.#port.assignment;
+    this.#isolated =
+      aloneMs === undefined ? { aloneMs, shared: nothing } : { aloneMs, shared: () => this.#tell("task.share") };
+    return this.#port.crew.isolation.enter(this.#isolated, isChosen || (this.type === HELP && aloneMs === undefined));
+  }
+
+  #leave(): void {
+    if (this.#hasEntered) this.#port.crew.isolation.leave(this.#isolated as Isolated);
+    this.#hasEntered = false;
+  }
+
+  #tell(type: "task.started" | "task.share" | "task.overdue"): void {
+    this.#port.crew.board.answer(this.#port.line, { type, token: this.token });
+  }
+
+  #limitTime(runMs: number, afterMs: number): void {
+    const expire = (): void =>
+      this.#isClosing ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
+    this.#timeout = this.#port.crew.board.clock.setTimeout(expire, afterMs);
+  }
+
+  #stopTimeout(): void {
+    if (this.#timeout !== null) this.#port.crew.board.clock.clearTimeout(this.#timeout);
+    this.#timeout = null;
+  }
+
+  /** The root hears of it before anything that the aborted handler reports. */
+  #timeOut(message: string): void {
+    const error = new TaskRevokedError(this.id, message);
+    if (!this.isAborted && !this.#isClosing)
+      logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
+    this.#tell("task.overdue");
+    this.abort(error);
+  }
+
   #begin(): true {
+    const { runMs, isRated } = this.#port.assignment;
+    this.#hasStarted = true;
+    if (runMs !== undefined) this.#limitTime(runMs, runMs);
+    if (isRated === true) this.#tell("task.started");
     const { instruments, path } = this.#port.crew.board;
     const { type: name, id: about, attempt, meta = null, queuedMs = 0 } = this.#port.assignment;
     this.#measured = instruments?.begin({ kind: "task", name, path, about, meta, queuedMs, attempt });
@@ -143,35 +226,56 @@ export class Claim implements ClaimedTask {
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */
-  readonly progress = (value: unknown): Promise<void> => {
-    const told = this.#report(value);
-    told.catch((error: unknown) => surface(error, `the progress of task ${this.id} was not told`));
+  readonly progress = (value: unknown, wait?: HostWaitOptions): Promise<void> => {
+    // It is often passed as a callback, which may get other arguments.
+    const { timeoutMs, signal }: HostWaitOptions = wait ?? {};
+    const within = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
+    const told = this.#port.crew.board.within(within, () => this.#report(value));
+    told.catch((error: unknown) => surface(error, `the progress of task ${this.id} was not recorded`));
     return told;
   };
 
-  readonly blocked = (options: BlockerOptions): Promise<unknown> => {
+  readonly blocked = (options: BlockerOptions, wait?: HostWaitOptions): Promise<unknown> => {
     const { crew, line, assignment } = this.#port;
     const name = `${this.token}-${++this.#blockers}`;
-    return askForHelp(crew.followed, { line, name, worker: assignment.worker, claim: assignment }, options);
+    return askForHelp(crew.followed, { line, name, worker: assignment.worker, claim: assignment }, options, wait);
   };
 
-  async complete(result?: unknown): Promise<void> {
-    if (await this.#close({ type: "task.complete", token: this.token, result: packValue("result", result) })) return;
+  complete(result?: unknown, wait?: HostWaitOptions): Promise<void> {
+    return wait === undefined
+      ? this.#complete(result)
+      : this.#port.crew.board.within(wait, () => this.#complete(result));
+  }
+
+  async #complete(value: unknown): Promise<void> {
+    let result: unknown;
+    try {
+      result = packResult("result", value);
+    } catch (error) {
+      throw await this.#port.crew.board.namingLimit(error);
+    }
+    if (await this.#close({ type: "task.complete", token: this.token, result })) return;
     const reason: unknown = this.signal.reason;
     throw reason instanceof TaskRevokedError
       ? reason
       : new TaskRevokedError(this.id, "it was cancelled, or took too long");
   }
 
-  /** An error with `isFinal: true` says so itself. */
-  async fail(thrown: unknown, options: { readonly isFinal?: boolean } = {}): Promise<void> {
-    known("options", record("options", options), ["isFinal"]);
-    const isFinal = flag("isFinal", options.isFinal ?? propertyOf(thrown, "isFinal") === true);
-    await this.#close({ type: "task.fail", token: this.token, error: toTaskError(thrown), isFinal });
+  async fail(thrown: unknown, options: FailTaskOptions = {}, wait?: HostWaitOptions): Promise<void> {
+    const within = waitIn(options, ["isFinal", "retryAfterMs"], wait);
+    const hints = retryHintsOf(thrown);
+    const { isFinal = hints.isFinal ?? false, retryAfterMs = hints.retryAfterMs } = options;
+    const delay = retryAfterMs !== undefined && { retryAfterMs: duration("retryAfterMs", retryAfterMs, 0) };
+    const error = { ...toStoredError(thrown), ...delay };
+    const closing = { type: "task.fail", token: this.token, error, isFinal: flag("isFinal", isFinal) } as const;
+    const { crew, assignment } = this.#port;
+    if (this.isOpen && !this.isAborted) logFailure(crew.board.node, assignment, thrown, error);
+    await crew.board.within(within, () => this.#close(closing));
   }
 
-  release(): Promise<void> {
-    return this.#release({ isDeclined: true });
+  release(wait?: HostWaitOptions): Promise<void> {
+    const released = this.#release({ isDeclined: true });
+    return this.#port.crew.board.within(wait, () => released);
   }
 
   /** As `release`, where this worker would take it again. */
@@ -190,12 +294,17 @@ export class Claim implements ClaimedTask {
   /** Ends it once the board has decided so; what is refused can be said otherwise. False if it was void. */
   async #close(closing: Closing): Promise<boolean> {
     if (this.#progress !== null) this.#sendProgress().catch(unlessOver);
+    const { line, assignment } = this.#port;
+    this.#isClosing = true;
     try {
-      const { type } = await this.#port.line.propose(closing);
+      const { type } = await (closing.type === "task.release"
+        ? line.propose(closing)
+        : line.proposeEnd(closing, assignment.worker));
       if (type !== "claim.void") this.#measured?.end(endOf(closing));
       this.#end();
       return type !== "claim.void";
     } catch (error) {
+      this.#isClosing = false;
       if (isOver(error)) this.#end();
       throw error;
     }
@@ -204,12 +313,18 @@ export class Claim implements ClaimedTask {
   #end(): void {
     this.#measured?.end({ status: "revoked" });
     if (!this.#port.crew.claims.delete(this.token)) return;
+    this.#stopTimeout();
+    this.#leave();
     this.#unuse();
     this.#port.owner.closed();
   }
 
   async #report(value: unknown): Promise<void> {
-    this.#progress = { value: packValue("progress", value) };
+    try {
+      this.#progress = { value: packResult("progress", value) };
+    } catch (error) {
+      throw await this.#port.crew.board.namingLimit(error);
+    }
     await (this.#telling ??= this.#tellProgress());
   }
 
@@ -230,13 +345,9 @@ export class Claim implements ClaimedTask {
   }
 }
 
+function nothing(): void {}
+
 function endOf(closing: Closing): ActivityEnd {
   if (closing.type !== "task.fail") return { status: closing.type === "task.complete" ? "completed" : "released" };
   return { status: "failed", code: closing.error.code ?? "", message: closing.error.message };
-}
-
-function toTaskError(thrown: unknown): TaskError {
-  const [code, stack] = [shortText(codeOf(thrown)), propertyOf(thrown, "stack")];
-  const message = shortText(toError(thrown).message);
-  return { message, ...(code !== "" && { code }), ...(typeof stack === "string" && { stack: shortText(stack) }) };
 }

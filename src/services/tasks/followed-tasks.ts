@@ -6,12 +6,11 @@
  */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
 import { Registry } from "../../calls/registry.js";
-import { TaskFailedError, WaitTimeoutError } from "../../errors.js";
+import { TaskFailedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import type { WaitOptions } from "../../node/wait.js";
-import { delay, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
-import { Deadline } from "../../async/deadline.js";
+import { type Deadline, deadlineOf } from "../../async/deadline.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { unpackValue } from "./task-values.js";
@@ -77,13 +76,25 @@ export class FollowedTasks {
 
   /** @throws TaskFailedError, WaitTimeoutError, the signal's reason */
   async waitFor(id: string, options: WaitOptions): Promise<unknown> {
-    known("options", record("options", options), ["timeoutMs", "signal"]);
-    const timeoutMs = options.timeoutMs === undefined ? null : delay("timeoutMs", options.timeoutMs);
-    const timedOut = (): Error =>
-      new WaitTimeoutError(`the end of task ${id}`, timeoutMs ?? 0, "explain() tells what it waits for");
-    const deadline = new Deadline({ clock: this.#board.clock, timeoutMs, signal: options.signal, timedOut });
+    const deadline = this.#deadline(id, options);
     const follower = this.add(id);
     void this.follow(follower);
+    return await this.#race(follower, deadline);
+  }
+
+  /** The follower's result within a user's wait. It need not be awaited. @throws InvalidOptionError at once */
+  within(follower: Follower, options: WaitOptions): Promise<unknown> {
+    const result = this.#race(follower, this.#deadline(follower.id, options));
+    result.catch(nothing);
+    return result;
+  }
+
+  #deadline(id: string, options: WaitOptions): Deadline {
+    const why = (): string => "explain() tells what it waits for";
+    return deadlineOf(options, { clock: this.#board.clock, what: `the end of task ${id}`, why });
+  }
+
+  #race(follower: Follower, deadline: Deadline): Promise<unknown> {
     return deadline.race(follower.result).finally(() => {
       deadline.close();
       this.forget(follower);

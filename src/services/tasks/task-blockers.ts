@@ -4,13 +4,15 @@ import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Needs } from "../../../machines/tasks/fitting.js";
 import { known, oneOf, record } from "../../option-checks.js";
 import type { FollowedTasks } from "./followed-tasks.js";
+import { type HostWaitOptions, waitOf } from "../client/client.js";
 import { text } from "../client/request-checks.js";
 import type { BoardLine } from "./board-line.js";
-import { taskName, toNeeds, toWish } from "./task-options.js";
+import { taskName } from "./task-names.js";
+import { toNeeds, toWish } from "./task-options.js";
 import { shortText } from "./task-values.js";
 
 /** The type of the tasks that helpers run. */
-const HELP = "help";
+export const HELP = "help";
 
 const PRIORITIES = { low: 2, medium: 4, high: 6, critical: 9 } as const;
 
@@ -55,14 +57,20 @@ export interface Blocked {
 }
 
 /** Resolves with what the helper returned. Like any task's result it need not be awaited. @throws InvalidOptionError at once */
-export function askForHelp(followed: FollowedTasks, blocked: Blocked, options: BlockerOptions): Promise<unknown> {
+export function askForHelp(
+  followed: FollowedTasks,
+  blocked: Blocked,
+  options: BlockerOptions,
+  wait?: HostWaitOptions,
+): Promise<unknown> {
   const request = toRequest(blocked, options);
+  const within = waitOf(wait);
   const follower = followed.add(request.task.id);
   blocked.line.propose(request).then(
     () => followed.confirm(follower, blocked.line, 0),
     (error: unknown) => followed.fail(follower, error),
   );
-  return follower.result;
+  return wait === undefined ? follower.result : followed.within(follower, within);
 }
 
 function toRequest(

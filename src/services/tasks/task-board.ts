@@ -1,18 +1,21 @@
 /** How the parts of `tasks` reach the board, from one lease to the next. */
 import type { Assignment, RequestOf, TaskAnswer, TaskNotice, TaskRequest } from "../../../machines/tasks/requests.js";
 import { codeOf, surface } from "../../mishaps.js";
+import type { Endpoint } from "../../node/node.js";
 import { type Instruments, instrumentsOf } from "../../node/options/instruments.js";
 import type { Clock } from "../../time/clock.js";
-import { answerOf } from "../client/answers.js";
-import type { ServiceClient } from "../client/client.js";
-import { type AnswerTo, BoardLine, TASKS } from "./board-line.js";
-import { unpackValue } from "./task-values.js";
+import { type HostWaitOptions, type ServiceClient, waitOf } from "../client/client.js";
+import { type AnswerTo, BoardLine, refusedError, TASKS } from "./board-line.js";
+import { OversizedError, unpackValue } from "./task-values.js";
 
 type Listener = (line: BoardLine, notice: TaskNotice) => void;
 
 const ANSWER_AGAIN_MS = 2_000;
+/** How long the rejection of a huge value waits to learn the root's limit. */
+const LIMIT_WAIT_MS = 2_000;
 
 export class RemoteBoard {
+  readonly node: Endpoint;
   readonly clock: Clock;
   /** Of this node. */
   readonly path: string;
@@ -24,6 +27,7 @@ export class RemoteBoard {
   constructor(client: ServiceClient, listener: Listener) {
     this.#client = client;
     this.#listener = listener;
+    this.node = client.node;
     this.clock = client.node.clock;
     this.path = client.node.path;
     this.instruments = instrumentsOf(client.node);
@@ -36,12 +40,12 @@ export class RemoteBoard {
   }
 
   /** For what may be done twice: it is, if the lease is lost meanwhile. @throws NodeEndedError, NotHostedError */
-  async withLine<Result>(act: (line: BoardLine) => Promise<Result>): Promise<Result> {
+  async withLine<Result>(act: (line: BoardLine) => Promise<Result>, until?: AbortSignal): Promise<Result> {
     for (;;) {
       try {
         return await act(await this.line());
       } catch (error) {
-        if (codeOf(error) !== "LEASE_LOST") throw error;
+        if (codeOf(error) !== "LEASE_LOST" || until?.aborted === true) throw error;
       }
     }
   }
@@ -53,27 +57,47 @@ export class RemoteBoard {
   }
 
   /** Proposes what may be decided twice. @throws RequestRefusedError, … */
-  insist<Type extends TaskAnswer["type"]>(request: TaskRequest): Promise<AnswerTo<Type>> {
-    return this.withLine((line) => line.propose<Type>(request));
+  insist<Type extends TaskAnswer["type"]>(request: TaskRequest, until?: AbortSignal): Promise<AnswerTo<Type>> {
+    return this.withLine((line) => line.propose<Type>(request, until), until);
+  }
+
+  /** Waits for `work` within a user's `{ timeoutMs, signal }`. Then `until` aborts. */
+  async within<Value>(
+    wait: HostWaitOptions | undefined,
+    work: (until?: AbortSignal) => Promise<Value>,
+  ): Promise<Value> {
+    return await this.#client.within(waitOf(wait), work);
+  }
+
+  /** Returns the error to throw in place of `error`: for a huge value, one that names the root's limit. */
+  async namingLimit(error: unknown): Promise<unknown> {
+    if (!(error instanceof OversizedError)) return error;
+    const ask = (until?: AbortSignal) => this.ask<"task.limits">({ type: "task.limits" }, until);
+    return await this.within({ timeoutMs: LIMIT_WAIT_MS }, ask).then(
+      ({ valueBytesMax }) => error.withLimit(valueBytesMax),
+      () => error,
+    );
   }
 
   /** The board asks only once: the answer is repeated for as long as the lease lasts. */
   answer(line: BoardLine, request: TaskRequest): void {
     line.propose(request).catch((error: unknown) => {
       if (isOver(error)) return;
-      surface(error, `the board did not get the answer to ${request.type}, which is repeated`);
+      surface(error, `the root did not get the report ${request.type}, which is sent again`);
       this.clock.setTimeout(() => this.answer(line, request), ANSWER_AGAIN_MS);
     });
   }
 
   /** Asks what changes nothing. @throws RequestRefusedError, … */
-  async ask<Type extends TaskAnswer["type"]>(request: TaskRequest): Promise<AnswerTo<Type>> {
-    return answerOf(await this.#client.ask({ service: TASKS, request })) as AnswerTo<Type>;
+  async ask<Type extends TaskAnswer["type"]>(request: TaskRequest, until?: AbortSignal): Promise<AnswerTo<Type>> {
+    const outcome = await this.#client.ask({ service: TASKS, request }, until);
+    if (outcome.status !== "answered") throw refusedError(outcome.refusal);
+    return outcome.answer as AnswerTo<Type>;
   }
 
   /** What was too large for a notice. */
-  async read(id: string, what: RequestOf<"task.read">["what"]): Promise<unknown> {
-    return unpackValue((await this.ask<"task.value">({ type: "task.read", id, what })).value);
+  async read(id: string, what: RequestOf<"task.read">["what"], until?: AbortSignal): Promise<unknown> {
+    return unpackValue((await this.ask<"task.value">({ type: "task.read", id, what }, until)).value);
   }
 }
 
@@ -84,10 +108,11 @@ const OVER: ReadonlySet<string> = new Set([
   "STALE_TOKEN",
   "UNKNOWN_WORKER",
   "UNKNOWN_TASK",
+  "ROOT_TOO_OLD",
 ]);
 
 /** The machine's own code of a refusal; otherwise that of the error. */
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   return codeOf(error) === "REQUEST_REFUSED" ? (error as { readonly reason: string }).reason : codeOf(error);
 }
 
@@ -97,5 +122,5 @@ export function isOver(error: unknown): boolean {
 }
 
 export function unlessOver(error: unknown): void {
-  if (!isOver(error)) surface(error, "a worker of the board failed");
+  if (!isOver(error)) surface(error, "a task worker failed");
 }

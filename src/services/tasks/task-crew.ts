@@ -6,6 +6,7 @@ import { onAbort } from "../../shared-listeners.js";
 import type { BoardLine } from "./board-line.js";
 import { Claim, type ClaimOwner } from "./claimed-task.js";
 import type { FollowedTasks } from "./followed-tasks.js";
+import { Isolation } from "./isolation.js";
 import { type RemoteBoard, unlessOver } from "./task-board.js";
 
 export interface CrewMember extends ClaimOwner {
@@ -20,6 +21,7 @@ const EARLY_REVOCATIONS_MAX = 2_048;
 export class Crew {
   readonly board: RemoteBoard;
   readonly followed: FollowedTasks;
+  readonly isolation: Isolation;
   /** Those that are not closed, by id. */
   readonly members = new Map<string, CrewMember>();
   readonly claims = new Registry<Claim, number>();
@@ -27,11 +29,15 @@ export class Crew {
   blockers = 0;
   /** By token: a notice may overtake the answer that has the claim. */
   readonly #revocations = new Map<number, string>();
+  readonly #overdue = new Set<number>();
+  /** Workers that finish their tasks when the node stops. */
+  #finishing: WeakSet<CrewMember> | null = null;
   #watched: BoardLine | null = null;
 
   constructor(board: RemoteBoard, followed: FollowedTasks) {
     this.board = board;
     this.followed = followed;
+    this.isolation = new Isolation(board.clock);
   }
 
   /** The node's path for the first worker, `path#2` for the next. */
@@ -52,6 +58,7 @@ export class Crew {
     this.claims.add(claim.token, claim);
     const message = this.#revocations.get(claim.token);
     if (message !== undefined) this.revoked(claim.token, message);
+    if (this.#overdue.size > 0 && this.#overdue.delete(claim.token)) claim.overdue();
     const { signal } = line.lease;
     if (signal.aborted) claim.abort(signal.reason);
     else if (line !== this.#watched) this.#watch(line, signal);
@@ -63,6 +70,26 @@ export class Crew {
     if (claim !== undefined) return claim.abort(new TaskRevokedError(claim.id, message));
     const [oldest = 0] = this.#revocations.set(token, message).keys();
     if (this.#revocations.size > EARLY_REVOCATIONS_MAX) this.#revocations.delete(oldest);
+  }
+
+  overdue(token: number): void {
+    const claim = this.claims.get(token);
+    if (claim !== undefined) return claim.overdue();
+    const [oldest = 0] = this.#overdue.add(token);
+    if (this.#overdue.size > EARLY_REVOCATIONS_MAX) this.#overdue.delete(oldest);
+  }
+
+  recalled(type: string): void {
+    for (const claim of Array.from(this.claims.values())) if (claim.type === type) claim.recall();
+  }
+
+  /** One hook for all workers, so that they share its time. Added last, it runs before the node gives up its lease. */
+  finishOnStop(member: CrewMember): void {
+    const isFirst = this.#finishing === null;
+    const finishing = (this.#finishing ??= new WeakSet()).add(member);
+    const finish = () =>
+      Promise.all([...this.members.values()].filter((each) => finishing.has(each)).map((each) => each.close()));
+    if (isFirst) this.board.node.onStop("task workers", finish);
   }
 
   #watch(line: BoardLine, signal: AbortSignal): void {

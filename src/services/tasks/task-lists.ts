@@ -1,22 +1,26 @@
-/** The lists of the board, read a page at a time. */
+/** Lists, read a page at a time, and bulk operations, decided a record at a time. */
 import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
-import type { Page, PageWish } from "../../../machines/tasks/requests.js";
+import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../errors.js";
-import { known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { oneOf, positiveInteger } from "../../option-checks.js";
+import type { HostWaitOptions } from "../client/client.js";
+import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
-import { taskName } from "./task-options.js";
+import { typeOf } from "./task-definition.js";
+import { taskName } from "./task-names.js";
+import { waitIn } from "./task-waits.js";
 
 /** Which part of a list is read. */
-export interface ListOptions {
+export interface ListOptions extends HostWaitOptions {
   /** How many items are left out at the beginning. @default 0 */
   readonly offset?: number;
   /** How many items at most. @default 100 */
   readonly limit?: number;
 }
 
-/** All that is given must hold. */
-export interface TaskListOptions extends ListOptions {
+/** Selects tasks. All that is given must hold. */
+export interface TaskSelection {
   /** @default any */
   readonly state?: TaskState | undefined;
   /** @default any */
@@ -25,28 +29,66 @@ export interface TaskListOptions extends ListOptions {
   readonly capability?: string | undefined;
 }
 
-export async function listTasks(board: RemoteBoard, options: TaskListOptions): Promise<readonly TaskSummary[]> {
-  known("options", record("options", options), ["state", "type", "capability", "offset", "limit"]);
-  const { state, type, capability, ...part } = options;
-  const filter = {
-    state: state === undefined ? null : oneOf("state", state, TASK_STATES),
-    ...(type !== undefined && { taskType: taskName("type", type) }),
+export interface TaskListOptions extends ListOptions, TaskSelection {
+  /** @default "oldest" */
+  readonly order?: "oldest" | "newest" | undefined;
+}
+
+export const SELECTION = ["state", "type", "capability"];
+
+export function toFilter({ state, type, capability }: TaskSelection, states = TASK_STATES): TaskFilter {
+  return {
+    state: state === undefined ? null : oneOf("state", state, states),
+    ...(type !== undefined && { taskType: typeOf(type) }),
     ...(capability !== undefined && { capability: taskName("capability", capability) }),
   };
-  return collect(part, (page) => board.ask<"task.listed">({ type: "task.list", ...filter, ...page }));
+}
+
+export async function listTasks(
+  board: RemoteBoard,
+  options: TaskListOptions,
+  wait: HostWaitOptions | undefined,
+): Promise<readonly TaskSummary[]> {
+  const within = waitIn(options, [...SELECTION, "order", "offset", "limit"], wait);
+  const { order = "oldest", offset = 0, limit = 100 } = options;
+  const type = oneOf("order", order, ["oldest", "newest"]) === "oldest" ? "task.list" : "task.latest";
+  const filter = toFilter(options);
+  return await collect(board, { offset, limit }, within, (page, until) =>
+    board.ask<"task.listed">({ type, ...filter, ...page }, until),
+  );
 }
 
 export async function collect<Item>(
+  board: RemoteBoard,
   options: ListOptions,
-  read: (page: PageWish) => Promise<Page<Item>>,
+  wait: HostWaitOptions | undefined,
+  read: (page: PageWish, until?: AbortSignal) => Promise<Page<Item>>,
 ): Promise<readonly Item[]> {
-  known("options", record("options", options), ["offset", "limit"]);
+  const within = waitIn(options, ["offset", "limit"], wait);
   const { offset = 0, limit = 100 } = options;
   if (!Number.isSafeInteger(offset) || offset < 0) throw new InvalidOptionError("offset", offset, "an integer >= 0");
   positiveInteger("limit", limit);
-  const all: Item[] = [];
-  for (;;) {
-    const { items, hasMore } = await read({ offset: offset + all.length, limit: limit - all.length });
-    if (all.push(...items) >= limit || !hasMore) return all;
-  }
+  return await board.within(within, async (until) => {
+    const all: Item[] = [];
+    for (;;) {
+      const { items, hasMore } = await read({ offset: offset + all.length, limit: limit - all.length }, until);
+      if (all.push(...items) >= limit || !hasMore) return all;
+    }
+  });
+}
+
+/** Repeats a bulk request until the root has handled every match. */
+export async function sweep(
+  board: RemoteBoard,
+  request: Omit<RequestOf<"task.sweep">, "type" | "rest">,
+  until: AbortSignal | undefined,
+): Promise<{ readonly count: number }> {
+  let count = 0;
+  let rest: SweepRest | null = null;
+  do {
+    const answer: AnswerTo<"task.swept"> = await board.insist({ type: "task.sweep", ...request, rest }, until);
+    count += answer.count;
+    rest = answer.rest;
+  } while (rest !== null);
+  return { count };
 }

@@ -1,16 +1,37 @@
 /** What users say of tasks and workers, checked. */
 import type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../../../machines/tasks/fitting.js";
 import {
+  type Debounce,
   INLINE_BYTES_MAX,
-  TASK_NAME_LENGTH_MAX,
+  type Replace,
   type TaskLimit,
   type TaskWish,
   type WorkerWish,
 } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../errors.js";
-import { callable, delay, delayOrNone, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import {
+  callable,
+  duration,
+  flag,
+  instant,
+  known,
+  list,
+  notBoth,
+  oneOf,
+  positiveInteger,
+  record,
+} from "../../option-checks.js";
 import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
+import { few, taskName } from "./task-names.js";
+import {
+  type TaskRateLimit,
+  type TaskRetry,
+  toDebounce,
+  toRateLimit,
+  toReplace,
+  toRetryTerms,
+} from "./task-policies.js";
 import { packValue } from "./task-values.js";
 
 export interface WorkOptions {
@@ -21,10 +42,15 @@ export interface WorkOptions {
   /** How much it does at a time. @default 1 */
   readonly slots?: number;
   /**
-   * For short tasks: so many slots' worth wait at the worker, and begin without a round trip to the board. There they count as running: `runMs` passes,
-   * and neither an idle worker nor a more urgent task takes their place. @default 0
+   * For short tasks: this many more slots' worth wait at the worker, and start without a round trip to the root. They
+   * show as running, and neither an idle worker nor a more urgent task takes their place. @default 0
    */
   readonly prefetch?: number;
+  /**
+   * When the node stops, lets running handlers finish within the node's shutdown time, before their signals abort.
+   * @default false: the signals abort at once
+   */
+  readonly finishOnStop?: boolean;
   /** What it takes by hand, if it has no handlers. @default none */
   readonly types?: readonly string[];
   /** For people: seen by `workers`. */
@@ -52,15 +78,27 @@ export interface TaskOptions {
   readonly priority?: number;
   /** At most `max` tasks with this key run at a time. @default no limit */
   readonly limit?: TaskLimit;
-  /** How long until it is due, milliseconds. @default 0 */
+  /** At most `max` handlers with this key start within any `perMs`. A task that waits for it holds no slot. @default none */
+  readonly rateLimit?: TaskRateLimit;
+  /** Collapses creations with the same type and key into one task with the latest input, until that task starts. */
+  readonly debounce?: Debounce;
+  /** Cancels the unfinished task with the same type and key, unless it is running. */
+  readonly replace?: Replace;
+  /** How long until the task is due, in milliseconds, up to 100 years. @default 0 */
   readonly delayMs?: number;
-  /** How long it may wait for a worker once it is due, milliseconds; then it is expired. @default without limit */
+  /** When the task is due, by the root's clock. A time in the past means now. @default now */
+  readonly runAt?: Date | number;
+  /** How long the task may wait once it is due, in milliseconds. Then it is `expired`. @default no limit */
   readonly waitMs?: number;
-  /** How long an attempt may take, milliseconds; then its signal aborts, and it has failed. @default without limit */
+  /** How long one attempt may take from its handler's start, in milliseconds. Then its signal aborts and it has failed. @default no limit */
+  readonly timeoutMs?: number;
+  /** @default { maxAttempts: 3, initialDelayMs: 1_000 }, doubling up to an hour */
+  readonly retry?: TaskRetry;
+  /** @deprecated Use `timeoutMs`. */
   readonly runMs?: number;
-  /** How often it is tried. Attempts that ended with their worker do not count. @default 3 */
+  /** @deprecated Use `retry.maxAttempts`. */
   readonly attempts?: number;
-  /** Until the second attempt, milliseconds; doubles from then on. @default 1_000 */
+  /** @deprecated Use `retry.initialDelayMs`. */
   readonly backoffMs?: number;
   /** If no worker in the tree can run it: `wait` for one and tell `obstacle`, or `refuse` it with an error. @default "wait" */
   readonly ifUnrunnable?: "wait" | "refuse";
@@ -81,33 +119,62 @@ const TASK_CHECKS: Checks = {
   cost: positiveInteger,
   priority: toPriority,
   limit: toLimit,
-  delayMs: delayOrNone,
-  waitMs: delay,
-  runMs: delay,
+  rateLimit: record,
+  debounce: toDebounce,
+  replace: toReplace,
+  delayMs: (option, value) => duration(option, value, 0),
+  runAt: instant,
+  waitMs: duration,
+  timeoutMs: duration,
+  retry: record,
+  runMs: duration,
   attempts: positiveInteger,
-  backoffMs: delayOrNone,
+  backoffMs: (option, value) => duration(option, value, 0),
   ifUnrunnable: (option, value) => oneOf(option, value, ["wait", "refuse"]),
 };
 
 const TASK_OPTIONS = Object.keys(TASK_CHECKS);
+/** Options that the machine knows by another name. */
+const FIELDS: Readonly<Partial<Record<string, string>>> = {
+  attempts: "attemptsMax",
+  timeoutMs: "runMs",
+  runAt: "runAtMs",
+};
+/** A debounced call creates no task of its own, and takes its delay from `debounce`. */
+const NOT_WITH_DEBOUNCE = ["id", "idempotencyKey", "delayMs", "runAt", "replace"] as const;
+const WORK_OPTIONS = ["id", "capabilities", "slots", "prefetch", "finishOnStop", "types", "metadata"];
 const PRIORITY_MAX = 9;
-/** Labels of one worker or task, values of one need, types of one worker. */
-const LABELS_MAX = 256;
 
 /** Only what was given: the board knows the defaults. Its id is empty unless one was given. @throws InvalidOptionError */
 export function toWish(options: TaskOptions): TaskWish {
   known("options", record("options", options), TASK_OPTIONS);
   const wish: TaskWish & Record<string, unknown> = { id: "", type: taskName("type", options.type) };
   for (const name of Object.keys(options) as readonly (keyof TaskOptions)[]) {
-    const field: string = name === "attempts" ? "attemptsMax" : name;
-    if (options[name] !== undefined) wish[field] = TASK_CHECKS[name](name, options[name] as never);
+    if (options[name] === undefined) continue;
+    const value = TASK_CHECKS[name](name, options[name] as never);
+    if (name === "retry") Object.assign(wish, toRetryTerms(value as TaskRetry));
+    else wish[FIELDS[name] ?? name] = name === "rateLimit" ? toRateLimit(value as TaskRateLimit, wish.type) : value;
   }
+  checkConflicts(options);
   return wish;
+}
+
+function checkConflicts(options: TaskOptions): void {
+  // oxlint-disable-next-line typescript/no-deprecated -- the older spellings stay supported
+  const { timeoutMs, runMs, retry, attempts, backoffMs, runAt, delayMs, debounce } = options;
+  notBoth("timeoutMs", timeoutMs, "runMs", runMs);
+  notBoth("retry.maxAttempts", retry?.maxAttempts, "attempts", attempts);
+  notBoth("retry.initialDelayMs", retry?.initialDelayMs, "backoffMs", backoffMs);
+  if (runAt !== undefined && delayMs !== undefined)
+    throw new InvalidOptionError("delayMs", delayMs, "left out when runAt is given");
+  const other = debounce && NOT_WITH_DEBOUNCE.find((name) => options[name] !== undefined);
+  if (other !== undefined) throw new InvalidOptionError(other, options[other], "left out when debounce is given");
 }
 
 /** @throws InvalidOptionError */
 export function toWorkerWish(handlers: object, options: WorkOptions, freeId: string): WorkerWish {
-  known("options", record("options", options), ["id", "capabilities", "slots", "prefetch", "types", "metadata"]);
+  known("options", record("options", options), WORK_OPTIONS);
+  flag("finishOnStop", options.finishOnStop ?? false);
   for (const [type, handler] of Object.entries(record("handlers", handlers))) callable(`handlers.${type}`, handler);
   const handled = Object.keys(handlers);
   const types = few("types", list("types", options.types ?? handled));
@@ -127,14 +194,8 @@ export function toWorkerWish(handlers: object, options: WorkOptions, freeId: str
     slots: positiveInteger("slots", options.slots ?? 1),
     prefetch: prefetch === 0 ? undefined : prefetch,
     metadata: packValue("metadata", options.metadata),
+    isRecallable: true,
   };
-}
-
-/** An id, a type, a key or a label. @throws InvalidOptionError */
-export function taskName(option: string, name: string): string {
-  const isText = typeof name === "string" && name !== "" && name.length <= TASK_NAME_LENGTH_MAX;
-  if (isText && !name.includes("\n") && name.isWellFormed()) return name;
-  throw new InvalidOptionError(option, name, `a text of 1 to ${TASK_NAME_LENGTH_MAX} characters without a line break`);
 }
 
 /** Headers travel in the notice to the worker. */
@@ -144,7 +205,7 @@ export function fitsTask(meta: Meta): boolean {
 
 function toMeta(option: string, meta: Meta): Meta {
   if (isMeta(meta) && fitsTask(meta)) return { ...meta };
-  throw new InvalidOptionError(option, meta, `a map of at most 32 texts, of ${INLINE_BYTES_MAX} characters in all`);
+  throw new InvalidOptionError(option, meta, `a map of at most 32 strings, of ${INLINE_BYTES_MAX} characters in all`);
 }
 
 function toPriority(option: string, priority: number): number {
@@ -199,12 +260,7 @@ function toRange(option: string, range: NeedRange): NeedRange {
 function toLabelValue(option: string, value: LabelValue): LabelValue {
   if (typeof value === "string") return value === "" ? value : taskName(option, value);
   if (typeof value === "boolean" || Number.isFinite(value)) return value;
-  throw new InvalidOptionError(option, value, "text, a finite number, true or false");
-}
-
-function few<Item>(option: string, items: readonly Item[]): readonly Item[] {
-  if (items.length > LABELS_MAX) throw new InvalidOptionError(option, items.length, `at most ${LABELS_MAX} entries`);
-  return items;
+  throw new InvalidOptionError(option, value, "a string, a finite number, true or false");
 }
 
 function isList(value: object): value is readonly unknown[] {

@@ -7,9 +7,10 @@ import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
 import type { RequestOf, TaskNotice, TrailPage } from "../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
-import { abortSignal, flag, known, record } from "../../option-checks.js";
+import { abortSignal, delay, flag, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Deadline } from "../../async/deadline.js";
+import type { HostWaitOptions } from "../client/client.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 
@@ -20,6 +21,8 @@ export interface TrailOptions {
   readonly what?: string;
   /** Goes on with what happens from now on, until the loop ends, the signal aborts or the node ends. @default false */
   readonly isLive?: boolean;
+  /** How long to wait for each answer of the root, in milliseconds. It does not bound a live wait for new entries. @default no limit */
+  readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
 
@@ -45,12 +48,22 @@ export class TaskTrail {
   }
 
   /** Without `isLive` it ends where the trail ended when it began: a busy board would keep it going for ever. */
-  async *pages({ after = 0, what = "", isLive = false, signal }: TrailOptions): AsyncGenerator<TrailPage, undefined> {
+  async *pages({
+    after = 0,
+    what = "",
+    isLive = false,
+    signal,
+    timeoutMs,
+  }: TrailOptions): AsyncGenerator<TrailPage, undefined> {
+    const wait = timeoutMs === undefined ? {} : { timeoutMs };
     const deadline = new Deadline({ clock: this.#board.clock, timeoutMs: null, signal, timedOut: () => new Error() });
     const pageAfter = (last: number): Promise<TrailPage> =>
-      deadline.race(this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, signal));
+      deadline.race(
+        this.#page({ type: "trail.read", after: last, what, limit: PAGE, isWaiting: isLive }, wait, signal),
+      );
     try {
-      const latest = isLive && after !== "now" ? 0 : await deadline.race(this.#latest());
+      const isKnown = isLive && after !== "now" && timeoutMs === undefined;
+      const latest = isKnown ? 0 : await deadline.race(this.#latest(wait));
       const end = isLive ? Infinity : latest;
       for (let last = after === "now" ? latest : after; last < end;) {
         const page = await pageAfter(last);
@@ -65,7 +78,7 @@ export class TaskTrail {
     }
   }
 
-  async #latest(): Promise<number> {
+  async #latest(wait: HostWaitOptions): Promise<number> {
     const request = {
       type: "trail.read",
       after: Number.MAX_SAFE_INTEGER,
@@ -73,11 +86,15 @@ export class TaskTrail {
       limit: 1,
       isWaiting: false,
     } as const;
-    return (await this.#board.ask<"trail.entries">(request)).last;
+    return (await this.#ask(request, wait)).last;
   }
 
-  #page(request: TrailRequest, signal: AbortSignal | undefined): Promise<TrailPage> {
-    if (!request.isWaiting) return this.#board.ask<"trail.entries">(request);
+  #ask(request: TrailRequest, wait: HostWaitOptions): Promise<TrailPage> {
+    return this.#board.within(wait, (until) => this.#board.ask<"trail.entries">(request, until));
+  }
+
+  #page(request: TrailRequest, wait: HostWaitOptions, signal: AbortSignal | undefined): Promise<TrailPage> {
+    if (!request.isWaiting) return this.#ask(request, wait);
     return this.#board.withLine((line) => this.#follow(line, request, signal));
   }
 
@@ -108,12 +125,13 @@ function isNext({ after, entries }: Growth, last: number): boolean {
 
 /** @throws InvalidOptionError */
 export function checkTrail(options: TrailOptions): TrailOptions {
-  known("options", record("options", options), ["after", "what", "isLive", "signal"]);
+  known("options", record("options", options), ["after", "what", "isLive", "timeoutMs", "signal"]);
   const { after = 0, what = "", isLive = false, signal } = options;
   if (after !== "now" && !(Number.isSafeInteger(after) && after >= 0))
     throw new InvalidOptionError("after", after, 'the number of an entry, or "now"');
   if (typeof what !== "string") throw new InvalidOptionError("what", what, "how operations begin, as `task.`");
   flag("isLive", isLive);
+  if (options.timeoutMs !== undefined) delay("timeoutMs", options.timeoutMs);
   if (signal !== undefined) abortSignal("signal", signal);
   return options;
 }

@@ -6,6 +6,7 @@
 import type { TrailEntry } from "../../../machines/tasks/descriptions.js";
 import { codeOf, surface } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
+import type { HostWaitOptions } from "../client/client.js";
 import type { RemoteBoard } from "./task-board.js";
 import type { TaskTrail } from "./task-trail.js";
 
@@ -21,7 +22,7 @@ export interface WitnessOptions {
 
 export interface Witness extends AsyncDisposable {
   /** Hands over what has happened until now, unless the sink fails, and ends. Idempotent. */
-  close(): Promise<void>;
+  close(wait?: HostWaitOptions): Promise<void>;
 }
 
 interface WitnessPort extends Required<WitnessOptions> {
@@ -46,9 +47,9 @@ export class TrailWitness implements Witness {
     this.#done = this.#run().catch((error: unknown) => this.#complain(error));
   }
 
-  close(): Promise<void> {
+  close(wait?: HostWaitOptions): Promise<void> {
     this.#closing.abort();
-    return this.#done;
+    return this.#port.board.within(wait, () => this.#done);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

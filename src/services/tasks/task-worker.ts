@@ -6,18 +6,22 @@
  */
 import type { Capabilities } from "../../../machines/tasks/fitting.js";
 import type { Assignment, WorkerWish } from "../../../machines/tasks/requests.js";
-import { WaitTimeoutError, WrongStateError } from "../../errors.js";
+import { WrongStateError } from "../../errors.js";
 import { codeOf, surface } from "../../mishaps.js";
-import { delay, known, record } from "../../option-checks.js";
+import { known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
-import { Deadline } from "../../async/deadline.js";
+import { whenAborted } from "../../async/abort.js";
+import { type Deadline, deadlineOf, withDeadline } from "../../async/deadline.js";
+import type { HostWaitOptions } from "../client/client.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
-import { taskName, toCapabilities } from "./task-options.js";
+import { taskName } from "./task-names.js";
+import { toCapabilities } from "./task-options.js";
+import { waitIn } from "./task-waits.js";
 import { WorkerSlots } from "./worker-slots.js";
 
 /** Runs one attempt: what it returns is the result, what it throws fails the attempt. */
@@ -34,20 +38,20 @@ export interface TaskWorker extends AsyncDisposable {
   /** Tasks that it has. */
   readonly running: number;
   /** Changes what it has from now on; what it runs it keeps. */
-  update(options: { readonly capabilities: Capabilities | readonly string[] }): Promise<void>;
+  update(options: { readonly capabilities: Capabilities | readonly string[] }, wait?: HostWaitOptions): Promise<void>;
   /** Waits for the most urgent task that it can run. For workers without handlers. @throws WaitTimeoutError, the signal's reason, WrongStateError once it is closed, NodeEndedError */
   next(options?: NextTaskOptions): Promise<ClaimedTask>;
   /**
-   * Takes a certain task; null if it is not waiting: somebody else has it, or it has ended.
+   * Takes a certain task; null if it is not available: another worker has it, it is delayed, limited or paused, or it has ended.
    *
    * @throws RequestRefusedError (`reason`: `UNKNOWN_TASK`, `NOT_ABLE`, `NO_ROOM`), WaitTimeoutError if the board has not answered within `timeoutMs`,
    * by default the host's `claimTimeoutMs`
    */
-  claim(id: string, options?: { readonly timeoutMs?: number }): Promise<ClaimedTask | null>;
+  claim(id: string, options?: NextTaskOptions): Promise<ClaimedTask | null>;
   /** As `blocked` of a task, for what stops this worker outside of any task. The request for help outlives the worker. */
-  blocked(options: BlockerOptions): Promise<unknown>;
+  blocked(options: BlockerOptions, wait?: HostWaitOptions): Promise<unknown>;
   /** Takes nothing new; resolves when what it has is ended. Idempotent. */
-  close(): Promise<void>;
+  close(wait?: HostWaitOptions): Promise<void>;
 }
 
 /** Until a worker that was refused or replaced registers again, milliseconds. */
@@ -84,24 +88,32 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   }
 
   /** @throws RequestRefusedError (`FOREIGN_WORKER`, `TOO_MANY_WORKERS`), NotHostedError, NodeEndedError */
-  async begin(): Promise<void> {
+  async begin(until?: AbortSignal): Promise<void> {
     const { members, board } = this.#crew;
     void members.get(this.id)?.close();
     members.set(this.id, this);
+    if (until !== undefined) whenAborted(until, () => void this.close());
     await board
-      .withLine((line) => this.#register(line))
+      .withLine((line) => this.#register(line), until)
       .catch((error: unknown) => {
         void this.close();
         throw error;
       });
   }
 
-  async update(options: { readonly capabilities: Capabilities | readonly string[] }): Promise<void> {
-    known("options", record("options", options), ["capabilities"]);
+  async update(
+    options: { readonly capabilities: Capabilities | readonly string[] },
+    wait?: HostWaitOptions,
+  ): Promise<void> {
+    const bound = waitIn(options, ["capabilities"], wait);
     const capabilities = toCapabilities(options.capabilities);
     this.#assertOpen();
     this.#wish = { ...this.#wish, capabilities };
-    await this.#crew.board.insist({ type: "worker.update", worker: this.id, capabilities });
+    const { board } = this.#crew;
+    // It is sent even if the caller gives up, because the next registration has these capabilities too.
+    await board.within(bound, () =>
+      board.insist({ type: "worker.update", worker: this.id, capabilities: this.#wish.capabilities }),
+    );
   }
 
   async next(options: NextTaskOptions = {}): Promise<ClaimedTask> {
@@ -120,26 +132,33 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     }
   }
 
-  async claim(id: string, options: { readonly timeoutMs?: number } = {}): Promise<ClaimedTask | null> {
-    known("options", record("options", options), ["timeoutMs"]);
+  async claim(id: string, options: NextTaskOptions = {}): Promise<ClaimedTask | null> {
+    known("options", record("options", options), ["timeoutMs", "signal"]);
     const { timeoutMs = this.#claimTimeoutMs } = options;
-    const deadline = this.#deadline({ timeoutMs }, `the claim of ${taskName("id", id)}`, "the board has not answered");
+    const deadline = this.#deadline(
+      { ...options, timeoutMs },
+      `the claim of ${taskName("id", id)}`,
+      "the root has not answered",
+    );
     return await within(
       deadline,
       this.#crew.board.withLine((line) => this.#claim(line, id)),
     );
   }
 
-  blocked(options: BlockerOptions): Promise<unknown> {
+  blocked(options: BlockerOptions, wait?: HostWaitOptions): Promise<unknown> {
     this.#assertOpen();
     const line = this.#line;
-    if (line === null) throw new WrongStateError(`worker ${this.id} is registering anew: report the blocker again`);
+    if (line === null) throw new WrongStateError(`worker ${this.id} is registering again: report the blocker again`);
     const name = `${line.lease.name}-${++this.#crew.blockers}`;
-    return askForHelp(this.#crew.followed, { line, name, worker: this.id, claim: null }, options);
+    return askForHelp(this.#crew.followed, { line, name, worker: this.id, claim: null }, options, wait);
   }
 
-  close(): Promise<void> {
-    return this.#stop(new WrongStateError(`worker ${this.id} is closed: make another one by work()`));
+  close(wait?: HostWaitOptions): Promise<void> {
+    const done = this.#stop(new WrongStateError(`worker ${this.id} is closed: call work() for a new one`));
+    if (typeof wait !== "object" || wait === null) return done;
+    const why = (): string => `${this.running} tasks are still running`;
+    return withDeadline(wait, { clock: this.#crew.board.clock, what: `the end of worker ${this.id}`, why }, () => done);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -189,7 +208,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
       .withLine((line) => this.#register(line))
       .catch((error: unknown) => {
         if (codeOf(error) === "NODE_ENDED") return this.#lost(error as Error);
-        surface(error, `worker ${this.id} could not register anew, and will try again`);
+        surface(error, `worker ${this.id} could not register again, and will try again`);
         this.replaced();
       });
   }
@@ -198,11 +217,9 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (this.#end !== null) throw this.#end.reason;
   }
 
-  #deadline({ timeoutMs, signal }: NextTaskOptions, what: string, why: string): Deadline {
+  #deadline(options: NextTaskOptions, what: string, why: string): Deadline {
     this.#assertOpen();
-    const ms = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
-    const timedOut = (): Error => new WaitTimeoutError(what, ms ?? 0, why);
-    return new Deadline({ clock: this.#crew.board.clock, timeoutMs: ms, signal, timedOut });
+    return deadlineOf(options, { clock: this.#crew.board.clock, what, why: () => why });
   }
 
   /** Each registration asks anew for all who wait. */
@@ -219,7 +236,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     const answer = await line.propose<"task.claimed" | "task.taken">({ type: "task.claim", worker: this.id, id });
     if (answer.type === "task.taken") return null;
     const claim = this.#open(line, answer.assignment);
-    if (await claim.prepare()) return claim;
+    if (await claim.prepare({ isChosen: true })) return claim;
     line.lease.signal.throwIfAborted();
     return null;
   }

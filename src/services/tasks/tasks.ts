@@ -1,5 +1,6 @@
-/** Tasks for whoever is in the tree: the board at its root finds the workers. */
+/** The task queue as a node or client uses it. The root of the tree hosts the queue and finds the workers. */
 import type {
+  PausedType,
   TaskDescription,
   TaskQueue,
   TasksStats,
@@ -7,120 +8,51 @@ import type {
   TrailEntry,
   WorkerDescription,
 } from "../../../machines/tasks/descriptions.js";
-import type { TaskNotice, TaskWish } from "../../../machines/tasks/requests.js";
+import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
 import { fullNotice } from "../../../machines/tasks/short-forms.js";
-import type { TaskState } from "../../../machines/tasks/task.js";
-import { codeOf } from "../../mishaps.js";
+import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
+import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
-import { callable, known, record } from "../../option-checks.js";
+import { callable, known, oneOf, record } from "../../option-checks.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
+import type { CancelTaskOptions, Task, TaskActionOptions, TaskDetails, Tasks } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
-import { RemoteBoard } from "./task-board.js";
+import { reasonOf, RemoteBoard } from "./task-board.js";
+import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
-import { collect, type ListOptions, listTasks, type TaskListOptions } from "./task-lists.js";
-import { fitsTask, taskName, type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
+import { checkInput, type DeclaredTask, isDeclared, mergeOptions, typeOf } from "./task-definition.js";
+import {
+  collect,
+  type ListOptions,
+  listTasks,
+  SELECTION,
+  sweep,
+  type TaskListOptions,
+  type TaskSelection,
+  toFilter,
+} from "./task-lists.js";
+import { taskName } from "./task-names.js";
+import { type TaskOptions, toWish, toWorkerWish, type WorkOptions } from "./task-options.js";
 import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
-import { packValue, shortText, unpackValue } from "./task-values.js";
+import { packResult, shortText, unpackValue } from "./task-values.js";
+import { waitIn } from "./task-waits.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
 import { type TaskHandler, type TaskWorker, WorkerOfNode } from "./task-worker.js";
 
-/** A task as whoever created it sees it. */
-export interface Task<Result = unknown> {
-  readonly id: string;
-  /** False if there was one with this id or idempotency key: this is that one. */
-  readonly isNew: boolean;
-  /** Why nobody in the tree can run it as things are; null if somebody can. It waits all the same. */
-  readonly obstacle: string | null;
-  /** What its handler returned. @throws TaskFailedError */
-  readonly result: Promise<Result>;
-}
+export type { Task, Tasks };
 
-export interface Tasks {
-  /**
-   * Makes this node a worker: the board gives it tasks whose type has a handler, as many at a time as it has slots. When its node ends in order, or its
-   * process dies, what it had goes to others, and no attempt is counted.
-   *
-   * @throws RequestRefusedError (`FOREIGN_WORKER`, `TOO_MANY_WORKERS`), NotHostedError, InvalidOptionError
-   * @example
-   * ```ts
-   * await tasks(node).work({ resize: async ({ input, signal }) => fetch(String(input), { signal }).then(({ status }) => status) });
-   * ```
-   */
-  work(handlers: Readonly<Record<string, TaskHandler>>, options?: WorkOptions): Promise<TaskWorker>;
-  /**
-   * Has something done by whichever worker can, and resolves once the board has it: from then on it is never lost.
-   * While the tree has no root it waits, as long as `wait` says; after a WaitTimeoutError the task may still be created, so repeat it with the same `id`.
-   *
-   * @throws RequestRefusedError (`TOO_LARGE`, `TOO_MANY_TASKS`; by `ifUnrunnable` also `NO_HANDLER`, `UNKNOWN_CAPABILITY`, `NOT_ABLE`), NotHostedError, InvalidOptionError
-   * @example
-   * ```ts
-   * const { result } = await tasks(node).create({ type: "resize", input: "https://example.org/cat.png", needs: ["gpu"] });
-   * console.log(await result);
-   * ```
-   */
-  create<Result = unknown>(options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
-  /** As `create`, for one worker alone, who is to have room within `waitMs`, by default the host's `pushTimeoutMs`. @throws RequestRefusedError (`UNKNOWN_WORKER`, `NO_HANDLER`, `NOT_ABLE`) */
-  push<Result = unknown>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
-  /** Ends it, wherever it is; a handler that runs it hears it by its signal. Gives the state in which the task is then: it may have ended before. */
-  cancel(id: string, reason?: string): Promise<TaskState>;
-  /** Completes a task by hand, wherever it is. Gives the state in which it is then: it may have ended before. @throws RequestRefusedError (`TOO_LARGE`) */
-  resolve(id: string, result?: unknown): Promise<TaskState>;
-  /** What the task returns, or has returned; from any node. `timeoutMs` and `signal` end the wait, not the task. @throws TaskFailedError, WaitTimeoutError, RequestRefusedError (`UNKNOWN_TASK`) */
-  result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>;
-  /** Has one tried anew that is dead, cancelled or expired. */
-  redrive(id: string): Promise<void>;
-  /** How it stands, and why it does not go on. @throws RequestRefusedError (`UNKNOWN_TASK`) */
-  explain(id: string): Promise<TaskDescription>;
-  /** The worker that has it now; null if none has. @throws RequestRefusedError (`UNKNOWN_TASK`) */
-  owner(id: string): Promise<string | null>;
-  /** Its input, and its result if it has completed. It does not wait. @throws RequestRefusedError (`UNKNOWN_TASK`) */
-  values(id: string): Promise<{ readonly input: unknown; readonly result: unknown }>;
-  /** The tasks that the board knows, oldest first. Those of one `state` past waiting come in the order in which they got under way, or ended. */
-  list(options?: TaskListOptions): Promise<readonly TaskSummary[]>;
-  /** The waiting tasks, counted by type and needs: first those that no worker can run, then the longest queues. */
-  queues(options?: ListOptions): Promise<readonly TaskQueue[]>;
-  /** What workers have reported to block them and nobody has removed yet, oldest first. */
-  blockers(options?: ListOptions): Promise<readonly OpenBlocker[]>;
-  /** Who works, with what and how much. */
-  workers(options?: ListOptions): Promise<readonly WorkerDescription[]>;
-  /** One worker's statistics and health; null if it is not registered. */
-  worker(id: string): Promise<WorkerDescription | null>;
-  /** How many tasks wait, run and have ended, and how much the workers have to do. */
-  stats(): Promise<TasksStats>;
-  /**
-   * Who did what and when, oldest first: all that is kept, and with `isLive` what happens from then on.
-   *
-   * @throws InvalidOptionError, NotHostedError
-   * @example
-   * ```ts
-   * for await (const entry of tasks(node).trail()) console.log(JSON.stringify(entry));
-   * ```
-   */
-  trail(options?: TrailOptions): AsyncIterable<TrailEntry>;
-  /** The trail as JSON Lines, each with its line break: `writeFile` and `pipeline` take it as it is. */
-  exportTrail(options?: TrailOptions): AsyncIterable<string>;
-  /**
-   * Hands every entry of the trail to a sink, at least once and in order, until it is closed or the node ends. The next witness of
-   * the same name goes on where this one has got to, in whichever process.
-   *
-   * @throws InvalidOptionError, NotHostedError
-   * @example
-   * ```ts
-   * await using audit = await tasks(node).witness((entries) => console.table(entries), { name: "audit" });
-   * ```
-   */
-  witness(sink: WitnessSink, options?: WitnessOptions): Promise<Witness>;
-}
+type Declared = DeclaredTask<never, unknown>;
+type Count = { readonly count: number };
 
 const serviceOf = perHost((client) => new TasksOfNode(client));
 
 /**
- * The tasks of the tree that a node is in; its root hosts them, see `hosting`.
+ * Returns the task queue of the tree that a node or client belongs to. The root hosts it: see `hosting`.
  *
  * @example
  * ```ts
@@ -133,99 +65,185 @@ export function tasks(node: Endpoint, options?: ServiceOptions): Tasks {
   return serviceOf(node, options);
 }
 
+const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
+const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
+const NO_CLAIMS = { count: 0, meanWaitMs: 0, maxWaitMs: 0 };
+/** For a root that does not count them. */
+const UNCOUNTED: Pick<TasksStats, "claims" | "pushes"> = { claims: { ...NO_CLAIMS, lost: 0 }, pushes: NO_CLAIMS };
+
 class TasksOfNode implements Tasks {
-  readonly #client: ServiceClient;
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
+  readonly #creator: TaskCreator;
   readonly #crew: Crew;
   readonly #trail: TaskTrail;
 
   constructor(client: ServiceClient) {
-    this.#client = client;
     this.#board = new RemoteBoard(client, (line, notice) => this.#told(line, notice));
     this.#trail = new TaskTrail(this.#board);
     this.#followed = new FollowedTasks(this.#board);
+    this.#creator = new TaskCreator(this.#board, this.#followed);
     this.#crew = new Crew(this.#board, this.#followed);
   }
 
-  async work(handlers: Readonly<Record<string, TaskHandler>>, options: WorkOptions = {}): Promise<TaskWorker> {
-    const worker = new WorkerOfNode(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
-    await worker.begin();
-    return worker;
+  async work(
+    handlers: Readonly<Record<string, TaskHandler>>,
+    options: WorkOptions = {},
+    wait?: HostWaitOptions,
+  ): Promise<TaskWorker> {
+    try {
+      const worker = new WorkerOfNode(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
+      await this.#board.within(wait, (until) => worker.begin(until));
+      if (options.finishOnStop === true) this.#crew.finishOnStop(worker);
+      return worker;
+    } catch (error) {
+      throw await this.#board.namingLimit(error);
+    }
   }
 
-  async create<Result>(options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>> {
-    return (await this.#createWithin(toWish(options), wait)) as Task<Result>;
+  create(what: TaskOptions | Declared, ...rest: readonly unknown[]): Promise<Task<never>> {
+    return this.#create(null, what, rest);
   }
 
-  async push<Result>(worker: string, options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>> {
-    return (await this.#createWithin({ ...toWish(options), worker: taskName("worker", worker) }, wait)) as Task<Result>;
+  async push(worker: string, what: TaskOptions | Declared, ...rest: readonly unknown[]): Promise<Task<never>> {
+    return await this.#create(taskName("worker", worker), what, rest);
   }
 
-  async cancel(id: string, why = ""): Promise<TaskState> {
-    const reason = why === "" ? why : shortText(text("reason", why));
-    return (await this.#board.insist<"task.cancelled">({ type: "task.cancel", id: taskName("id", id), reason })).state;
+  async assign(id: string, worker: string | null, wait?: HostWaitOptions): Promise<void> {
+    if (worker !== null) taskName("worker", worker);
+    await this.#write({ type: "task.pin", task: taskName("id", id), worker }, wait);
   }
 
-  async resolve(id: string, value?: unknown): Promise<TaskState> {
-    const result = packValue("result", value);
-    return (await this.#board.insist<"task.resolved">({ type: "task.resolve", id: taskName("id", id), result })).state;
+  async cancel(id: string, given: CancelTaskOptions | string = {}, wait?: HostWaitOptions): Promise<TaskState> {
+    const options = typeof given === "object" && given !== null ? given : { reason: given };
+    const within = waitIn(options, ["reason", "by", "ifState"], wait);
+    const { ifState }: CancelTaskOptions = options;
+    const guard = ifState !== undefined && { ifState: oneOf("ifState", ifState, TASK_STATES) };
+    const request = { type: "task.cancel", id: taskName("id", id), ...signed(options), ...guard } as const;
+    // A cancellation is still sent after its caller has stopped waiting.
+    return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
   }
 
-  async result<Result>(id: string, options: WaitOptions = {}): Promise<Result> {
-    return (await this.#followed.waitFor(taskName("id", id), options)) as Result;
+  async cancelMany(selection: TaskSelection, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<Count> {
+    known("selection", record("selection", selection), SELECTION);
+    if (Object.values(selection).every((each) => each === undefined))
+      throw new InvalidOptionError("selection", selection, "at least one of state, type and capability");
+    const within = waitIn(options, ["reason", "by"], wait);
+    const request = { action: "cancel", filter: toFilter(selection, UNFINISHED), ...signed(options) } as const;
+    return await this.#board.within(within, (until) => sweep(this.#board, request, until));
   }
 
-  async redrive(id: string): Promise<void> {
-    await (await this.#board.line()).propose({ type: "task.redrive", id: taskName("id", id) });
+  async resolve(id: string, value?: unknown, wait?: HostWaitOptions): Promise<TaskState> {
+    try {
+      const request = { type: "task.resolve", id: taskName("id", id), result: packResult("result", value) } as const;
+      return (await this.#write<"task.resolved">(request, wait)).state;
+    } catch (error) {
+      throw await this.#board.namingLimit(error);
+    }
   }
 
-  async explain(id: string): Promise<TaskDescription> {
-    const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id: taskName("id", id) });
-    return task.progress === undefined ? task : { ...task, progress: unpackValue(task.progress) };
+  async result(first: string | Declared, ...rest: readonly unknown[]): Promise<never> {
+    const [id, options = {}] = (isDeclared(first) ? rest : [first, ...rest]) as [string, WaitOptions?];
+    return (await this.#followed.waitFor(taskName("id", id), options)) as never;
   }
 
-  async owner(id: string): Promise<string | null> {
-    const { state, worker } = await this.explain(id);
+  async redrive(id: string, wait?: HostWaitOptions): Promise<void> {
+    const request = { type: "task.redrive", id: taskName("id", id) } as const;
+    await this.#board.within(wait, async (until) => (await this.#board.line()).propose(request, until));
+  }
+
+  async redriveMany(selection: TaskSelection = {}, wait?: HostWaitOptions): Promise<Count> {
+    const within = waitIn(selection, SELECTION, wait);
+    const filter = toFilter({ ...selection, state: selection.state ?? "dead" }, REDRIVABLE);
+    const request = { action: "redrive", filter, reason: "" } as const;
+    return await this.#board.within(within, (until) => sweep(this.#board, request, until));
+  }
+
+  async pause(type: string | Declared, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<boolean> {
+    const within = waitIn(options, ["reason", "by"], wait);
+    const request = { type: "type.pause", taskType: typeOf(type), ...signed(options) } as const;
+    return (await this.#write<"type.switched">(request, within)).isChanged;
+  }
+
+  async resume(type: string | Declared, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<boolean> {
+    const within = waitIn(options, ["by"], wait);
+    const request = { type: "type.resume", taskType: typeOf(type), ...signed(options) } as const;
+    return (await this.#write<"type.switched">(request, within)).isChanged;
+  }
+
+  paused(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly PausedType[]> {
+    return collect(this.#board, options, wait, (page, until) =>
+      this.#board.ask<"type.listed">({ type: "type.list", ...page }, until),
+    );
+  }
+
+  async get(first: string | Declared, ...rest: readonly unknown[]): Promise<TaskDetails<never, never> | null> {
+    const [id, wait] = (isDeclared(first) ? rest : [first, ...rest]) as [string, HostWaitOptions?];
+    const read = async (until?: AbortSignal): Promise<TaskDetails | null> => {
+      const [task, input] = await Promise.all([this.#describe(id, until), this.#board.read(id, "input", until)]);
+      if (isDeclared(first) && task.type !== first.name) return null;
+      const result = task.state === "completed" ? await this.#board.read(id, "result", until) : undefined;
+      return { ...task, input, result };
+    };
+    taskName("id", id);
+    try {
+      return (await this.#board.within(wait, read)) as TaskDetails<never, never> | null;
+    } catch (error) {
+      if (reasonOf(error) === "UNKNOWN_TASK") return null;
+      throw error;
+    }
+  }
+
+  async explain(id: string, wait?: HostWaitOptions): Promise<TaskDescription> {
+    taskName("id", id);
+    return await this.#board.within(wait, (until) => this.#describe(id, until));
+  }
+
+  async owner(id: string, wait?: HostWaitOptions): Promise<string | null> {
+    const { state, worker } = await this.explain(id, wait);
     return state === "running" ? worker : null;
   }
 
-  async values(id: string) {
+  async values(id: string, wait?: HostWaitOptions): ReturnType<Tasks["values"]> {
     taskName("id", id);
-    const [input, result] = await Promise.all([this.#board.read(id, "input"), this.#board.read(id, "result")]);
+    const [input, result] = await this.#board.within(wait, (until) =>
+      Promise.all([this.#board.read(id, "input", until), this.#board.read(id, "result", until)]),
+    );
     return { input, result };
   }
 
-  list(options: TaskListOptions = {}): Promise<readonly TaskSummary[]> {
-    return listTasks(this.#board, options);
+  list(options: TaskListOptions = {}, wait?: HostWaitOptions): Promise<readonly TaskSummary[]> {
+    return listTasks(this.#board, options, wait);
   }
 
-  queues(options: ListOptions = {}): Promise<readonly TaskQueue[]> {
-    return collect(options, (page) => this.#board.ask<"queue.listed">({ type: "queue.list", ...page }));
+  queues(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly TaskQueue[]> {
+    return collect(this.#board, options, wait, (page, until) =>
+      this.#board.ask<"queue.listed">({ type: "queue.list", ...page }, until),
+    );
   }
 
-  async blockers(options: ListOptions = {}): Promise<readonly OpenBlocker[]> {
-    const all = await collect(options, (page) => this.#board.ask<"blocker.listed">({ type: "blocker.list", ...page }));
+  async blockers(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly OpenBlocker[]> {
+    const all = await collect(this.#board, options, wait, (page, until) =>
+      this.#board.ask<"blocker.listed">({ type: "blocker.list", ...page }, until),
+    );
     return all.map(({ input, ...help }) => Object.assign(unpackValue(input) as Blocker, { help }));
   }
 
-  async workers(options: ListOptions = {}): Promise<readonly WorkerDescription[]> {
-    const workers = await collect(options, (page) =>
-      this.#board.ask<"worker.listed">({ type: "worker.list", ...page }),
+  async workers(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly WorkerDescription[]> {
+    const workers = await collect(this.#board, options, wait, (page, until) =>
+      this.#board.ask<"worker.listed">({ type: "worker.list", ...page }, until),
     );
     return workers.map(withMetadata);
   }
 
-  async worker(id: string): Promise<WorkerDescription | null> {
-    const { worker } = await this.#board.ask<"worker.described">({
-      type: "worker.describe",
-      worker: taskName("id", id),
-    });
+  async worker(id: string, wait?: HostWaitOptions): Promise<WorkerDescription | null> {
+    const request = { type: "worker.describe", worker: taskName("id", id) } as const;
+    const { worker } = await this.#read<"worker.described">(request, wait);
     return worker === null ? null : withMetadata(worker);
   }
 
-  async stats(): Promise<TasksStats> {
-    return (await this.#board.ask<"task.counted">({ type: "task.stats" })).stats;
+  async stats(wait?: HostWaitOptions): Promise<TasksStats> {
+    return { ...UNCOUNTED, ...(await this.#read<"task.counted">({ type: "task.stats" }, wait)).stats };
   }
 
   trail(options: TrailOptions = {}): AsyncIterable<TrailEntry> {
@@ -236,8 +254,8 @@ class TasksOfNode implements Tasks {
     return this.#trail.read(checkTrail(options), (entry) => `${JSON.stringify(entry)}\n`);
   }
 
-  async witness(sink: WitnessSink, options: WitnessOptions = {}): Promise<Witness> {
-    known("options", record("options", options), ["name", "what"]);
+  async witness(sink: WitnessSink, options: WitnessOptions = {}, wait?: HostWaitOptions): Promise<Witness> {
+    const within = waitIn(options, ["name", "what"], wait);
     const { name = this.#board.path, what = "" } = options;
     checkTrail({ what });
     const port = {
@@ -247,7 +265,7 @@ class TasksOfNode implements Tasks {
       name: taskName("name", name),
       what,
     };
-    const { last } = await this.#board.insist<"trail.confirmed">({ type: "trail.confirm", name, last: 0 });
+    const { last } = await this.#write<"trail.confirmed">({ type: "trail.confirm", name, last: 0 }, within);
     return new TrailWitness(port, last);
   }
 
@@ -255,56 +273,50 @@ class TasksOfNode implements Tasks {
     if (notice.type === "task.ended") this.#followed.ended(notice);
     else if (notice.type === "task.assigned") this.#crew.assigned(line, notice.assignment);
     else if (notice.type === "task.revoked") this.#crew.revoked(notice.token, notice.message);
-    else if (notice.type === "task.overdue" || notice.type === "worker.doubted") this.#board.answer(line, notice);
+    else if (notice.type === "task.overdue") this.#crew.overdue(notice.token);
+    else if (notice.type === "task.recalled") this.#crew.recalled(notice.taskType);
+    else if (notice.type === "worker.doubted") this.#board.answer(line, notice);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
-    else for (const each of notice.notices) this.#told(line, fullNotice(each));
+    else if (notice.type === "batch") for (const each of notice.notices) this.#told(line, fullNotice(each));
   }
 
-  #createWithin(wish: TaskWish, wait: HostWaitOptions | undefined): Promise<Task> {
-    if (wait === undefined) return this.#create(wish);
-    known("wait", record("wait", wait), WAIT_OPTIONS);
-    return this.#client.within(wait, () => this.#create(wish));
-  }
-
-  #create(wish: TaskWish): Promise<Task> {
-    const { instruments, path } = this.#board;
-    if (instruments === undefined) return this.#propose(wish);
-    const activity = { kind: "taskCreation", name: wish.type, path, about: wish.id, meta: wish.meta ?? null } as const;
-    return instruments.around(activity, (meta) =>
-      this.#propose(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish),
-    );
-  }
-
-  /** Named by the client, the same task is created once, whatever becomes of its lease. */
-  async #propose(wish: TaskWish): Promise<Task> {
-    for (let task = wish; ;) {
-      const line = await this.#board.line();
-      if (task.id === "") task = { ...wish, id: line.newId() };
-      const follower = this.#followed.add(task.id);
-      let answer: AnswerTo<"task.created" | "task.known">;
-      try {
-        answer = await line.propose<"task.created" | "task.known">({ type: "task.create", task });
-      } catch (error) {
-        this.#followed.forget(follower);
-        if (codeOf(error) === "LEASE_LOST") continue;
-        throw error;
-      }
-      const { obstacle = null } = answer;
-      if (answer.type === "task.known") {
-        this.#followed.forget(follower);
-        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
-      }
-      this.#followed.confirm(follower, line, 0);
-      return { id: task.id, isNew: true, obstacle, result: follower.result };
+  /** `rest` has the arguments of either overload. */
+  async #create(worker: string | null, what: TaskOptions | Declared, rest: readonly unknown[]): Promise<Task<never>> {
+    const declared = isDeclared(what) ? what : null;
+    const wait = rest[declared === null ? 0 : 2] as HostWaitOptions | undefined;
+    let wish: TaskWish;
+    try {
+      wish = toWish(declared === null ? (what as TaskOptions) : mergeOptions(declared, rest[0], rest[1] as undefined));
+    } catch (error) {
+      throw await this.#board.namingLimit(error);
     }
+    if (worker !== null) wish = { ...wish, worker };
+    if (declared !== null && declared.input !== null) await checkInput(declared, rest[0]);
+    if (wait === undefined) return (await this.#creator.create(wish)) as Task<never>;
+    known("wait", record("wait", wait), WAIT_OPTIONS);
+    return (await this.#board.within(wait, (until) => this.#creator.create(wish, until))) as Task<never>;
   }
 
-  async #follow(id: string): Promise<Pick<Task, "id" | "result">> {
-    const follower = this.#followed.add(id);
-    await this.#followed.follow(follower);
-    return { id, result: follower.result };
+  async #describe(id: string, until: AbortSignal | undefined): Promise<TaskDescription> {
+    const { task } = await this.#board.ask<"task.described">({ type: "task.describe", id }, until);
+    return task.progress === undefined ? task : { ...task, progress: unpackValue(task.progress) };
   }
+
+  #read<Type extends TaskAnswer["type"]>(request: TaskRequest, wait?: HostWaitOptions): Promise<AnswerTo<Type>> {
+    return this.#board.within(wait, (until) => this.#board.ask<Type>(request, until));
+  }
+
+  #write<Type extends TaskAnswer["type"]>(request: TaskRequest, wait?: HostWaitOptions): Promise<AnswerTo<Type>> {
+    return this.#board.within(wait, (until) => this.#board.insist<Type>(request, until));
+  }
+}
+
+function signed({ reason = "", by }: TaskActionOptions): Signed {
+  return {
+    reason: reason === "" ? reason : shortText(text("reason", reason)),
+    ...(by !== undefined && { by: taskName("by", by) }),
+  };
 }
 
 function withMetadata(worker: WorkerDescription): WorkerDescription {

@@ -1,0 +1,65 @@
+/**
+ * Rate limits: at most `max` handlers with one key start within any `perMs` (TK8).
+ *
+ * A key has `max` allowances. An attempt takes one before it is offered to the workers. The allowance returns `perMs`
+ * after the root has learned that the handler started, or that it never will. Counting from the assignment would not do:
+ * a slow link or a prefetching worker could bunch the starts together.
+ *
+ * `allowances` counts by key those in use. `throttled <key>` has the tasks that wait for one, `starting` the claims
+ * whose start is not reported yet, and `cooling` counts those that each timer gives back.
+ */
+import type { Board } from "./board.js";
+import type { RateLimit } from "./requests.js";
+import type { Task } from "./rows.js";
+
+export function throttledTable(key: string): string {
+  return `throttled ${key}`;
+}
+
+/** Returns false if all are in use. */
+export function takeAllowance(board: Board, { key, max }: RateLimit): boolean {
+  const used = Number(board.get("allowances", key) ?? 0);
+  if (used >= max) return false;
+  board.set("allowances", key, used + 1);
+  return true;
+}
+
+export function returnAllowances(board: Board, key: string, count: number): void {
+  const used = Number(board.get("allowances", key) ?? 0) - count;
+  board.set("allowances", key, used === 0 ? undefined : used);
+}
+
+/** Returns the first task that waits for this key and now has an allowance, or null. */
+export function nextThrottled(board: Board, key: string): Task | null {
+  const table = board.table(throttledTable(key));
+  const id = table.first();
+  const next = id === undefined ? null : board.task(id);
+  if (next === null || next.rateLimit === null || !takeAllowance(board, next.rateLimit)) return null;
+  table.delete(next.id);
+  return next;
+}
+
+export function awaitStart(board: Board, token: number, rateLimit: RateLimit): void {
+  board.starting.set(String(token), rateLimit);
+}
+
+/** The claim's handler has started, or never will: its window begins. Does nothing the second time. */
+export function beginWindow(board: Board, token: number): void {
+  if (board.starting.size === 0) return;
+  const rateLimit = board.starting.get(String(token)) as RateLimit | undefined;
+  if (rateLimit === undefined) return;
+  board.starting.delete(String(token));
+  const window = `${board.nowMs} ${rateLimit.perMs} ${rateLimit.key}`;
+  const count = (board.get("cooling", window) as Cooling | undefined)?.[1] ?? 0;
+  board.set("cooling", window, [rateLimit.key, count + 1] satisfies Cooling);
+  board.wakeAfter(`window ${window}`, rateLimit.perMs);
+}
+
+type Cooling = readonly [key: string, count: number];
+
+/** Returns the allowances that a timer has freed. */
+export function endWindow(board: Board, window: string): Cooling {
+  const cooling = board.get("cooling", window) as Cooling;
+  board.delete("cooling", window);
+  return cooling;
+}

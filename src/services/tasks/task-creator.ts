@@ -1,0 +1,63 @@
+/** Creates tasks, each once, whatever becomes of the lease meanwhile. */
+import type { TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
+import { usesFlowControl } from "../../../machines/tasks/rows.js";
+import { codeOf } from "../../mishaps.js";
+import type { AnswerTo } from "./board-line.js";
+import type { FollowedTasks } from "./followed-tasks.js";
+import type { Task } from "./task-api.js";
+import type { RemoteBoard } from "./task-board.js";
+import { fitsTask } from "./task-options.js";
+
+export class TaskCreator {
+  readonly #board: RemoteBoard;
+  readonly #followed: FollowedTasks;
+
+  constructor(board: RemoteBoard, followed: FollowedTasks) {
+    this.#board = board;
+    this.#followed = followed;
+  }
+
+  create(wish: TaskWish, until?: AbortSignal): Promise<Task> {
+    const { instruments, path } = this.#board;
+    if (instruments === undefined) return this.#propose(wish, until);
+    const activity = { kind: "taskCreation", name: wish.type, path, about: wish.id, meta: wish.meta ?? null } as const;
+    return instruments.around(activity, (meta) =>
+      this.#propose(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish, until),
+    );
+  }
+
+  /** The client names the task, so that a repeated request finds the one that is there. */
+  async #propose(wish: TaskWish, until: AbortSignal | undefined): Promise<Task> {
+    for (let task = wish; ;) {
+      const line = await this.#board.line();
+      if (task.id === "") task = { ...wish, id: line.newId() };
+      const follower = this.#followed.add(task.id);
+      let answer: AnswerTo<"task.created" | "task.known">;
+      try {
+        answer = await line.propose<"task.created" | "task.known">(requestFor(task), until);
+      } catch (error) {
+        this.#followed.forget(follower);
+        if (codeOf(error) === "LEASE_LOST" && until?.aborted !== true) continue;
+        throw error;
+      }
+      const { obstacle = null } = answer;
+      if (answer.type === "task.known") {
+        this.#followed.forget(follower);
+        return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
+      }
+      this.#followed.confirm(follower, line, 0);
+      return { id: task.id, isNew: true, obstacle, result: follower.result };
+    }
+  }
+
+  async #follow(id: string): Promise<Pick<Task, "id" | "result">> {
+    const follower = this.#followed.add(id);
+    await this.#followed.follow(follower);
+    return { id, result: follower.result };
+  }
+}
+
+/** An older root rejects `task.add`, whereas it would accept `task.create` and ignore the terms that it does not know. */
+function requestFor(task: TaskWish): TaskRequest {
+  return { type: task.runAtMs !== undefined || usesFlowControl(task) ? "task.add" : "task.create", task };
+}
