@@ -89,7 +89,7 @@ export function refuseValue(board: Board, field: string, value: unknown): TaskRe
   const bytes = weigh(value);
   const { valueBytesMax } = board.limits;
   if (bytes <= valueBytesMax) return null;
-  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and pass a reference to it`;
+  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and hand over its name`;
   return { code: "TOO_LARGE", message, details: { field, bytes, valueBytesMax } };
 }
 

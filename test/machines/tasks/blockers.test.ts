@@ -113,6 +113,8 @@ it("in numbers: tasks by state, those that nobody can run, how long the oldest w
       workers: 1,
       slots: 3,
       used: 2,
+      claims: { count: 1, lost: 0, meanWaitMs: 0, maxWaitMs: 0 },
+      pushes: { count: 0, meanWaitMs: 0, maxWaitMs: 0 },
     },
   });
 });

@@ -13,6 +13,7 @@ const limit = { key: "k", max: 1 };
 /** `x` has a worker that pulls, and a rival for its key. */
 class Life {
   readonly board = new TaskBoard();
+  #rival = "rival";
 
   constructor() {
     this.board.register("a", { isPulling: true });
@@ -24,7 +25,12 @@ class Life {
   }
 
   readonly cause: Readonly<Record<Event, () => unknown>> = {
-    "task.limited": () => [this.board.create("rival", { type: "other", limit }), this.#goOn()],
+    "task.limited": () => {
+      if (this.state === "delayed") return [this.#createRival(), this.#goOn()];
+      this.board.pause("t");
+      this.#createRival();
+      return this.board.resume("t");
+    },
     "task.queued": () => this.#goOn(),
     "task.claimed": () => [this.board.ask("a", { type: "worker.ask", worker: "a", count: 1 }), this.#goOn()],
     "task.completed": () =>
@@ -36,7 +42,7 @@ class Life {
     "task.cancelled": () => this.#cancel("x"),
     "task.expired": () => this.board.pass(100),
     "task.redriven": () => {
-      this.#cancel("rival");
+      this.#cancel(this.#rival);
       this.board.complete("a", this.#token);
       this.board.ask("boss", { type: "task.redrive", id: "x" });
     },
@@ -46,8 +52,12 @@ class Life {
     return this.board.claims[0]?.token ?? 0;
   }
 
+  #createRival(): unknown {
+    return this.board.create((this.#rival += "+"), { type: "other", limit });
+  }
+
   #goOn(): unknown {
-    return this.state === "limited" ? this.#cancel("rival") : this.board.pass(10);
+    return this.state === "limited" ? this.#cancel(this.#rival) : this.board.pass(10);
   }
 
   #cancel(id: string): unknown {

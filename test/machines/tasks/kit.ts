@@ -39,6 +39,14 @@ export class TaskBoard extends LogHost<TaskRequest, TaskAnswer, TaskNotice> {
     return this.ask(lease, { type: "task.create", task: { ...TASK, id, ...wish } });
   }
 
+  pause(taskType: string): TaskAnswer | string {
+    return this.ask("boss", { type: "type.pause", taskType, reason: "" });
+  }
+
+  resume(taskType: string): TaskAnswer | string {
+    return this.ask("boss", { type: "type.resume", taskType });
+  }
+
   override told(lease: string): readonly TaskNotice[] {
     return super.told(lease).flatMap((notice) => (notice.type === "batch" ? notice.notices.map(fullNotice) : notice));
   }

@@ -25,6 +25,9 @@ const wish = fc.record({
   waitMs: fc.constantFrom(null, null, 20),
   runMs: fc.constantFrom(null, null, 15),
   backoffMs: fc.constantFrom(0, 8),
+  rateLimit: fc.constantFrom(null, null, { key: "r", max: 1, perMs: 10 }, { key: "s", max: 2, perMs: 25 }),
+  debounce: fc.constantFrom(null, null, null, null, null, null, null, { key: "d", delayMs: 6, maxDelayMs: 15 }),
+  replace: fc.constantFrom(null, null, null, null, null, null, { key: "p" }, { key: "p", cancelsRunning: true }),
 });
 
 export const happening = fc.oneof(
@@ -55,13 +58,24 @@ export const happening = fc.oneof(
   { weight: 1, arbitrary: fc.record({ what: fc.constant("cancel" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("redrive" as const, "resolve" as const), which }) },
   { weight: 2, arbitrary: fc.record({ what: fc.constant("block" as const), which, needs }) },
+  { weight: 3, arbitrary: fc.record({ what: fc.constantFrom("started" as const, "share" as const), which }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constant("pause" as const), type }) },
+  { weight: 2, arbitrary: fc.record({ what: fc.constant("resume" as const), type }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constant("pin" as const), which, to: fc.option(worker) }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constant("pass" as const), ms: fc.integer({ min: 1, max: 12 }) }) },
 );
 export type Happening = typeof happening extends fc.Arbitrary<infer T> ? T : never;
 
 /** Takes what happens one by one, and looks at everything after each. */
 export class RandomRun {
-  readonly board = new TaskBoard({ interruptionsMax: 2, endedMs: 1_000, endedMax: 5, trailMax: 3, trailMs: 500 });
+  readonly board = new TaskBoard({
+    interruptionsMax: 2,
+    endedMs: 1_000,
+    endedMax: 5,
+    deadMs: 2_000,
+    trailMax: 3,
+    trailMs: 500,
+  });
   #created = 0;
   /** Tasks that were completed. */
   completed = 0;
@@ -104,7 +118,16 @@ export class RandomRun {
       case "block":
         return this.#block(happened.which, happened.needs);
       case "overdue":
-        return this.#confirmOverdue(happened.which);
+      case "started":
+      case "share":
+        return this.#report(happened.what, happened.which);
+      case "pause":
+      case "resume":
+        return void board[happened.what](happened.type);
+      case "pin": {
+        const task = this.#pick(board.stands, happened.which)?.[0] ?? "none";
+        return void board.ask("boss", { type: "task.pin", task, worker: happened.to });
+      }
       case "complete":
       case "fail":
       case "release":
@@ -135,9 +158,9 @@ export class RandomRun {
     if (found !== undefined) this.board.block(found.worker, found.token, `h${(this.#created += 1)}`, { needs: needed });
   }
 
-  #confirmOverdue(place: number): void {
+  #report(what: "overdue" | "started" | "share", place: number): void {
     const found = this.#pick(this.board.claims, place);
-    if (found !== undefined) this.board.ask(found.lease, { type: "task.overdue", token: found.token });
+    if (found !== undefined) this.board.ask(found.lease, { type: `task.${what}`, token: found.token });
   }
 
   #close(what: "complete" | "fail" | "release", place: number): void {
@@ -154,14 +177,15 @@ export class RandomRun {
     same(board.complete(owner, token), "STALE_TOKEN");
   }
 
-  /** Everything ends, and nothing is left but the trail's next number. */
+  /** Everything ends, and nothing is left but the counters and the trail's next number. */
   end(): void {
     const { board } = this;
     for (const [id] of board.stands) board.ask("boss", { type: "task.cancel", id, reason: "" });
+    for (const each of ["t", "u"]) board.resume(each);
     for (const client of ["a", "b", "c"]) board.leave(client);
     board.pass(0);
     judge(board);
     board.pass(5_000);
-    same([board.tables.names.filter((name) => name !== "trail span"), board.alarms], [[], []]);
+    same([board.tables.names.filter((name) => name !== "trail span" && name !== "counters"), board.alarms], [[], []]);
   }
 }

@@ -27,7 +27,7 @@ test("a progress or a blocker that nobody awaited ended the process", async () =
   await world.settle(tasks(a).work({ careless }));
   const { result } = await world.settle(tasks(a).create({ type: "careless", id: "t" }));
   expect(await world.settle(result)).toBe("done");
-  expect(warnings).toEqual([expect.stringContaining("the progress of task t was not told")]);
+  expect(warnings).toEqual([expect.stringContaining("the progress of task t was not recorded")]);
 });
 
 function touchy({ signal }: { readonly signal: AbortSignal }): Promise<void> {

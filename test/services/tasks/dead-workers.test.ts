@@ -66,7 +66,7 @@ test("a retry is not left to a worker that is taken for dead", async () => {
   expect(await world.settle(result, 1_000)).toBe("a");
 });
 
-test("a next root, which counts runMs anew, does not say that the worker fails to answer", async () => {
+test("a timeout keeps its deadline when the root is replaced", async () => {
   const { world, shop, log, a, b } = await hostedTree();
   await world.settle(tasks(a).work({ t: forever }));
   const { id } = await world.settle(tasks(b).create({ type: "t", runMs: 20_000 }));
@@ -74,7 +74,7 @@ test("a next root, which counts runMs anew, does not say that the worker fails t
   await world.settle(shop.stop());
   await world.settle(world.node({ path: "shop", ...hosting(log) }).start());
   await world.run(10_000);
-  expect((await world.settle(tasks(b).explain(id))).explanation).toMatch(/attempt 1 of 3$/);
+  expect(await world.settle(tasks(b).explain(id))).toMatchObject({ attempts: 1, failures: [{ code: "TIMED_OUT" }] });
 });
 
 test("runMs holds although the worker's first answer is refused on its way", async () => {

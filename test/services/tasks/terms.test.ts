@@ -53,7 +53,7 @@ test.for(ENGINES)("$name: attempts that exceed runMs fail, and count against the
 });
 
 test.for(ENGINES)("$name: a task that kills its workers is dead, and is forgotten in time", async (engine) => {
-  const { world, shop, a, b } = await hostedTree({ engine, tasks: { interruptionsMax: 1, endedMs: 2_000 } });
+  const { world, shop, a, b } = await hostedTree({ engine, tasks: { interruptionsMax: 1, deadMs: 2_000 } });
   for (const node of [a, b]) await world.settle(tasks(node).work({ poison: () => (world.kill(node), forever()) }));
   const { id, result } = await world.settle(tasks(shop).create({ type: "poison" }));
   expect(String(await world.failure(result))).toContain("its worker ended 2 times while it ran");

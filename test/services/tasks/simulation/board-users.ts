@@ -7,6 +7,7 @@ import { Races } from "./races.js";
 
 /** What may become of an operation while there are faults. */
 const EXPECTED = /^(LEASE_LOST|WAIT_TIMED_OUT|NODE_ENDED|REQUEST_REFUSED.*(UNKNOWN_WORKER|NO_ROOM))/;
+const NO_TRANSITIONS: ReadonlySet<string> = new Set(["task.progressed", "task.claimLost"]);
 const WORKERS_OF_LEAF = 4;
 
 export class BoardUsers {
@@ -87,7 +88,7 @@ export class BoardUsers {
       if (number !== (next ?? number) || this.#witnessed?.has(number) === false)
         return [`a gap in the trail or the sink at ${number}`];
       next = number + 1;
-      if (!what.startsWith("task.") || what === "task.progressed") continue;
+      if (!what.startsWith("task.") || NO_TRANSITIONS.has(what)) continue;
       const before = latest.get(task);
       const isClaimed = before?.what === "task.claimed";
       const isWrong =

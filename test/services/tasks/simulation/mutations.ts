@@ -112,7 +112,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
   {
     name: "created-twice",
     bug: "a creation that is repeated under a new lease gets a new id",
-    file: "src/services/tasks/tasks.ts",
+    file: "src/services/tasks/task-creator.ts",
     find: 'if (task.id === "")',
     replace: 'if (wish.id === "")',
   },
