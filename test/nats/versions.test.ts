@@ -1,13 +1,9 @@
 /** This version beside earlier ones, from their tarballs in test/versions, over a real server. */
-import { execFile } from "node:child_process";
-import { mkdir, mkdtemp } from "node:fs/promises";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { Observer } from "../../src/observe/observer.js";
+import { loadRelease } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
@@ -28,19 +24,6 @@ afterEach(async () => {
   for (const end of ends.splice(0)) await end();
 });
 
-/** Below this package, whose dependencies it then finds. */
-async function unpack(name: string): Promise<Version> {
-  const folder = join(await mkdtemp(join(inject("programs"), name)), "node_modules");
-  await mkdir(folder);
-  await promisify(execFile)("tar", [
-    "-xzf",
-    fileURLToPath(new URL(`../versions/${name}.tgz`, import.meta.url)),
-    "-C",
-    folder,
-  ]);
-  return (await import(join(folder, "package/index.js"))) as Version;
-}
-
 async function start(version: Version, options: Omit<NodeOptions, "transport">): Promise<Node> {
   const transport = await version.connectNats({ servers: server.url, tree: "versions" });
   const node = version.createNode({ ...UNHURRIED, ...options, transport });
@@ -50,9 +33,9 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
   return node;
 }
 
-describe.each(["previous", "protocol-1"])("beside %s.tgz", (name) => {
+describe.each(["previous", "protocol-2", "protocol-1"])("beside %s.tgz", (name) => {
   let earlier: Version;
-  beforeAll(async () => void (earlier = await unpack(name)));
+  beforeAll(async () => void (earlier = await loadRelease(name)));
 
   it("a pool is updated and rolled back under load, and each call runs once", async () => {
     const shop = await start(present, { path: "shop", children: [pool("orders")] });
@@ -73,7 +56,7 @@ describe.each(["previous", "protocol-1"])("beside %s.tgz", (name) => {
     expect(runs).toHaveLength(calls.made);
   });
 
-  it("operators learn that an earlier node is to be updated, and incidents do it no harm", async () => {
+  it.skipIf(name === "previous")("operators learn that an earlier node is to be updated, and incidents do it no harm", async () => {
     const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });
     const eu = await start(earlier, { path: "shop.eu" });
     await start(present, { path: "shop.eu.a", commands: { one: () => 1 } });

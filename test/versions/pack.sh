@@ -1,15 +1,17 @@
 #!/bin/sh
 # test/versions/pack.sh REVISION NAME: packs the package as it was at a revision, as NAME.tgz beside this script.
-# The tarballs are committed, so that tests need neither history nor registry. To be small they hold only what
-# test/nats/versions.test.ts uses of that version, minified. After each release: test/versions/pack.sh TAG previous
+# The tarballs are committed, so that tests need neither history nor registry. To be small they hold one minified
+# module, with the entry points that test/compat/entry-points.ts lists. `npm run compat:freeze` calls this after each release.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git -C "$root" archive "$1" src machines package.json | tar -x -C "$work"
 cd "$work"
-echo 'export { createNode } from "./src/index.js"; export { connectNats } from "./src/nats.js";' >index.ts
-"$root/node_modules/.bin/esbuild" index.ts --bundle --minify --format=esm --platform=node --target=node20 --packages=external --outfile=index.js
+for entry in index nats raft services workflows; do
+  if [ -f "src/$entry.ts" ]; then echo "export * from \"./src/$entry.js\";"; fi
+done >index.ts
+"$root/node_modules/.bin/esbuild" index.ts --bundle --minify --keep-names --format=esm --platform=node --target=node20 --packages=external --outfile=index.js
 npm pkg delete scripts devDependencies bin exports files
 npm pkg set exports=./index.js 'files[0]=index.js'
 mv "$(npm pack --silent)" "$root/test/versions/$2.tgz"

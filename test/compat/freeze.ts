@@ -1,0 +1,39 @@
+/**
+ * `npm run compat:freeze -- REVISION`: records a release for the compatibility tests. It builds that revision, writes its
+ * public surface and stored data to test/compat/frozen/REVISION, and packs it as test/versions/previous.tgz.
+ */
+import { execFileSync } from "node:child_process";
+import { mkdir, symlink, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ROOT, temporaryFolder } from "../package/user-shell.js";
+import { entryPointsOf, importAll } from "./entry-points.js";
+import { dataFolder, type Origin, STORED_FORMATS } from "./stored-formats.js";
+import { listSurface } from "./surface.js";
+
+const [revision = ""] = process.argv.slice(2);
+if (!/^\w[\w.-]*$/.test(revision)) throw new Error("usage: npm run compat:freeze -- TAG_OR_COMMIT");
+
+function run(cwd: string, program: string, ...args: readonly string[]): void {
+  execFileSync(program, args, { cwd, stdio: "inherit" });
+}
+
+await using checkout = await temporaryFolder();
+run(ROOT, "git", "archive", `--output=${join(checkout.folder, "sources.tar")}`, revision);
+run(checkout.folder, "tar", "-xf", "sources.tar");
+await symlink(join(ROOT, "node_modules"), join(checkout.folder, "node_modules"));
+run(checkout.folder, "npm", "run", "--silent", "build");
+
+const frozen = join(ROOT, "test/compat/frozen", revision);
+await mkdir(frozen, { recursive: true });
+await writeFile(join(frozen, "surface.txt"), await listSurface(checkout.folder));
+
+const api = await importAll(entryPointsOf(checkout.folder));
+Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.
+for (const [name, format] of Object.entries(STORED_FORMATS)) {
+  await using data = await dataFolder();
+  await format.write(api, data.path);
+  const origin: Origin = { atMs: Date.now(), folder: data.path };
+  await writeFile(join(data.path, "origin.json"), JSON.stringify(origin));
+  run(data.path, "tar", "-czf", join(frozen, `${name}.tar.gz`), "--numeric-owner", ".");
+}
+run(ROOT, "test/versions/pack.sh", revision, "previous");

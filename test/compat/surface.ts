@@ -1,0 +1,63 @@
+/** The public surface of a built checkout as text, one place per line: `PLACE: NAME NAME…`. */
+import { execFile } from "node:child_process";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { TypeSurface } from "./type-surface.js";
+
+export type Listing = ReadonlyMap<string, readonly string[]>;
+
+/** Types that users write themselves, so that a new required member breaks their programs. */
+const WRITTEN_BY_USERS =
+  /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|WorkflowState)$/;
+
+/** Names that scripts and log queries depend on: commands, flags, variables and log events. */
+async function namesOf(checkout: string): Promise<Listing> {
+  const helpOf = async (...words: readonly string[]): Promise<string> => {
+    const main = join(checkout, "dist/src/cli/main.js");
+    return (await promisify(execFile)(process.execPath, [main, ...words, "--help"])).stdout;
+  };
+  const names = new Map<string, readonly string[]>();
+  for (const command of matches(await helpOf(), /(?<=^ {2})[a-z-]+(?= {2})/gm)) {
+    names.set(`command ${command}`, matches(await helpOf(command), /--[a-z][a-z-]+|\b(?:FRACTAL_TREE|NATS)_[A-Z_]+/g));
+  }
+  const files = (await readdir(join(checkout, "dist/src"), { recursive: true })).filter((file) => file.endsWith(".js"));
+  const code = await Promise.all(files.map((file) => readFile(join(checkout, "dist/src", file), "utf8")));
+  return names.set("log events", matches(code.join("\n"), /(?<=\bevent: ")\w+\.\w+(?=")/g));
+}
+
+function matches(text: string, pattern: RegExp): readonly string[] {
+  return [...new Set(text.match(pattern))];
+}
+
+export async function listSurface(checkout: string): Promise<string> {
+  using types = new TypeSurface(checkout);
+  const places = [...types.list(), ...(await namesOf(checkout))];
+  const lines = places.map(([place, names]) => [`${place}:`, ...names.toSorted()].join(" "));
+  return `${lines.toSorted().join("\n")}\n`;
+}
+
+export function parseListing(text: string): Listing {
+  const lines = text.trimEnd().split("\n");
+  return new Map(
+    lines.map((line) => {
+      const [place = "", names = ""] = line.split(/:(?: |$)/);
+      return [place, names.split(" ").filter(Boolean)];
+    }),
+  );
+}
+
+/** Describes each way in which the checkout breaks a program written against the listing. */
+export async function breaksOf(listing: Listing, checkout: string): Promise<readonly string[]> {
+  using types = new TypeSurface(checkout);
+  const names = await namesOf(checkout);
+  return [...listing].flatMap(([place, before]) => {
+    const now = names.get(place) ?? types.stepsAt(place);
+    if (now === undefined) return [`${place} is gone`];
+    const lost = before.filter((name) => !now.includes(name)).map((name) => `${place} has lost ${name}`);
+    const isNewlyRequired = (name: string): boolean =>
+      name.startsWith(".") && !before.includes(name) && !now.includes(`?${name.slice(1)}`);
+    const required = WRITTEN_BY_USERS.test(place) ? now.filter(isNewlyRequired) : [];
+    return [...lost, ...required.map((name) => `${place} now requires ${name}`)];
+  });
+}
