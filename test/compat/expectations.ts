@@ -13,7 +13,7 @@ export function assertMatches(actual: unknown, expected: unknown): void {
 function narrowed(actual: unknown, expected: unknown): unknown {
   if (Array.isArray(actual) && Array.isArray(expected)) return actual.map((each, at) => narrowed(each, expected[at]));
   if (typeof actual !== "object" || actual === null || expected?.constructor !== Object) return actual;
-  const fields = Object.entries(expected as object);
+  const fields = Object.entries(expected);
   return Object.fromEntries(fields.map(([name, value]) => [name, narrowed(Reflect.get(actual, name), value)]));
 }
 

@@ -47,7 +47,13 @@ test("an upgrade and a rollback keep the lock exclusive, and lose no write or ta
   const releases = { previous: await modulesOf("previous"), current: await modulesOf("current") };
   let started = 0;
   const launch = (slot: (typeof SLOTS)[number], modules: readonly string[]): Deployed =>
-    start({ role: slot === "root" ? slot : "worker", id: `${slot}-${++started}`, modules, servers: server.url, folder });
+    start({
+      role: slot === "root" ? slot : "worker",
+      id: `${slot}-${++started}`,
+      modules,
+      servers: server.url,
+      folder,
+    });
   const running = {
     root: launch("root", releases.previous),
     a: launch("a", releases.previous),

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import pg from "pg";
+import { Client } from "pg";
 import type { Log } from "../../src/index.js";
 import type { Workflows } from "../../src/workflows.js";
 import { startNatsServer } from "../support/nats-server.js";
@@ -75,11 +75,11 @@ function servicesOn(withLog: WithLog): StoredFormat {
   };
 }
 
-type DatabaseJob = (flows: Workflows, client: pg.Client) => Promise<void>;
+type DatabaseJob = (flows: Workflows, client: Client) => Promise<void>;
 
 async function withDatabase(api: Release, connectionString: string, job: DatabaseJob): Promise<void> {
   const state = api.postgresState({ connectionString });
-  const client = new pg.Client({ connectionString });
+  const client = new Client({ connectionString });
   await client.connect();
   await using node = api.createNode({ path: "shop", transport: api.memoryTransport(), commandTimeoutMs: PATIENCE_MS });
   await node.start();

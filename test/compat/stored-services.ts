@@ -19,7 +19,13 @@ export interface Place {
   readonly target: string;
 }
 
-const VALUE = { text: "süß ✓", list: [0.5, null, false], bytes: Uint8Array.of(7, 200), big: 3n ** 39n, at: new Date(5) };
+const VALUE = {
+  text: "süß ✓",
+  list: [0.5, null, false],
+  bytes: Uint8Array.of(7, 200),
+  big: 3n ** 39n,
+  at: new Date(5),
+};
 const DELAY_MS = 20 * 86_400_000;
 const GROUPS = ["barrier", "progressive"] as const;
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
@@ -159,7 +165,7 @@ async function writeWorkstreams({ workstreams }: Release, root: Node, target: st
 async function finishWorkstreams({ workstreams }: Release, root: Node, target: string): Promise<void> {
   const review = async (stream: RunningWorkstream): Promise<string> => {
     const file = String(stream.input);
-    await stream.writeFile(file, `${String(await stream.readFile(file))}, reviewed`);
+    await stream.writeFile(file, `${await stream.readFile(file)}, reviewed`);
     return "reviewed";
   };
   await using worker = await workstreams(root).work({ review });

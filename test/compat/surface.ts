@@ -9,7 +9,7 @@ export type Listing = ReadonlyMap<string, readonly string[]>;
 
 /** Types that users write themselves, so that a new required member breaks their programs. */
 const WRITTEN_BY_USERS =
-  /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|WorkflowState)$/;
+  /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|StateManager)$/;
 
 /** Names that scripts and log queries depend on: commands, flags, variables and log events. */
 async function namesOf(checkout: string): Promise<Listing> {

@@ -56,15 +56,18 @@ describe.each(["previous", "protocol-2", "protocol-1"])("beside %s.tgz", (name) 
     expect(runs).toHaveLength(calls.made);
   });
 
-  it.skipIf(name === "previous")("operators learn that an earlier node is to be updated, and incidents do it no harm", async () => {
-    const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });
-    const eu = await start(earlier, { path: "shop.eu" });
-    await start(present, { path: "shop.eu.a", commands: { one: () => 1 } });
-    expect((await observer.read("node", { path: "shop.eu" })).unseen).toContain("shop.eu runs an older release");
-    await expect(observer.act("node.hold", { path: "shop.eu" }, { who: "ada" })).rejects.toThrow("older release");
-    await eu.command("a", "ft.node.record", { action: "test", target: "", by: "ada", done: true, text: "" });
-    expect(await eu.command("a", "one")).toBe(1);
-  });
+  it.skipIf(name === "previous")(
+    "operators learn that an earlier node is to be updated, and incidents do it no harm",
+    async () => {
+      const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });
+      const eu = await start(earlier, { path: "shop.eu" });
+      await start(present, { path: "shop.eu.a", commands: { one: () => 1 } });
+      expect((await observer.read("node", { path: "shop.eu" })).unseen).toContain("shop.eu runs an older release");
+      await expect(observer.act("node.hold", { path: "shop.eu" }, { who: "ada" })).rejects.toThrow("older release");
+      await eu.command("a", "ft.node.record", { action: "test", target: "", by: "ada", done: true, text: "" });
+      expect(await eu.command("a", "one")).toBe(1);
+    },
+  );
 
   it("keys, requests and the shutdown pass an earlier node above a pool", async () => {
     const shop = await start(present, { path: "shop", requests: { quota: () => 7 } });

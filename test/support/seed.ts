@@ -2,7 +2,7 @@
  * Vitest setup file: gives fast-check one fixed seed, so that a commit that passes once passes every time.
  * `TEST_SEED` selects another seed, and `npm run test:random` tries fresh ones.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const DEFAULT_SEED = 1;
 

@@ -1,5 +1,5 @@
 /** The test suite's own randomness is fixed, so that one commit cannot pass and then fail. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 
 it("gives properties the same inputs in every run", () => {
