@@ -55,8 +55,8 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
     start: async (context) => {
       context.signal.throwIfAborted();
       const variables = { ...environment("env", env), ...processMark() };
-      const options = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
-      const child = fork(program, argv, { ...given, execArgv: options, env: variables });
+      const flags = withCrashReporter(program, nodeOptions ?? inheritedOptions(), variables);
+      const child = fork(program, argv, { ...given, execArgv: flags, env: variables });
       return startSeparate(asSeparate(child), context, { program, data, outlivesParent });
     },
   };
@@ -64,10 +64,13 @@ export function childProcess(url: URL | string, options: ChildProcessOptions = {
 
 /** This process's Node options without `--eval`, which would run in place of the script. `fork` omits it, too. */
 function inheritedOptions(): readonly string[] {
-  const isEval = (option = ""): boolean => /^(?:-e|-p|-pe|--eval|--print)$/.test(option);
   return process.execArgv.filter(
     (option, place, all) => !isEval(option) && !isEval(all[place - 1]) && !/^--(?:eval|input-type)=/.test(option),
   );
+}
+
+function isEval(option = ""): boolean {
+  return /^(?:-e|-p|-pe|--eval|--print)$/.test(option);
 }
 
 function toStdio(stdio: NonNullable<ChildProcessOptions["stdio"]>): StdioOptions {

@@ -82,7 +82,9 @@ class CallContext implements HandlerContext {
   }
 }
 
-const GETTERS = Object.entries(Object.getOwnPropertyDescriptors(CallContext.prototype)).filter(([, each]) => "get" in each);
+const GETTERS = Object.entries(Object.getOwnPropertyDescriptors(CallContext.prototype)).filter(
+  ([, each]) => "get" in each,
+);
 
 /** Turns the getters of the class into own, enumerable properties. */
 function withOwnFields(context: CallContext): CallContext {

@@ -4,6 +4,7 @@ import { callable, known, record } from "../../option-checks.js";
 import type { Commands, Handler, ValidatedHandler } from "../options/commands.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "../options/contract.js";
 import type { Operation } from "../options/operation.js";
+import { describeIssues } from "../options/schema-issues.js";
 import { contextOf } from "./call-context.js";
 import { type Handlers, InvalidInput, InvalidResult, type PreparedHandler } from "./executor.js";
 
@@ -77,7 +78,7 @@ function prepareOperation({ input, output }: Operation<never, unknown, unknown, 
   const checked: PreparedHandler = async (given, invocation, environment) => {
     const result = await output["~standard"].validate(await handler(given, invocation, environment));
     if (result.issues === undefined) return result.value;
-    throw new InvalidResult(textOf(result.issues));
+    throw new InvalidResult(describeIssues(result.issues));
   };
   schemas.set(checked, { input, output });
   return checked;
@@ -86,14 +87,5 @@ function prepareOperation({ input, output }: Operation<never, unknown, unknown, 
 async function validate(schema: StandardSchemaV1, input: unknown): Promise<unknown> {
   const result = await schema["~standard"].validate(input);
   if (result.issues === undefined) return result.value;
-  throw new InvalidInput(textOf(result.issues));
-}
-
-function textOf(issues: readonly StandardSchemaV1.Issue[]): string {
-  return issues.map((issue) => `${pathOf(issue)}${issue.message}`).join("; ");
-}
-
-function pathOf(issue: StandardSchemaV1.Issue): string {
-  const keys = (issue.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
-  return keys.length === 0 ? "" : `${keys.join(".")}: `;
+  throw new InvalidInput(describeIssues(result.issues));
 }
