@@ -76,3 +76,37 @@ const SECRETS: readonly (readonly [pattern: RegExp, replacement: string])[] = [
 export function redactSecrets(text: string): string {
   return SECRETS.reduce((rest, [pattern, replacement]) => rest.replaceAll(pattern, replacement), text);
 }
+
+/** A string, which is skipped; a trailing comma; or a number. */
+const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|,(?=\s*(?:[\]}]|$))(?<=[^\s[{,]\s*,)|-?\d[\d.eE+-]*/g;
+
+export type ParsedJson =
+  /** `warnings` name what was read, but not exactly as it was written. */
+  | { readonly value: unknown; readonly warnings: readonly string[] }
+  /** Why it is not JSON, with the position or a bounded quote. */
+  | { readonly problem: string };
+
+/** Parses JSON in any encoding that `decodeText` reads. Trailing commas are allowed. */
+export function parseJsonText(input: string | Uint8Array): ParsedJson {
+  const text = decodeText(input);
+  const problem = encodingProblem(text);
+  let rounded: string | undefined;
+  const json = text.replaceAll(JSON_TOKENS, (token) => {
+    if (/^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)))
+      rounded ??= `${quoteInput(token)} is too large for an exact number; pass it as a string`;
+    return token === "," ? " " : token;
+  });
+  try {
+    return { value: JSON.parse(json.trimEnd()), warnings: [problem, rounded].filter((each) => each !== undefined) };
+  } catch (error) {
+    return { problem: problem ?? causeOf(text, error) };
+  }
+}
+
+function causeOf(text: string, error: unknown): string {
+  if (text.trim() === "") return "it is empty";
+  const [, what, offset] = /^(.*?)(?: in JSON)? at position (\d+)/.exec((error as Error).message) ?? [];
+  if (offset === undefined) return `it is incomplete, or has unquoted text: ${quoteInput(redactSecrets(text))}`;
+  const { line, column } = positionOf(text, Number(offset));
+  return `line ${line}, column ${column}: ${what}, at ${quoteInput(redactSecrets(text.slice(Number(offset))), 20)}`;
+}

@@ -14,7 +14,7 @@ it.each([
   ["lists", doubled([], 60)],
   ["objects", doubled(null, 60, (part) => ({ a: part, b: part }))],
   ["a string", Array(100_000).fill("x".repeat(1_000_000))],
-  ["bytes", Array(100_000).fill(new Uint8Array(1_000_000))],
+  ["bytes", doubled(new Uint8Array(1_000_000), 17)],
 ])("rejects a payload that repeats %s, and encodes the next one", (_, value) => {
   expect(() => encodePayload(value, "input")).toThrow(expect.objectContaining(TOO_LARGE));
   expect(decodePayload(encodePayload([1], "input"), "input")).toEqual([1]);

@@ -10,6 +10,8 @@ import { native, statsOf } from "./file-system.js";
 /** The folder in the target that holds the workspaces. */
 export const OWN_FOLDER = ".workstreams";
 
+const MATCHING = { ignorecase: false, allowRelativePaths: true };
+
 export function isPattern(entry: string): boolean {
   return /[/*]/.test(entry);
 }
@@ -23,13 +25,12 @@ export class IgnoreRules {
   readonly #entered = new Map<string, Promise<void>>();
 
   constructor(target: string, settings: Pick<GroupSettings, "ignore" | "gitignore">) {
-    const create = (): Ignore => ignore({ ignorecase: false, allowRelativePaths: true });
     // Git would match nothing with a leading ./, which is never what a caller means.
     const patterns = settings.ignore.filter(isPattern).map((pattern) => pattern.replace(/^(!?)\.\//, "$1/"));
     this.#target = target;
     this.#names = new Set([OWN_FOLDER, ...settings.ignore.filter((entry) => !isPattern(entry))]);
-    this.#patterns = patterns.length === 0 ? null : create().add(patterns);
-    this.#gitignore = settings.gitignore === true ? create() : null;
+    this.#patterns = patterns.length === 0 ? null : ignore(MATCHING).add(patterns);
+    this.#gitignore = settings.gitignore === true ? ignore(MATCHING) : null;
   }
 
   /** Call it before `matches` for each folder above the path, outermost first. `prefix` is empty or ends in `/`. */

@@ -12,8 +12,8 @@ import { join } from "node:path";
 import type { FileConflict } from "../../../../machines/workstreams/file-changes.js";
 import { type Delivery, type GroupSettings, originOf } from "../../../../machines/workstreams/requests.js";
 import { sleep } from "../../../async/sleep.js";
-import { InvalidOptionError } from "../../../errors.js";
-import { codeOf, propertyOf } from "../../../mishaps.js";
+import { InvalidOptionError, RequestRefusedError } from "../../../errors.js";
+import { codeOf } from "../../../mishaps.js";
 import type { Clock } from "../../../time/clock.js";
 import type { HeldLock } from "../../locks/held-lock.js";
 import { locks, type Locks } from "../../locks/locks.js";
@@ -41,23 +41,8 @@ interface Ledger {
 }
 
 /** Codes of the file system, and reasons of the lock service, that may pass by themselves. */
-const TEMPORARY: ReadonlySet<unknown> = new Set([
-  ...[
-    "EAGAIN",
-    "EBUSY",
-    "EDQUOT",
-    "EINTR",
-    "EIO",
-    "EMFILE",
-    "ENFILE",
-    "ENOMEM",
-    "ENOSPC",
-    "ESTALE",
-    "ETIMEDOUT",
-    "ETXTBSY",
-  ],
-  ...["QUEUE_FULL", "TOO_MANY_LOCKS"],
-]);
+const TEMPORARY =
+  /^(?:E(?:AGAIN|BUSY|DQUOT|INTR|IO|MFILE|NFILE|NOMEM|NOSPC|STALE|TIMEDOUT|TXTBSY)|QUEUE_FULL|TOO_MANY_LOCKS)$/;
 /** How long temporary errors are retried, unless the group's `timeoutMs` is less. */
 const RETRY_MS = 60_000;
 const [FIRST_DELAY_MS, DELAY_MAX_MS] = [50, 2_000];
@@ -167,7 +152,7 @@ export class Target {
       try {
         return await job();
       } catch (error) {
-        const isTemporary = TEMPORARY.has(codeOf(error)) || TEMPORARY.has(propertyOf(error, "reason"));
+        const isTemporary = TEMPORARY.test(error instanceof RequestRefusedError ? error.reason : codeOf(error));
         if (isTemporary && budgetMs > 0) budgetMs -= delayMs;
         else if (!(error instanceof TargetBusyError)) throw error;
       }
