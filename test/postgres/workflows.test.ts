@@ -85,21 +85,21 @@ it("the commands that only visit a database use the schema that is named, and ma
   vi.stubEnv("FRACTAL_TREE_POSTGRES_URL", connectionString).stubEnv("FRACTAL_TREE_POSTGRES_SCHEMA", "misspelt");
   onTestFinished(() => void vi.unstubAllEnvs());
   await using state = postgresState(visitedDatabase());
-  await expect(state.initialize()).rejects.toThrow('the schema "misspelt" is 1 migrations behind');
+  await expect(state.initialize()).rejects.toThrow('the schema "misspelt" is 2 migrations behind');
 });
 
 it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {
   const state = (autoMigrate = true) => postgresState({ pool, schema: "ledger", autoMigrate });
-  await expect(state(false).initialize()).rejects.toThrow("1 migrations behind; call migrate()");
+  await expect(state(false).initialize()).rejects.toThrow("2 migrations behind; call migrate()");
   await Promise.all([state(false).migrate(), state().initialize(), state().initialize()]);
   const { flows } = orchestrator({ pool, schema: "ledger", autoMigrate: false }, { executors: { a: () => 1 } });
   await flows.run(parallel("a"));
   await pool.query(
-    "alter table ledger.workflow_states add later text; insert into ledger.workflow_migrations values (2, 'adds', 1)",
+    "alter table ledger.workflow_states add later text; insert into ledger.workflow_migrations values (3, 'adds', 1)",
   );
   await flows.run(parallel("a"));
   await state().migrate();
-  await pool.query("insert into ledger.workflow_migrations values (3, 'breaks', 2)");
+  await pool.query("insert into ledger.workflow_migrations values (4, 'breaks', 3)");
   await expect(state().initialize()).rejects.toThrow("update fractal-tree");
 });
 

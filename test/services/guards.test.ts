@@ -1,5 +1,5 @@
 /** What refuses former holders, without a database. */
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -83,4 +83,16 @@ test("an HTTP handler that has waited can ask whether a later holder came meanwh
   for (const token of ["", "5", "6"])
     handler({ headers: { [TOKEN_HEADER]: token } }, { statusCode: 200, end: () => {} });
   expect(checks.map((isLatest) => isLatest())).toEqual([false, true]);
+});
+
+test("a guarded file opens without a format mark, and is rejected with the mark of a later format", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "fractal-tree-guards-"));
+  const path = join(folder, "count");
+  await writeFile(`${path}@0000000000000001`, "old");
+  await writeFile(`${path}@0000000000000001~`, "");
+  expect(String(await readGuarded(path, 2))).toBe("old");
+  await writeFile(`${path}@0000000000000002~`, "fractal-tree guard 2\n");
+  await expect(readGuarded(path)).rejects.toThrow("update fractal-tree");
+  await expect(writeGuarded(path, "new", 3)).rejects.toThrow("update fractal-tree");
+  await rm(folder, { recursive: true });
 });

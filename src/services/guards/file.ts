@@ -8,13 +8,17 @@
  */
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { StaleTokenError } from "../../errors.js";
+import { StaleTokenError, WrongStateError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { positiveInteger } from "../../option-checks.js";
 import { randomId } from "../../time/clock.js";
 
 /** Digits of the greatest token. */
 const DIGITS = 16;
+
+/** A holder's mark states the format of the file's traces. An empty mark has format 1. */
+const FORMAT = 1;
+const MARK = "fractal-tree guard ";
 
 /** What there is of a file: `<path>@<token>` is a version, with `~` a holder's mark, with `~` and more a draft. */
 interface Trace {
@@ -64,7 +68,9 @@ export async function writeGuarded(path: string, data: string | Uint8Array, toke
 export async function readGuarded(path: string, token?: number): Promise<Uint8Array | null> {
   if (token !== undefined) await come(path, token);
   for (;;) {
-    const latest = (await tracesOf(path)).findLast(({ end }) => end === ""); // FG1
+    const traces = await tracesOf(path);
+    await checkFormat(traces);
+    const latest = traces.findLast(({ end }) => end === ""); // FG1
     if (latest === undefined) return null;
     try {
       return await readFile(latest.file);
@@ -79,10 +85,23 @@ export async function readGuarded(path: string, token?: number): Promise<Uint8Ar
 async function come(path: string, token: number): Promise<string> {
   const number = String(positiveInteger("token", token)).padStart(DIGITS, "0");
   const file = join(dirname(path), `${basename(path)}@${number}`);
-  await writeFile(`${file}~`, "");
+  await checkFormat(await tracesOf(path));
+  await writeFile(`${file}~`, `${MARK}${FORMAT}\n`);
   const traces = await refuseStale(path, token);
   await remove(traces, (trace) => trace.token < token && trace.end.length > 1);
   return file;
+}
+
+async function checkFormat(traces: readonly Trace[]): Promise<void> {
+  const mark = traces.findLast(({ end }) => end === "~");
+  if (mark === undefined) return;
+  // A later holder may have removed it, and a reader may lack the permission that only holders need.
+  const text = await readFile(mark.file, "utf8").catch(() => "");
+  const format = text.startsWith(MARK) ? Number.parseInt(text.slice(MARK.length)) : FORMAT;
+  if (format > FORMAT)
+    throw new WrongStateError(
+      `${mark.file} has format ${format}, and this process reads up to ${FORMAT}; update fractal-tree`,
+    );
 }
 
 async function refuseStale(path: string, token: number): Promise<readonly Trace[]> {

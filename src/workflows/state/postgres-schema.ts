@@ -1,16 +1,5 @@
-/**
- * The tables of PostgreSQL, and how they come about. A migration only adds, so that older processes go on beside newer ones; one that
- * cannot do so says in the ledger which is the oldest version that may still use the database.
- */
-import { StateManagerError } from "../../errors.js";
-import type { SqlSession } from "./state-manager.js";
-
-interface Migration {
-  readonly name: string;
-  readonly oldestReader: number;
-  /** `s` is the schema, quoted. */
-  readonly sql: (s: string) => string;
-}
+/** The tables and functions of workflows in PostgreSQL, as a list of migrations. */
+import type { Ledger } from "../../postgres/migrations.js";
 
 /** Rows change often: room beside each for its next version, and a vacuum that comes early. */
 const HOT = "with (fillfactor = 60, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_cost_limit = 1000)";
@@ -106,63 +95,150 @@ begin
   return won;
 end $$;`;
 
-/** Its version is its place, from 1. One that was released never changes. */
-const MIGRATIONS: readonly Migration[] = [
-  { name: "runs, steps and history", oldestReader: 1, sql: (s) => tables(s) + commit(s) },
-];
+/** The `queue_ms` of a parked run that has no timer. */
+const NEVER = "9223372036854775807";
 
-const SERVER_VERSION_MIN = 120_000;
+/**
+ * `owner` and `due_ms` stay what processes of the first version read. For a run in a newer format both are null, so that
+ * those processes never take it, and its owner is in `owner_2`. A parked run looks due to them, because they cannot wake it.
+ *
+ * `queue_ms` is the time since which, or from which, a run without an owner is ready. `is_unreported` marks a child
+ * whose end its parent may not know yet. `deployed_at` orders the versions of a name by when each was last deployed.
+ */
+const queues = (s: string): string => `
+alter table ${s}.workflow_states
+  add owner_2 text,
+  add queue_ms bigint,
+  add is_parked boolean not null default false,
+  add is_unreported boolean not null default false;
+create index on ${s}.workflow_states (owner_2) where owner_2 is not null;
+create index on ${s}.workflow_states (coalesce(queue_ms, due_ms))
+  where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) is not null;
+create index on ${s}.workflow_states using gin (waits_for) with (fastupdate = off) where is_parked;
+create index on ${s}.workflow_states (ended_ms) where is_unreported;
+alter table ${s}.workflow_definitions add deployed_at timestamptz not null default now();`;
 
-/** How many migrations the database lacks. @throws StateManagerError if this process cannot use it, whatever it migrates */
-export async function missingMigrations(session: SqlSession, s: string): Promise<number> {
-  const { rows } = await session.query(
-    `select current_setting('server_version_num')::integer as number, current_setting('server_version') as server, current_setting('server_encoding') as encoding,
-       exists (select from pg_tables where schemaname = trim('"' from $1) and tablename = 'workflow_migrations') as "hasLedger"`,
-    [s],
-  );
-  const { number, server, encoding, hasLedger } = rows[0] as {
-    number: number;
-    server: string;
-    encoding: string;
-    hasLedger: boolean;
-  };
-  if (number < SERVER_VERSION_MIN)
-    throw new StateManagerError(`PostgreSQL ${server} is too old`, "use version 12 or newer");
-  if (encoding !== "UTF8" && encoding !== "SQL_ASCII")
-    throw new StateManagerError(
-      `the database's encoding ${encoding} cannot keep every text`,
-      "use a database with UTF8",
-    );
-  if (!hasLedger) return MIGRATIONS.length;
-  const ledger = await session.query(
-    `select count(*)::integer as version, max(oldest_reader) as oldest from ${s}.workflow_migrations`,
-  );
-  const { version, oldest } = ledger.rows[0] as { version: number; oldest: number };
-  if (oldest <= MIGRATIONS.length) return Math.max(0, MIGRATIONS.length - version);
-  throw new StateManagerError(
-    `the schema ${s} is for readers from version ${oldest} on, and this process has ${MIGRATIONS.length}`,
-    "update fractal-tree",
-  );
-}
+/** Replaces the first version's function, so that older processes maintain the new columns, too. */
+const commitWithQueues = (s: string): string => `
+create or replace function ${s}.workflow_commit(
+  summaries jsonb[], writers text[], changes text[], plans text[], task_runs integer[], task_ids text[], task_statuses text[], tasks text[]
+) returns boolean[] language plpgsql set enable_seqscan = off set jit = off set plan_cache_mode = force_generic_plan as $$
+declare
+  run jsonb;
+  run_id text collate "C";
+  run_version integer;
+  run_due bigint;
+  old_owner text;
+  new_owner text;
+  old_due bigint;
+  queued bigint;
+  parked boolean;
+  unreported boolean;
+  ids text[];
+  versions integer[];
+  won boolean[];
+begin
+  for n in 1 .. cardinality(summaries) loop
+    run := summaries[n];
+    run_id := run->>'id';
+    run_version := (run->'version')::integer;
+    run_due := (run->>'dueMs')::bigint;
+    parked := run ? 'isParked';
+    unreported := run->>'parent' is not null and run->>'endedMs' is not null;
+    if coalesce((run->>'format')::integer, 1) = 1 then
+      old_owner := run->>'owner';
+      new_owner := null;
+      old_due := case when parked then 0 else run_due end;
+    else
+      old_owner := null;
+      new_owner := run->>'owner';
+      old_due := null;
+    end if;
+    queued := case
+      when run->>'owner' is not null then null
+      when run_due = 0 then least((run->>'updatedMs')::bigint, floor(extract(epoch from now()) * 1000)::bigint)
+      when parked then coalesce(run_due, ${NEVER})
+      else run_due end;
+    if run_version = 1 then
+      insert into ${s}.workflow_states (workflow_id, name, status, version, plan_version, parent_id, owner, owner_2, tags,
+        waits_for, due_ms, queue_ms, is_parked, is_unreported, created_ms, ended_ms, summary)
+      values (run_id, run->>'name', run->>'status', 1, 1, run->>'parent', old_owner, new_owner, run->'tags',
+        run->'waitsFor', old_due, queued, parked, unreported, (run->>'createdMs')::bigint, (run->>'endedMs')::bigint, run)
+      on conflict do nothing;
+    else
+      update ${s}.workflow_states set
+        status = run->>'status', version = run_version, plan_version = case plans[n] when 'null' then plan_version else run_version end,
+        owner = old_owner, owner_2 = new_owner, reserved_by = null, waits_for = run->'waitsFor', due_ms = old_due,
+        queue_ms = case when run_due = 0 and queued is not null then least(queue_ms, queued) else queued end,
+        is_parked = parked, is_unreported = unreported, ended_ms = (run->>'endedMs')::bigint, summary = run
+      where workflow_id = run_id and version = run_version - 1 and summary->'createdMs' = run->'createdMs'
+        and (reserved_by is null or reserved_by = writers[n]);
+    end if;
+    won[n] := found;
+    ids[n] := run_id;
+    versions[n] := run_version;
+  end loop;
+  insert into ${s}.workflow_state_history (workflow_id, version, change, plan)
+    select c.id, c.version, c.change::json, nullif(c.plan, 'null')::json
+    from unnest(ids, versions, changes, plans, won) c(id, version, change, plan, is_won) where c.is_won;
+  insert into ${s}.task_states (workflow_id, task_id, status, state)
+    select ids[t.place], t.id, t.status, t.state::json
+    from unnest(task_runs, task_ids, task_statuses, tasks) t(place, id, status, state) where won[t.place]
+    on conflict (workflow_id, task_id) do update set status = excluded.status, state = excluded.state;
+  return won;
+end $$;`;
 
-/** One process at a time, all or nothing. */
-export async function migrate(session: SqlSession, s: string): Promise<void> {
-  await session.query("begin isolation level read committed");
-  await session.query("select pg_advisory_xact_lock(hashtext($1))", [`fractal-tree ${s}`]);
-  const missing = await missingMigrations(session, s);
-  if (missing === MIGRATIONS.length) await createLedger(session, s);
-  for (const [place, { name, oldestReader, sql }] of MIGRATIONS.entries()) {
-    if (place < MIGRATIONS.length - missing) continue;
-    await session.query(sql(s));
-    await session.query(`insert into ${s}.workflow_migrations values ($1, $2, $3)`, [place + 1, name, oldestReader]);
-  }
-  await session.query("commit");
-}
+/** Renews an orchestrator's lease and returns its `Survey`. Every part reads an index, whatever the statistics say. */
+const survey = (s: string): string => `
+create function ${s}.workflow_survey(me text, me_peer jsonb, lease_ms integer, now_ms bigint, free_max integer)
+returns json language plpgsql set enable_seqscan = off set jit = off set plan_cache_mode = force_generic_plan as $$
+declare
+  mine text[] := array(select jsonb_array_elements_text(me_peer->'types'));
+  awaited text[] := array(select 'executor:' || unnest(mine));
+  until_ms bigint := greatest(now_ms, floor(extract(epoch from clock_timestamp()) * 1000)::bigint);
+  alive text[];
+  others json;
+  elsewhere text[];
+begin
+  insert into ${s}.workflow_orchestrators (id, peer, alive_until) select me, me_peer, now() + lease_ms * interval '1 ms'
+    where not exists (select from ${s}.workflow_orchestrators
+      where id = me and peer = me_peer and alive_until > now() + lease_ms * interval '0.9 ms')
+    on conflict (id) do update set peer = excluded.peer, alive_until = excluded.alive_until;
+  delete from ${s}.workflow_orchestrators where id in (select id from ${s}.workflow_orchestrators
+    where id <> me and alive_until < now() - interval '1 hour' for update skip locked);
+  select coalesce(json_agg(peer), '[]'), array_append(array_agg(id), me) into others, alive
+    from ${s}.workflow_orchestrators where id <> me and alive_until > now();
+  elsewhere := array(select json_array_elements_text(json_array_elements(others)->'types') except select unnest(mine));
+  return json_build_object(
+    'peers', others,
+    'owned', (select coalesce(json_agg(r), '[]') from (
+      select workflow_id as id, version from ${s}.workflow_states where owner = me
+      union all select workflow_id, version from ${s}.workflow_states where owner_2 = me) r),
+    'free', (select coalesce(json_agg(r), '[]') from (
+      (select workflow_id as id, owner, null as "nextExecutor" from ${s}.workflow_states
+        where owner is not null and owner <> all(alive) limit free_max)
+      union all (select workflow_id, owner_2, null from ${s}.workflow_states
+        where owner_2 is not null and owner_2 <> all(alive) limit free_max)
+      union all (select workflow_id, null, null from ${s}.workflow_states where is_parked and waits_for ?| awaited limit free_max)
+      union all (select workflow_id, null, summary->>'nextExecutor' from ${s}.workflow_states
+        where owner is null and owner_2 is null and coalesce(queue_ms, due_ms) <= until_ms
+          and (summary->>'dueMs')::bigint <= now_ms and coalesce(summary->>'nextExecutor', '') <> all(elsewhere)
+        order by coalesce(queue_ms, due_ms) limit free_max)) r),
+    'endedChildren', (select coalesce(json_agg(r), '[]') from (
+      select workflow_id as id, parent_id as parent, version from ${s}.workflow_states c
+      where is_unreported
+        and coalesce((select coalesce(owner, owner_2) from ${s}.workflow_states where workflow_id = c.parent_id), me) = me
+      order by ended_ms limit free_max) r));
+end $$;`;
 
-/** A user who was given a schema may lack the right to create one, which `if not exists` asks for all the same. */
-async function createLedger(session: SqlSession, s: string): Promise<void> {
-  const { rows } = await session.query(`select from pg_namespace where nspname = trim('"' from $1)`, [s]);
-  if (rows.length === 0) await session.query(`create schema ${s}`);
-  await session.query(`create table if not exists ${s}.workflow_migrations
-    (version integer primary key, name text not null, oldest_reader integer not null, applied_at timestamptz not null default now())`);
-}
+export const WORKFLOW_LEDGER: Ledger = {
+  table: "workflow_migrations",
+  migrations: [
+    { name: "runs, steps and history", oldestReader: 1, sql: (s) => tables(s) + commit(s) },
+    {
+      name: "ready queue, parked runs and deployed versions",
+      oldestReader: 1,
+      sql: (s) => queues(s) + commitWithQueues(s) + survey(s),
+    },
+  ],
+};

@@ -1,15 +1,21 @@
 /** Runs in PostgreSQL. A commit without writes of the user is one statement, shared with those of other runs. */
+import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
-import { InvalidOptionError, WaitTimeoutError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
+import { InvalidOptionError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
 import { atLeast, delay, known, record } from "../../option-checks.js";
-import { GroupCommit } from "./group-commit.js";
-import { Database, type DatabaseOptions } from "./postgres-database.js";
+import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { GroupCommit } from "../../postgres/group-commit.js";
+import { queryJson } from "../../postgres/session.js";
+import { transact } from "../../postgres/user-transaction.js";
+import { PostgresDefinitions } from "./postgres-definitions.js";
+import { WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { commitStatement, listStatement } from "./postgres-statements.js";
 import {
   type Commit,
   type CommitOutcome,
   type DefinedWorkflow,
+  type EndedChild,
   FREE_MAX,
   type Peer,
   type RunQuery,
@@ -17,6 +23,7 @@ import {
   type StateManager,
   type StoredRun,
   type Survey,
+  type TransactionState,
   type UserWrite,
 } from "./state-manager.js";
 
@@ -47,6 +54,8 @@ export interface PostgresState extends StateManager, AsyncDisposable {
  * ```
  */
 export function postgresState(options: PostgresStateOptions = {}): PostgresState {
+  // The error must not quote a connection string.
+  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
   known("options", record("options", options), [
     "connectionString",
     "pool",
@@ -58,13 +67,11 @@ export function postgresState(options: PostgresStateOptions = {}): PostgresState
   const leaseMs = Math.ceil(delay("leaseMs", options.leaseMs ?? 10_000));
   atLeast("leaseMs", leaseMs, "what a few statements take", 100);
   const writeTimeoutMs = Math.ceil(delay("writeTimeoutMs", options.writeTimeoutMs ?? 20_000));
-  return new StateInPostgres(new Database(options, writeTimeoutMs), { leaseMs, writeTimeoutMs });
+  return new StateInPostgres(new Database(options, WORKFLOW_LEDGER, writeTimeoutMs), { leaseMs, writeTimeoutMs });
 }
 
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */
 const ROWS_MAX = 200;
-/** No fault of a write: a serialization failure, a deadlock, a primary that has become a standby, a full disk. */
-const TRANSIENT: ReadonlySet<string> = new Set(["40001", "40P01", "25006", "53100"]);
 
 const COMMITTED: CommitOutcome = { type: "committed", cursor: null };
 const CONFLICT: CommitOutcome = { type: "conflict" };
@@ -75,23 +82,29 @@ class StateInPostgres implements PostgresState {
   readonly #database: Database;
   readonly #s: string;
   readonly #writeTimeoutMs: number;
-  readonly #group = new GroupCommit<Commit>({
+  readonly #definitions: PostgresDefinitions;
+  readonly #group = new GroupCommit<Commit, CommitOutcome>({
     lanes: 3,
     shareOf: ({ change }) => (2 + change.steps.length + (change.plan?.definition.steps.length ?? 0) / 10) / ROWS_MAX,
-    write: (commits) => this.#database.use((session) => this.#write(session, commits)),
+    write: async (commits) => {
+      const [won = []] = await this.#database.rows<boolean[]>(...commitStatement(this.#s, commits));
+      return won.map((isWon) => (isWon ? COMMITTED : CONFLICT));
+    },
   });
-  /** Fewer than a pool has connections: users' slow writes must not keep an orchestrator from saying that it lives. */
-  readonly #withWrites = new GroupCommit<Commit>({
-    lanes: 5,
-    shareOf: () => 1,
-    write: (commits) => this.#database.use((session) => this.#transact(session, commits)).catch(refusedIfOverdue),
-  });
+  readonly #withWrites: GroupCommit<Commit, CommitOutcome>;
 
   constructor(database: Database, { leaseMs, writeTimeoutMs }: { leaseMs: number; writeTimeoutMs: number }) {
     this.#writeTimeoutMs = writeTimeoutMs;
     this.#database = database;
     this.#s = database.schema;
     this.leaseMs = leaseMs;
+    this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));
+    this.#withWrites = new GroupCommit({
+      // Users' slow writes must leave connections for other runs.
+      lanes: Math.min(5, Math.ceil(database.connectionsMax / 2)),
+      shareOf: () => 1,
+      write: (commits) => Promise.all(commits.map((commit) => this.#transact(commit))),
+    });
   }
 
   initialize(): Promise<void> {
@@ -119,166 +132,147 @@ class StateInPostgres implements PostgresState {
     return (commit.writes.length === 0 ? this.#group : this.#withWrites).add(commit);
   }
 
+  async inTransaction(session: SqlSession): Promise<TransactionState> {
+    await this.#database.openOn(session);
+    const catalog = new PostgresDefinitions(this.#s, (statement, values) => queryJson(session, statement, values));
+    return {
+      definitions: (name, which) => catalog.definitions(name, which),
+      deployed: (name) => catalog.deployed(name),
+      commit: async (commit) => {
+        if (!(await this.#write(session, commit))) return CONFLICT;
+        await makeWrites(session, commit);
+        return COMMITTED;
+      },
+    };
+  }
+
   async load(id: string): Promise<StoredRun | null> {
     const history = `from ${this.#s}.workflow_state_history h where h.workflow_id = $1 and h.version`;
-    const [row] = await this.#database.rows<{
-      summary: RunSummary;
-      plan: Plan;
-      change: RunChange;
-      steps: StepRecord[] | null;
-    }>(
-      `select summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
-         (select json_agg(state) from ${this.#s}.task_states where workflow_id = $1) as steps
+    const [row] = await this.#database.rows<[RunSummary, Plan, RunChange, StepRecord[] | null]>(
+      `select json_build_array(summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
+         (select json_agg(state) from ${this.#s}.task_states where workflow_id = $1))::text as json
        from ${this.#s}.workflow_states w where workflow_id = $1`,
       [id],
     );
     if (row === undefined) return null;
-    return {
-      summary: row.summary,
-      plan: row.plan,
-      steps: row.steps ?? [],
-      recalls: row.change.recalls ?? [],
-      cursor: null,
-    };
+    const [summary, plan, { recalls = [] }, steps] = row;
+    return { summary, plan, steps: steps ?? [], recalls, cursor: null };
   }
 
   async changes(id: string, { from, to }: { from: number; to: number }): Promise<readonly RunChange[]> {
-    const rows = await this.#database.rows<{ change: RunChange; plan: Plan | null }>(
-      `select change, plan from ${this.#s}.workflow_state_history
+    const rows = await this.#database.rows<[RunChange, Plan | null]>(
+      `select json_build_array(change, plan)::text as json from ${this.#s}.workflow_state_history
        where workflow_id = $1 and version between $2::bigint and $3::bigint order by version`,
       [id, from, to],
     );
-    return rows.map(({ change, plan }) => (plan === null ? change : Object.assign(change, { plan })));
+    return rows.map(([change, plan]) => (plan === null ? change : Object.assign(change, { plan })));
   }
 
   async reserve(id: string, { from, to }: { from: string | null; to: string | null }): Promise<string | null> {
-    const [row] = await this.#database.rows<{ holder: string | null }>(
+    const [row] = await this.#database.rows<[string | null]>(
       `update ${this.#s}.workflow_states set reserved_by = case when reserved_by is null or reserved_by = $2 then $3 else reserved_by end
-       where workflow_id = $1 returning reserved_by as holder`,
+       where workflow_id = $1 returning json_build_array(reserved_by)::text as json`,
       [id, from, to],
     );
-    return row === undefined ? to : row.holder;
+    return row === undefined ? to : row[0];
   }
 
-  async list(query: RunQuery): Promise<readonly RunSummary[]> {
-    return (await this.#database.rows<{ summary: RunSummary }>(...listStatement(this.#s, query))).map(
-      ({ summary }) => summary,
-    );
+  list(query: RunQuery): Promise<readonly RunSummary[]> {
+    return this.#database.rows<RunSummary>(...listStatement(this.#s, query));
   }
 
   async delete(id: string, version: number): Promise<boolean> {
-    const its = "where workflow_id = $1 and exists (select from run)";
-    const rows = await this.#database.rows(
-      `with run as (delete from ${this.#s}.workflow_states where workflow_id = $1 and version = $2 returning 1),
-         steps as (delete from ${this.#s}.task_states ${its}), history as (delete from ${this.#s}.workflow_state_history ${its})
-       select from run`,
-      [id, version],
-    );
-    return rows.length > 0;
+    return (await this.#deleteWhere("workflow_id = $1 and version = $2", [id, version])).length > 0;
   }
 
-  async define(definition: DefinedWorkflow): Promise<boolean> {
-    const rows = await this.#database.rows(
-      `insert into ${this.#s}.workflow_definitions (name, version, definition) values ($1, $2, $3) on conflict do nothing returning 1`,
-      [definition.name, definition.version, JSON.stringify(definition)],
+  deleteChildless(runs: readonly RunSummary[]): Promise<readonly string[]> {
+    const table = `${this.#s}.workflow_states`;
+    return this.#deleteWhere(
+      `workflow_id = any(array(select workflow_id from ${table} w
+         where ${AT_VERSIONS} and not exists (select from ${table} c where c.parent_id = w.workflow_id) for update skip locked))`,
+      versionsOf(runs),
     );
-    return rows.length > 0;
   }
 
-  async definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
-    const rows = await this.#database.rows<{ definition: DefinedWorkflow }>(
-      `select definition from ${this.#s}.workflow_definitions where name = $1 and version = coalesce($2::bigint, version) order by version desc limit $3`,
-      [name, typeof which === "number" ? which : null, which === "all" ? null : 1],
-    );
-    return rows.map(({ definition }) => definition);
+  define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+    return this.#definitions.define(definition, format);
+  }
+
+  definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
+    return this.#definitions.definitions(name, which);
+  }
+
+  deployed(name: string): Promise<DefinedWorkflow | undefined> {
+    return this.#definitions.deployed(name);
+  }
+
+  markDeployed(workflow: Required<WorkflowName>): Promise<void> {
+    return this.#definitions.markDeployed(workflow);
   }
 
   async survey(peer: Peer, nowMs: number): Promise<Survey> {
-    const [peers, runs] = [`${this.#s}.workflow_orchestrators`, `${this.#s}.workflow_states`];
-    const [row] = await this.#database.rows<Survey>(
-      `with said as (
-         insert into ${peers} (id, peer, alive_until) select $1, $2, now() + $3 * interval '1 ms'
-         where not exists (select from ${peers} where id = $1 and peer = $2 and alive_until > now() + $3 * interval '0.9 ms')
-         on conflict (id) do update set peer = excluded.peer, alive_until = excluded.alive_until),
-       forgotten as (delete from ${peers} where id <> $1 and alive_until < now() - interval '1 hour'),
-       others as (select id, peer from ${peers} where id <> $1 and alive_until > now()),
-       owned as (select workflow_id as id, version from ${runs} where owner = $1),
-       free as (
-         (select workflow_id as id, owner from ${runs} where owner <> $1 and owner not in (select id from others) limit ${FREE_MAX})
-         union all (select workflow_id, owner from ${runs} where owner is null and due_ms <= $4 order by due_ms limit ${FREE_MAX}))
-       select (select coalesce(json_agg(peer), '[]') from others) as peers, (select coalesce(json_agg(owned), '[]') from owned) as owned,
-         (select coalesce(json_agg(free), '[]') from free) as free`,
+    const [survey] = (await this.#database.heartbeat<Survey>(
+      `select ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX})::text as json`,
       [peer.id, JSON.stringify(peer), this.leaseMs, nowMs],
-    );
-    return { ...(row as Survey), peers: [peer, ...(row as Survey).peers] };
+    )) as [Survey];
+    return { ...survey, peers: [peer, ...survey.peers] };
   }
 
-  async peers(): Promise<readonly Peer[]> {
-    const rows = await this.#database.rows<{ peer: Peer }>(
-      `select peer from ${this.#s}.workflow_orchestrators where alive_until > now()`,
+  async acknowledge(children: readonly EndedChild[]): Promise<void> {
+    const table = `${this.#s}.workflow_states`;
+    await this.#database.rows(
+      `update ${table} set is_unreported = false
+       where workflow_id = any(array(select workflow_id from ${table} where ${AT_VERSIONS} for update skip locked))`,
+      versionsOf(children),
     );
-    return rows.map(({ peer }) => peer);
+  }
+
+  peers(): Promise<readonly Peer[]> {
+    return this.#database.rows<Peer>(
+      `select peer::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
+    );
   }
 
   async leave(peer: string): Promise<void> {
-    await this.#database.rows(`delete from ${this.#s}.workflow_orchestrators where id = $1`, [peer]);
+    await this.#database.heartbeat(`delete from ${this.#s}.workflow_orchestrators where id = $1`, [peer]);
   }
 
-  async #write(session: SqlSession, commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
-    const { rows } = await session.query(...commitStatement(this.#s, commits));
-    return (rows[0] as { won: boolean[] }).won.map((isWon) => (isWon ? COMMITTED : CONFLICT));
-  }
-
-  /**
-   * Ours comes last: the run is locked briefly, and it fails after an error that a user's function has swallowed. The locks of a process that
-   * stands still end soon after its time.
-   */
-  async #transact(session: SqlSession, commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
-    const { silenceMs } = this.#database;
-    // A server does not notice that a connection is closed while its statement waits for a lock.
-    await session.query(
-      `begin; set local idle_in_transaction_session_timeout = ${silenceMs}; set local lock_timeout = ${Math.min(this.#writeTimeoutMs + 500, silenceMs)}`,
+  #deleteWhere(condition: string, values: unknown[]): Promise<readonly string[]> {
+    const its = "where workflow_id = any(array(select workflow_id from runs))";
+    return this.#database.rows<string>(
+      `with runs as (delete from ${this.#s}.workflow_states where ${condition} returning workflow_id),
+         steps as (delete from ${this.#s}.task_states ${its}), history as (delete from ${this.#s}.workflow_state_history ${its})
+       select to_json(workflow_id)::text as json from runs`,
+      values,
     );
-    try {
-      await withinTime(makeWrites(session, commits), this.#writeTimeoutMs);
-      const outcomes = await this.#write(session, commits).catch(conflictIfLocked);
-      await session.query(outcomes.includes(CONFLICT) ? "rollback" : "commit");
-      return outcomes;
-    } catch (error) {
-      if (TRANSIENT.has(codeOf(error)) || error instanceof WaitTimeoutError) throw error;
-      // If the connection answers, the error was not its loss.
-      await session.query("rollback").catch(() => Promise.reject(error as Error));
-      return [{ type: "refused", error }];
-    }
+  }
+
+  async #write(session: SqlSession, commit: Commit): Promise<boolean> {
+    const [won] = await queryJson<boolean[]>(session, ...commitStatement(this.#s, [commit]));
+    return won?.[0] === true;
+  }
+
+  async #transact(commit: Commit): Promise<CommitOutcome> {
+    const outcome = await transact(this.#database, {
+      timeoutMs: this.#writeTimeoutMs,
+      userWrites: (session) => makeWrites(session, commit),
+      ownWrite: (session) => this.#write(session, commit),
+    });
+    if (outcome.type === "refused") return outcome;
+    return outcome.type === "committed" ? COMMITTED : CONFLICT;
   }
 }
 
-async function makeWrites(session: SqlSession, commits: readonly Commit[]): Promise<void> {
-  for (const write of commits.flatMap(({ writes }) => writes)) {
+/** Selects the runs that `versionsOf` lists, if they are still at those versions. */
+const AT_VERSIONS = "workflow_id = any($1) and version = ($2::integer[])[array_position($1, workflow_id)]";
+
+function versionsOf(runs: readonly { readonly id: string; readonly version: number }[]): unknown[] {
+  return [runs.map(({ id }) => id), runs.map(({ version }) => version)];
+}
+
+async function makeWrites(session: SqlSession, { writes }: Commit): Promise<void> {
+  for (const write of writes) {
     if (typeof write === "function") await write(session);
     else if ("text" in write) await session.query(write.text, [...(write.values ?? [])]);
   }
-}
-
-function withinTime(writing: Promise<void>, timeoutMs: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => reject(new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs)),
-      timeoutMs,
-    );
-    writing.finally(() => clearTimeout(timer)).then(resolve, reject);
-  });
-}
-
-/** Another writer has had the run's row for all that time: no fault of the user's writes. */
-function conflictIfLocked(error: unknown): readonly CommitOutcome[] {
-  if (codeOf(error) === "55P03") return [CONFLICT];
-  throw error;
-}
-
-/** Their connection is closed by now, so that they cannot go on in another one's transaction. */
-function refusedIfOverdue(error: unknown): readonly CommitOutcome[] {
-  const cause = propertyOf(error, "cause");
-  if (cause instanceof WaitTimeoutError) return [{ type: "refused", error: cause }];
-  throw error;
 }

@@ -27,7 +27,7 @@ export function commitStatement(s: string, commits: readonly Commit[]): Statemen
   const writers = commits.map(({ change }) => change.writer);
   const plans = commits.map(({ change }) => JSON.stringify(change.plan ?? null));
   const lists = [summaries, writers, changes, plans, places, ids, statuses, states];
-  return [`select ${s}.workflow_commit(${ARGUMENTS}) as won`, lists.map((list) => list.join("\n"))];
+  return [`select to_json(${s}.workflow_commit(${ARGUMENTS}))::text as json`, lists.map((list) => list.join("\n"))];
 }
 
 const ARGUMENTS = ["jsonb", "text", "text", "text", "integer", "text", "text", "text"]
@@ -55,5 +55,5 @@ export function listStatement(s: string, query: RunQuery): Statement {
     conditions.push(` and exists (select from ${s}.task_states t where t.workflow_id = w.workflow_id and ${wanted})`);
   }
   const order = `order by ${query.orderBy === "endedMs" ? "ended_ms" : "created_ms"} desc, workflow_id desc limit $1 offset $2`;
-  return [`select summary from ${s}.workflow_states w where true${conditions.join("")} ${order}`, values];
+  return [`select summary::text as json from ${s}.workflow_states w where true${conditions.join("")} ${order}`, values];
 }

@@ -3,15 +3,13 @@
  *
  * WM1. Of the commits that name one version of a run at most one is written: whole, and with the user's writes.
  */
-import type { WorkflowDefinition } from "../../../machines/workflows/definition.js";
+import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { RunStatus, StepStatus } from "../../../machines/workflows/lifecycles.js";
 import type { RunChange, RunSummary, Snapshot } from "../../../machines/workflows/records.js";
 import type { StoreOperation } from "../../../machines/store/requests.js";
+import type { SqlSession } from "../../postgres/session.js";
 
-/** A client of `pg`, or whatever has the same `query`. */
-export interface SqlSession {
-  query(text: string, values?: unknown[]): Promise<{ readonly rows: readonly unknown[] }>;
-}
+export type { SqlSession };
 
 /**
  * A write of your own in a run's transaction. On PostgreSQL a statement, or a function that makes some: it is called again if the
@@ -75,6 +73,23 @@ export interface Peer {
   /** Of its executors. */
   readonly types: readonly string[];
   readonly hasRoom: boolean;
+  /** The versions that its process has defined. Missing if it runs a release that does not announce them. */
+  readonly workflows?: readonly Required<WorkflowName>[];
+}
+
+/** A child workflow that has ended, and whose parent may not know that yet. */
+export interface EndedChild {
+  readonly id: string;
+  readonly parent: string;
+  /** Identifies this end to the state: a child that ends again is reported again. */
+  readonly version: number;
+}
+
+/** A run that needs an owner. `owner` is the orchestrator that is gone, if it had one. */
+export interface FreeRun {
+  readonly id: string;
+  readonly owner: string | null;
+  readonly nextExecutor?: string | null | undefined;
 }
 
 export interface Survey {
@@ -82,8 +97,10 @@ export interface Survey {
   readonly peers: readonly Peer[];
   /** The runs of whoever asks, each with at least the last version that somebody else wrote. */
   readonly owned: readonly { readonly id: string; readonly version: number }[];
-  /** Runs that are due and have no owner, or whose owner is gone: `FREE_MAX` of them or more. */
-  readonly free: readonly { readonly id: string; readonly owner: string | null }[];
+  /** Runs that are due and have no owner, or whose owner is gone, in order of readiness: `FREE_MAX` of them or more. */
+  readonly free: readonly FreeRun[];
+  /** Children whose parent belongs to the caller or has no owner. Each is listed until it is acknowledged. */
+  readonly endedChildren?: readonly EndedChild[];
 }
 
 export const FREE_MAX = 500;
@@ -116,14 +133,42 @@ export interface StateManager {
   list(query: RunQuery): Promise<readonly RunSummary[]>;
   /** With its history; false unless it is at this version. */
   delete(id: string, version: number): Promise<boolean>;
-  /** False if there is one with this name and version. */
-  define(definition: DefinedWorkflow): Promise<boolean>;
+  /** False if there is one with this name and version. Releases that cannot run its `format` should not find it. */
+  define(definition: DefinedWorkflow, format?: number): Promise<boolean>;
   /** The highest version first. */
   definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]>;
   /** Says that an orchestrator is alive, and tells it what there is to do. */
   survey(peer: Peer, nowMs: number): Promise<Survey>;
   peers(): Promise<readonly Peer[]>;
   leave(peer: string): Promise<void>;
+  /**
+   * Stops listing these ends in `survey`. A state with this method also lists parked runs as free for an orchestrator that has
+   * their executor. Without it, waiting runs keep their owner.
+   */
+  acknowledge?(children: readonly EndedChild[]): Promise<void>;
+  /**
+   * The definition that a name means: the highest version that a live orchestrator announces, otherwise the one that was
+   * defined or marked last. Without this method a name means its highest version.
+   */
+  deployed?(name: string): Promise<DefinedWorkflow | undefined>;
+  /** Records which version a name means while no process announces one. */
+  markDeployed?(workflow: Required<WorkflowName>): Promise<void>;
+  /** Deletes, as `delete` does, those of the runs that have no children, and returns their ids. It only saves round trips. */
+  deleteChildless?(runs: readonly RunSummary[]): Promise<readonly string[]>;
+  /** The same state, read and written in a transaction that the caller has begun and will end. */
+  inTransaction?(session: SqlSession): Promise<TransactionState>;
+}
+
+/** What is needed to find a definition by its name. */
+export type DefinitionReader = Pick<StateManager, "definitions" | "deployed">;
+
+/** What is needed to create a run. Errors of the database reach the caller unchanged. */
+export type TransactionState = DefinitionReader & Pick<StateManager, "commit">;
+
+/** The highest version of a workflow that one of these orchestrators announces. */
+export function announcedVersion(peers: readonly Peer[], name: string): number | undefined {
+  const announced = peers.flatMap(({ workflows = [] }) => workflows).filter((each) => each.name === name);
+  return announced.length === 0 ? undefined : Math.max(...announced.map(({ version }) => version));
 }
 
 /** How the ids of a run's children begin: a state without indexes finds them by it. */

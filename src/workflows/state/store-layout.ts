@@ -1,22 +1,52 @@
 /**
  * How runs lie in the tree's store, whose values and transactions are small. Most commits put one key.
  *
- * `run/<id>`        the summary, the name of the last page, and the changes since then, one JSON text a line
+ * `run/<id>`        the summary, the name of the last page, a `Mark`, and the changes since then, one JSON text a line
  * `page/<id>\n…`    earlier changes, compressed, in parts; each page names the one before. It counts once a run leads to it
  * `owned/<id>`      its owner, and the last version that the owner has to hear of
- * `due/<time>/<id>` it has no owner, and needs one from then on
+ * `due/<time>/<id>` it has no owner, and is ready since that time or from then on
  * `turn/<id>`       who has reserved it
+ * `ended/<id>`      it is a child that has ended, and its parent may not know that yet
+ * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
+ *
+ * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
+import { StateManagerError } from "../../errors.js";
 import type { Commit } from "./state-manager.js";
 
 export const PREFIX = "ft/workflows/";
 
+/** The version of this layout. A head without a mark has version 1. */
+const LAYOUT = 1;
+
+/** The formats of runs and definitions that this release can run. */
+export const FORMATS: readonly number[] = [1, 2];
+
+/** The time under `due/` of a parked run without a timer. Older releases cannot wake such a run, so they see it as due. */
+export const PARKED = 1;
+
+/**
+ * Older releases derive a run's key under `due/` from the stored summary, whose `dueMs` therefore is the time in that key.
+ * The mark has the real `dueMs`.
+ */
+interface Mark {
+  readonly layout: number;
+  readonly dueMs: number | null;
+}
+
+/** The value of a key in an index. */
+export type Indexed = Pick<RunSummary, "id" | "owner" | "version" | "nextExecutor"> & { readonly dueMs: number };
+
 /** What the key of a run has. */
 export interface Head {
   readonly summary: RunSummary;
+  /** The time in its key under `due/`. */
+  readonly position: number | null;
+  /** False if a release without marks has written it. */
+  readonly isMarked: boolean;
   /** Empty before the first. */
   readonly page: string;
   readonly tail: Buffer;
@@ -35,10 +65,17 @@ export interface Planned {
 
 const TAIL_LENGTH_MAX = 6_000;
 const EMPTY = { page: "", tail: Buffer.alloc(0) };
-const PART_BYTES = 49_152;
+export const PART_BYTES = 49_152;
+/** Keys under `executor/` for one run: they must fit a transaction. */
+const EXECUTORS_MAX = 20;
 
 export const runKey = (id: string): string => `${PREFIX}run/${id}`;
 export const turnKey = (id: string): string => `${PREFIX}turn/${id}`;
+export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
+export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
+export const familyOf = (format = 1): string => (format === 1 ? "" : String(format));
+export const duePrefix = (format: number | undefined, position?: number): string =>
+  `${PREFIX}due${familyOf(format)}/${position === undefined ? "" : `${padded(position)}/`}`;
 export const pagesPrefix = (id: string): string => `${PREFIX}page/${id}\n`;
 
 /** Numbers in the order of their texts. */
@@ -47,28 +84,50 @@ export const padded = (number: number): string => String(number).padStart(16, "0
 export const compress = (text: string): Uint8Array => deflateRawSync(text, { level: 1, memLevel: 5 });
 export const expand = (bytes: unknown): string => inflateRawSync(bytes as Uint8Array).toString();
 
-export function indexKey({ id, owner, dueMs }: RunSummary): string | null {
-  if (owner !== null) return `${PREFIX}owned/${id}`;
-  return dueMs === null ? null : `${PREFIX}due/${padded(dueMs)}/${id}`;
+type Placed = Pick<Head, "summary" | "position">;
+
+/** The keys of a run in the indexes. */
+export function indexKeys({ summary: { id, owner, format, isParked, waitsFor }, position }: Placed): readonly string[] {
+  if (owner !== null) return [`${PREFIX}owned${familyOf(format)}/${id}`];
+  const awaited = isParked === true ? waitsFor.filter((each) => each.startsWith("executor:")) : [];
+  const keys = awaited.slice(0, EXECUTORS_MAX).map((each) => executorPrefix(each.slice("executor:".length)) + id);
+  return position === null ? keys : [duePrefix(format, position) + id, ...keys];
 }
 
-export function readHead({ value, revision }: StoreVersion): Head {
+/** @throws StateManagerError if a newer release has written it in a layout that this one cannot read */
+export function readHead({ key, value, revision }: StoreVersion): Head {
   const { buffer, byteOffset, length } = value as Uint8Array;
   const bytes = Buffer.from(buffer, byteOffset, length);
   const end = bytes.indexOf("\n");
-  const [summary, page] = JSON.parse(bytes.toString("utf8", 0, end)) as [RunSummary, string];
-  return { summary, page, tail: bytes.subarray(end + 1), revision };
+  const [stored, page, mark] = JSON.parse(bytes.toString("utf8", 0, end)) as [RunSummary, string, Mark?];
+  if (mark !== undefined && mark.layout > LAYOUT)
+    throw new StateManagerError(
+      `the key ${key} has layout ${mark.layout}, and this process reads up to ${LAYOUT}`,
+      "update fractal-tree",
+    );
+  const summary = mark === undefined ? stored : { ...stored, dueMs: mark.dueMs };
+  const isMarked = mark !== undefined;
+  return { summary, position: stored.dueMs, isMarked, page, tail: bytes.subarray(end + 1), revision };
 }
 
 /** The tail stays bytes: each commit would encode all of it again. */
-function writeHead(summary: RunSummary, page: string, kept: Buffer, line: string) {
-  const first = `${JSON.stringify([summary, page])}\n`;
+function writeHead({ summary, position }: Placed, page: string, kept: Buffer, line: string) {
+  const stored = position === summary.dueMs ? summary : { ...summary, dueMs: position };
+  const first = `${JSON.stringify([stored, page, { layout: LAYOUT, dueMs: summary.dueMs } satisfies Mark])}\n`;
   const start = Buffer.byteLength(first);
   const value = Buffer.allocUnsafe(start + kept.length + Buffer.byteLength(line));
   value.write(first);
   value.set(kept, start);
   value.write(line, start + kept.length);
-  return { value, head: { summary, page, tail: value.subarray(start) } };
+  return { value, head: { summary, position, isMarked: true, page, tail: value.subarray(start) } };
+}
+
+/** A ready run keeps its place in the queue until it gets an owner. */
+function positionOf({ owner, dueMs, isParked, updatedMs }: RunSummary, before: Head | null): number | null {
+  if (owner !== null) return dueMs;
+  if (dueMs !== 0) return dueMs ?? (isParked === true ? PARKED : null);
+  const queuedMs = before?.summary.owner === null ? (before.position ?? 0) : 0;
+  return Math.max(PARKED + 1, Math.min(updatedMs, queuedMs > PARKED ? queuedMs : Infinity));
 }
 
 /** Null if a page is missing: the run was deleted since its head was read. */
@@ -105,10 +164,12 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
     tail.length + line.length > TAIL_LENGTH_MAX
       ? toPage(summary.id, `${page}\n${tail.toString()}${line}`, unique())
       : null;
+  const placed = { summary, position: positionOf(summary, before) };
   const { value, head } =
-    paged === null ? writeHead(summary, page, tail, line) : writeHead(summary, paged.page, EMPTY.tail, "");
+    paged === null ? writeHead(placed, page, tail, line) : writeHead(placed, paged.page, EMPTY.tail, "");
   const [key, turn] = [runKey(summary.id), turnKey(summary.id)];
-  const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before?.summary, commit)];
+  const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before, placed, change.writer)];
+  if (summary.parent !== null && summary.endedMs !== null) operations.push(reportEnd(summary));
   if (paged !== null) operations.push(...paged.parts.slice(0, 1));
   if (isReserved) operations.push({ type: "delete", key: turn });
   return {
@@ -135,11 +196,18 @@ function toPage(id: string, text: string, unique: string) {
   return { page, parts };
 }
 
-function reindex(before: RunSummary | undefined, { summary, change }: Commit): readonly StoreOperation[] {
-  const { id, owner, version, dueMs } = summary;
-  if (owner === change.writer && owner === before?.owner) return [];
-  const [old, key] = [before === undefined ? null : indexKey(before), indexKey(summary)];
-  const operations: StoreOperation[] = old === null || old === key ? [] : [{ type: "delete", key: old }];
-  if (key !== null) operations.push({ type: "put", key, value: { id, owner, version, dueMs } });
-  return operations;
+export function reportEnd({ id, parent }: RunSummary): StoreOperation {
+  return { type: "put", key: endedKey(id), value: { id, parent } };
+}
+
+function reindex(before: Placed | null, placed: Placed, writer: string): readonly StoreOperation[] {
+  const { id, owner, version, dueMs, format, nextExecutor } = placed.summary;
+  if (owner === writer && owner === before?.summary.owner && format === before.summary.format) return [];
+  const keys = indexKeys(placed);
+  const stale = before === null ? [] : indexKeys(before).filter((key) => !keys.includes(key));
+  const value = { id, owner, version, dueMs: dueMs ?? 0, ...(nextExecutor !== undefined && { nextExecutor }) };
+  return [
+    ...stale.map((key) => ({ type: "delete", key }) as const),
+    ...keys.map((key) => ({ type: "put", key, value }) as const),
+  ];
 }

@@ -1,19 +1,20 @@
 /** Runs in the store of the tree: nothing to install, and as durable as the root's log. */
-import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
+import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
+import { GroupCommit } from "../../postgres/group-commit.js";
 import { storeOperation } from "../../services/client/request-checks.js";
 import { type Store, stores } from "../../services/store/store.js";
-import { GroupCommit } from "./group-commit.js";
+import type { Clock } from "../../time/clock.js";
 import {
   childPrefix,
   type Commit,
   type CommitOutcome,
   type DefinedWorkflow,
-  FREE_MAX,
+  type EndedChild,
   type Peer,
   type RunQuery,
   type StateManager,
@@ -21,21 +22,22 @@ import {
   type Survey,
   type UserWrite,
 } from "./state-manager.js";
+import { StoreDefinitions } from "./store-definitions.js";
 import {
-  compress,
-  expand,
+  endedKey,
   type Head,
-  indexKey,
-  padded,
+  indexKeys,
   pagesPrefix,
   planCommit,
   type Planned,
   PREFIX,
   readChanges,
   readHead,
+  reportEnd,
   runKey,
   turnKey,
 } from "./store-layout.js";
+import { StoreSurvey } from "./store-survey.js";
 
 /** Of one transaction: well within what a store takes by default. */
 const OPERATIONS_MAX = 100;
@@ -52,6 +54,10 @@ const REFUSALS: ReadonlySet<string> = new Set([
   "TOO_LARGE_FOR_HOP",
 ]);
 
+/** The search for ends that an older release did not report reads every run, so it is rarer when there are many. */
+const SWEEP_MS = 60_000;
+const SWEEP_MS_PER_RUN = 20;
+
 const states = new WeakMap<Endpoint, StoreState>();
 
 /** The state that `workflows(node)` has by default: keys below `ft/workflows/` in the store that the root hosts. */
@@ -61,13 +67,15 @@ export function storeState(node: Endpoint): StateManager {
   return state;
 }
 
-type Indexed = Pick<RunSummary, "id" | "owner" | "version"> & { readonly dueMs: number };
-
 class StoreState implements StateManager {
   readonly retention = { endedMax: 1_000 };
   readonly #store: Store;
+  readonly #clock: Clock;
+  readonly #definitions: StoreDefinitions;
+  readonly #survey: StoreSurvey;
   readonly #unique: () => string;
-  readonly #group = new GroupCommit<Planned>({
+  #sweepAtMs: number;
+  readonly #group = new GroupCommit<Planned, CommitOutcome>({
     lanes: 16,
     shareOf: ({ operations, bytes }) => Math.max(operations.length / OPERATIONS_MAX, bytes / BYTES_MAX),
     write: (all) => this.#write(all),
@@ -76,6 +84,10 @@ class StoreState implements StateManager {
   constructor(node: Endpoint) {
     let count = 0;
     this.#store = stores(node);
+    this.#clock = node.clock;
+    this.#sweepAtMs = node.clock.now() + SWEEP_MS;
+    this.#definitions = new StoreDefinitions(this.#store);
+    this.#survey = new StoreSurvey(this.#store);
     this.#unique = () => `${node.boot}.${++count}`;
   }
 
@@ -131,7 +143,7 @@ class StoreState implements StateManager {
     const head = await this.#head(id);
     if (head?.summary.version !== version) return false;
     const entries = await this.#parts(head);
-    const keys = [runKey(id), turnKey(id), indexKey(head.summary) ?? [], entries.map(({ key }) => key)].flat();
+    const keys = [runKey(id), turnKey(id), endedKey(id), indexKeys(head), entries.map(({ key }) => key)].flat();
     const compare = [{ key: runKey(id), revision: head.revision }];
     const { succeeded } = await this.#store.transaction({
       compare,
@@ -141,41 +153,55 @@ class StoreState implements StateManager {
     return succeeded;
   }
 
-  async define(definition: DefinedWorkflow): Promise<boolean> {
-    const key = `${PREFIX}definition/${definition.name}\n${padded(definition.version)}`;
-    const success = [{ type: "put", key, value: compress(JSON.stringify(definition)) } as const];
-    return (await this.#store.transaction({ compare: [{ key, exists: false }], success })).succeeded;
+  define(definition: DefinedWorkflow, format = 1): Promise<boolean> {
+    return this.#definitions.define(definition, format);
   }
 
-  async definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
-    const values = await this.#values(`definition/${name}\n${typeof which === "number" ? padded(which) : ""}`);
-    return values
-      .slice(which === "latest" ? -1 : 0)
-      .map((value) => JSON.parse(expand(value)) as DefinedWorkflow)
-      .toReversed();
+  definitions(name: string, which: number | "latest" | "all"): Promise<readonly DefinedWorkflow[]> {
+    return this.#definitions.definitions(name, which);
   }
 
-  async survey(peer: Peer, nowMs: number): Promise<Survey> {
-    const [owned, due] = await Promise.all([this.#values<Indexed>("owned/"), this.#values<Indexed>("due/", FREE_MAX)]);
-    // After the runs: whoever owns one of them has said before that he is alive.
-    const listed = await this.peers();
-    if (!listed.some((each) => isSameData(each, peer)))
-      await this.#store.put(`${PREFIX}peer/${peer.id}`, peer, { isLeased: true });
-    const peers = [peer, ...listed.filter(({ id }) => id !== peer.id)];
-    const orphans = owned.filter(({ owner }) => !peers.some(({ id }) => id === owner));
-    return {
-      peers,
-      owned: owned.filter(({ owner }) => owner === peer.id),
-      free: [...orphans, ...due.filter(({ dueMs }) => dueMs <= nowMs)],
-    };
+  deployed(name: string): Promise<DefinedWorkflow | undefined> {
+    return this.#definitions.deployed(name, this.peers());
+  }
+
+  markDeployed(workflow: Required<WorkflowName>): Promise<void> {
+    return this.#definitions.markDeployed(workflow);
+  }
+
+  survey(peer: Peer, nowMs: number): Promise<Survey> {
+    if (peer.hasRoom && this.#clock.now() >= this.#sweepAtMs) void this.#sweep();
+    return this.#survey.read(peer, nowMs);
+  }
+
+  async acknowledge(children: readonly EndedChild[]): Promise<void> {
+    const remove = ({ id, version: revision }: EndedChild) =>
+      this.#store.transaction({ compare: [{ key: endedKey(id), revision }], success: [toDelete(endedKey(id))] });
+    await Promise.all(children.map(remove));
   }
 
   peers(): Promise<readonly Peer[]> {
-    return this.#values<Peer>("peer/");
+    return this.#survey.peers();
   }
 
   async leave(peer: string): Promise<void> {
     await this.#store.delete(`${PREFIX}peer/${peer}`);
+  }
+
+  /** Reports the children of parked parents that a process of an older release has ended, by a signal for example. */
+  async #sweep(): Promise<void> {
+    this.#sweepAtMs = Infinity;
+    try {
+      const heads = (await this.#heads({})).map(readHead);
+      const parked = new Set(heads.filter(({ summary }) => summary.isParked).map(({ summary }) => summary.id));
+      for (const { summary, isMarked } of heads)
+        if (!isMarked && summary.endedMs !== null && parked.has(summary.parent ?? ""))
+          await this.#store.transaction({ success: [reportEnd(summary)] });
+      this.#sweepAtMs = this.#clock.now() + Math.max(SWEEP_MS, heads.length * SWEEP_MS_PER_RUN);
+    } catch {
+      // The survey reports an outage.
+      this.#sweepAtMs = this.#clock.now() + SWEEP_MS;
+    }
   }
 
   /** All or none: if it is none, each is tried alone. */
@@ -187,11 +213,7 @@ class StoreState implements StateManager {
         success: all.flatMap(({ operations }) => operations),
       };
       const { succeeded, revision } = await this.#store.transaction(transaction);
-      if (succeeded)
-        return all.map(({ head: { summary, page, tail } }) => ({
-          type: "committed",
-          cursor: { summary, page, tail, revision },
-        }));
+      if (succeeded) return all.map(({ head }) => ({ type: "committed", cursor: { ...head, revision } }));
     } catch (error) {
       outcome = toRefusal(error);
     }
@@ -238,10 +260,6 @@ class StoreState implements StateManager {
       `a page of run ${id} is missing in the store`,
       `leave the keys below ${PREFIX} alone, and restore them`,
     );
-  }
-
-  async #values<Value>(prefix: string, limit = Number.MAX_SAFE_INTEGER): Promise<readonly Value[]> {
-    return (await this.#store.list(`${PREFIX}${prefix}`, { limit })).entries.map(({ value }) => value as Value);
   }
 }
 

@@ -1,31 +1,30 @@
-/** Commits of different runs that come together share one transaction. Nobody waits for others to come. */
-import type { CommitOutcome } from "./state-manager.js";
+/** Writes that arrive together share one transaction. A write never waits for others to arrive. */
 
-export interface GroupCommitOptions<Item> {
-  /** Transactions under way at a time. */
+export interface GroupCommitOptions<Item, Outcome> {
+  /** Transactions in flight at a time. */
   readonly lanes: number;
   /** The part of a transaction that it takes; from 1 on it goes alone. */
   readonly shareOf: (item: Item) => number;
   /** One outcome for each. */
-  readonly write: (items: readonly Item[]) => Promise<readonly CommitOutcome[]>;
+  readonly write: (items: readonly Item[]) => Promise<readonly Outcome[]>;
 }
 
-interface Waiting<Item> {
+interface Waiting<Item, Outcome> {
   readonly item: Item;
-  readonly resolve: (outcome: CommitOutcome) => void;
+  readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: unknown) => void;
 }
 
-export class GroupCommit<Item> {
-  readonly #options: GroupCommitOptions<Item>;
-  readonly #waiting: Waiting<Item>[] = [];
+export class GroupCommit<Item, Outcome> {
+  readonly #options: GroupCommitOptions<Item, Outcome>;
+  readonly #waiting: Waiting<Item, Outcome>[] = [];
   #busy = 0;
 
-  constructor(options: GroupCommitOptions<Item>) {
+  constructor(options: GroupCommitOptions<Item, Outcome>) {
     this.#options = options;
   }
 
-  add(item: Item): Promise<CommitOutcome> {
+  add(item: Item): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ item, resolve, reject }) === 1) queueMicrotask(() => this.#flush());
     });
@@ -40,7 +39,7 @@ export class GroupCommit<Item> {
     }
   }
 
-  async #write(group: readonly Waiting<Item>[]): Promise<void> {
+  async #write(group: readonly Waiting<Item, Outcome>[]): Promise<void> {
     this.#busy += 1;
     try {
       const outcomes = await this.#options.write(group.map(({ item }) => item));

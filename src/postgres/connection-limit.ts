@@ -1,0 +1,50 @@
+/** Bounds how many connections of a pool the library's own work uses, so that one stays free for heartbeats. */
+import { propertyOf } from "../mishaps.js";
+import type { SqlPool } from "./session.js";
+
+/** The default of `pg`, also assumed for a pool that does not reveal its size. */
+export const POOL_SIZE = 10;
+
+interface Waiter {
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const byPool = new WeakMap<SqlPool, ConnectionLimit>();
+
+/** Returns the limit that all users of the application's pool share, or a new one for a pool of our own. */
+export function limitOf(pool: SqlPool | undefined): ConnectionLimit {
+  if (pool === undefined) return new ConnectionLimit(POOL_SIZE - 1);
+  const size = Number(propertyOf(propertyOf(pool, "options"), "max")) || POOL_SIZE;
+  const limit = byPool.get(pool) ?? new ConnectionLimit(Math.max(1, size - 1));
+  byPool.set(pool, limit);
+  return limit;
+}
+
+export class ConnectionLimit {
+  readonly max: number;
+  readonly #waiters = new Set<Waiter>();
+  #taken = 0;
+
+  constructor(max: number) {
+    this.max = max;
+  }
+
+  /** Resolves when the caller may check out a connection. Call `release` afterwards. */
+  async acquire(): Promise<void> {
+    if (this.#taken < this.max) this.#taken += 1;
+    else await new Promise<void>((resolve, reject) => this.#waiters.add({ resolve, reject }));
+  }
+
+  release(): void {
+    const [next] = this.#waiters;
+    if (next === undefined) this.#taken -= 1;
+    else if (this.#waiters.delete(next)) next.resolve();
+  }
+
+  /** Fails all waiting callers, so that an outage costs them one connect timeout and not one each. */
+  rejectWaiting(error: unknown): void {
+    for (const waiter of this.#waiters) waiter.reject(error);
+    this.#waiters.clear();
+  }
+}

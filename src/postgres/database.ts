@@ -1,0 +1,199 @@
+/**
+ * The connections to PostgreSQL. They are opened at the first use, which also brings the schema up to date.
+ *
+ * PG1. A heartbeat never waits behind work: it has its own connection, or the one that work leaves free in a user's pool.
+ * PG2. The library's own statements run at read committed, whatever the application's default is.
+ */
+import { InvalidOptionError, StateManagerError } from "../errors.js";
+import { codeOf, propertyOf } from "../mishaps.js";
+import { flag } from "../option-checks.js";
+import { type ConnectionLimit, limitOf } from "./connection-limit.js";
+import { secretsIn, toStateError } from "./errors.js";
+import { type Ledger, migrate, missingMigrations } from "./migrations.js";
+import { quotedSchema } from "./schema-name.js";
+import { queryJson, type SqlConnection, type SqlPool, type SqlSession } from "./session.js";
+
+export interface DatabaseOptions {
+  /** Such as `postgresql://localhost/shop`. @default what PGHOST, PGDATABASE and the like say */
+  readonly connectionString?: string;
+  /** Your own pool instead. It is never closed, and one of its connections is left for heartbeats. @default a pool of 10 */
+  readonly pool?: SqlPool;
+  /** The schema of the tables: lowercase letters, digits and `_`. @default "fractal_tree" */
+  readonly schema?: string;
+  /** Creates and updates the tables at the first use. Without it, your deployment calls `migrate()`. @default true */
+  readonly autoMigrate?: boolean;
+}
+
+type Lane = "work" | "heartbeat";
+type Work<Result> = (session: SqlSession) => Promise<Result>;
+
+const CONNECT_MS = 10_000;
+const SILENCE_MIN_MS = 30_000;
+
+const ignore = (): void => {};
+
+export class Database {
+  /** Quoted. */
+  readonly schema: string;
+  /** After this time a statement without an answer is given up, and so is a transaction without a statement. */
+  readonly silenceMs: number;
+  readonly #options: DatabaseOptions;
+  readonly #ledger: Ledger;
+  readonly #limit: ConnectionLimit;
+  readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
+  #opening: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+  #isOpen = false;
+  #connections = 0;
+  /** The default isolation level is above read committed, so each statement needs an explicit transaction. */
+  #isStrict = false;
+
+  constructor(options: DatabaseOptions, ledger: Ledger, writeTimeoutMs: number) {
+    const { schema = "fractal_tree", autoMigrate = true } = options;
+    checkAddress(options);
+    this.schema = quotedSchema(schema);
+    this.silenceMs = Math.min(Math.max(SILENCE_MIN_MS, writeTimeoutMs + 1_000), 2 ** 31 - 1);
+    this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
+    this.#ledger = ledger;
+    this.#limit = limitOf(options.pool);
+  }
+
+  /** How many connections work may use at a time. */
+  get connectionsMax(): number {
+    return this.#limit.max;
+  }
+
+  /** Checks the server and the schema once. After a failure, the next call tries again. */
+  open(): Promise<void> {
+    return (this.#opening ??= this.#connected("heartbeat", (session) => this.#check(session)).catch((error) => {
+      this.#opening = null;
+      throw error;
+    }));
+  }
+
+  /** As `open`, but on the caller's connection if the schema is up to date: the caller may hold the pool's last one. */
+  async openOn(session: SqlSession): Promise<void> {
+    if (!this.#isOpen && (await missingMigrations(session, this.schema, this.#ledger)) > 0) await this.open();
+  }
+
+  migrate(): Promise<void> {
+    return this.#limited((session) => migrate(session, this.schema, this.#ledger));
+  }
+
+  /** Runs one statement as `queryJson` does, in a transaction of its own. */
+  rows<Row>(statement: string, values: unknown[] = []): Promise<Row[]> {
+    return this.use((session) => this.#readCommitted<Row>(session, statement, values));
+  }
+
+  /** As `rows`, for the statement that renews a lease (PG1). */
+  async heartbeat<Row>(statement: string, values: unknown[]): Promise<Row[]> {
+    await this.open();
+    return this.#connected("heartbeat", (session) => this.#readCommitted<Row>(session, statement, values));
+  }
+
+  /** Lends a connection to `work`. After an error it is closed, which ends its transaction. */
+  async use<Result>(work: Work<Result>): Promise<Result> {
+    await this.open();
+    return this.#limited(work);
+  }
+
+  async close(): Promise<void> {
+    const end = (creation: Promise<SqlPool>): Promise<void> => creation.then((pool) => pool.end(), ignore);
+    await (this.#closing ??= Promise.all(Object.values(this.#pools).map(end)).then(ignore));
+  }
+
+  async #check(session: SqlSession): Promise<void> {
+    const missing = await missingMigrations(session, this.schema, this.#ledger);
+    if (missing > 0 && this.#options.autoMigrate !== true)
+      throw new StateManagerError(
+        `the schema ${this.schema} is ${missing} migrations behind`,
+        "call migrate() of postgresState once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
+      );
+    if (missing > 0) await migrate(session, this.schema, this.#ledger);
+    const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
+    this.#isStrict = level !== "read committed";
+    this.#isOpen = true;
+  }
+
+  /** PG2. A serialization failure shows that the default has changed since `open`. */
+  async #readCommitted<Row>(session: SqlSession, statement: string, values: unknown[]): Promise<Row[]> {
+    try {
+      if (!this.#isStrict) return await queryJson<Row>(session, statement, values);
+    } catch (error) {
+      if (codeOf(error) !== "40001") throw error;
+      this.#isStrict = true;
+    }
+    await session.query(
+      `begin isolation level read committed; set local idle_in_transaction_session_timeout = ${this.silenceMs}`,
+    );
+    const rows = await queryJson<Row>(session, statement, values);
+    await session.query("commit");
+    return rows;
+  }
+
+  async #limited<Result>(work: Work<Result>): Promise<Result> {
+    await this.#limit.acquire();
+    try {
+      return await this.#connected("work", work);
+    } finally {
+      this.#limit.release();
+    }
+  }
+
+  async #connected<Result>(lane: Lane, work: Work<Result>): Promise<Result> {
+    const connection = await this.#connect(lane);
+    this.#connections += 1;
+    try {
+      connection.on("error", ignore); // the next statement reports it
+      const result = await work(connection);
+      connection.off("error", ignore);
+      connection.release();
+      return result;
+    } catch (error) {
+      connection.release(true);
+      throw this.#explain(error);
+    } finally {
+      this.#connections -= 1;
+    }
+  }
+
+  async #connect(lane: Lane): Promise<SqlConnection> {
+    if (this.#closing !== null)
+      throw new StateManagerError("the PostgreSQL state is closed", "close it after the nodes that use it");
+    try {
+      return await (this.#options.pool ?? (await (this.#pools[lane] ??= this.#createPool(lane)))).connect();
+    } catch (thrown) {
+      const error = this.#explain(thrown);
+      if (this.#connections === 0) this.#limit.rejectWaiting(error);
+      throw error;
+    }
+  }
+
+  #explain(error: unknown): StateManagerError {
+    const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = this.#options;
+    return toStateError(error, secretsIn(connectionString));
+  }
+
+  async #createPool(lane: Lane): Promise<SqlPool> {
+    const { default: pg } = await import("pg");
+    return new pg.Pool({
+      connectionString: this.#options.connectionString,
+      fallback_application_name: "fractal-tree",
+      max: lane === "work" ? this.#limit.max : 1,
+      connectionTimeoutMillis: CONNECT_MS,
+      query_timeout: this.silenceMs,
+      keepAlive: true,
+      allowExitOnIdle: true,
+    }).on("error", ignore);
+  }
+}
+
+/** These errors name the type of a wrong value, and not the value: it may contain the password. */
+function checkAddress({ connectionString, pool }: DatabaseOptions): void {
+  if (pool !== undefined && typeof propertyOf(pool, "connect") !== "function")
+    throw new InvalidOptionError("pool", typeof pool, "a Pool of pg, with the method connect");
+  if (connectionString !== undefined && typeof connectionString !== "string")
+    throw new InvalidOptionError("connectionString", typeof connectionString, "a string");
+  if (pool !== undefined && connectionString !== undefined)
+    throw new InvalidOptionError("pool", "both", "left out beside connectionString");
+}

@@ -1,0 +1,70 @@
+/** Turns errors of `pg` and of the server into a `StateManagerError` that says what to do and contains no password. */
+import { unescape } from "node:querystring";
+import { inspect } from "node:util";
+import { StateManagerError } from "../errors.js";
+import { codeOf, propertyOf, textOf } from "../mishaps.js";
+
+const REMEDIES: Readonly<Record<string, string>> = {
+  "28000": "check the user in the connection string, and pg_hba.conf",
+  "28P01": "check user and password in the connection string",
+  "3D000": "create the database, or name another one",
+  "42501": "grant the privilege to this user, or call migrate() as a user who has it",
+  "25006": "connect to the primary, not to a standby",
+  "53300": "raise max_connections, or use smaller pools",
+  ERR_INVALID_URL: "write the connection string as a URL, and percent-encode special characters in the password",
+  ERR_MODULE_NOT_FOUND: "run npm install pg",
+};
+
+/** Each pattern is matched against the error's code and message. */
+const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/does not support SSL/, "enable ssl on the server, or remove sslmode from the connection string"],
+  [
+    /^28000 .*(no encryption|SSL off|(SSL|TLS) (connection )?(is )?required|insecure)/i,
+    "the server rejects this connection without SSL: add sslmode=verify-full to the connection string, or check pg_hba.conf",
+  ],
+  [/client certificate/, "set sslcert and sslkey in the connection string"],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID /, "connect to a host name that the server's certificate lists"],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID) /, "renew the server's certificate, or correct this machine's clock"],
+  [
+    /^(\w*CERT\w*|UNABLE_TO_VERIFY\w*) /,
+    "set sslrootcert to the certificate of the authority that signed the server's",
+  ],
+  [/^ENOENT .* open /, "check the files that sslrootcert, sslcert and sslkey name"],
+  [/^(ERR_(SSL|TLS|OSSL)\w*|EPROTO) |(SSL|TLS) connection/, "check sslmode and the server's SSL settings"],
+];
+
+/** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
+export function secretsIn(connectionString: unknown): readonly string[] {
+  if (typeof connectionString !== "string") return [];
+  const inUrl = /^(?:[^/]*\/\/)?[^:]*:(.*)@/s.exec(connectionString)?.[1];
+  const asParameter = /password\s*=\s*('[^']*'|[^&\s]*)/i.exec(connectionString)?.[1];
+  return [inUrl ?? "", asParameter ?? ""]
+    .flatMap((secret) => [secret, unescape(secret), ...secret.split(/[/#?@:']/)])
+    .filter((secret) => secret !== "");
+}
+
+export function toStateError(thrown: unknown, secrets: readonly string[]): StateManagerError {
+  if (thrown instanceof StateManagerError) return thrown;
+  const error: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown;
+  const [code, text] = [codeOf(error), textOf(error)];
+  const sslRemedy = SSL_REMEDIES.find(([pattern]) => pattern.test(`${code} ${text}`))?.[1];
+  const reason = sslRemedy === undefined ? "PostgreSQL cannot be used" : "the SSL connection to PostgreSQL failed";
+  const remedy = sslRemedy ?? REMEDIES[code] ?? "check that the server runs, and that the connection string is right";
+  return new StateManagerError(`${reason}: ${redact(text, secrets)}`, remedy, safeCause(thrown, secrets));
+}
+
+/** Loggers print a cause with all its fields. One that contains a secret is replaced by its message and code. */
+function safeCause(thrown: unknown, secrets: readonly string[]): unknown {
+  const printed = inspect(thrown, { depth: 4 });
+  if (propertyOf(thrown, "input") === undefined && redact(printed, secrets) === printed) return thrown;
+  const message = redact(textOf(thrown), secrets);
+  return Object.assign(new Error(message), { code: codeOf(thrown), stack: `Error: ${message}` });
+}
+
+/** Replaces whole words only: a short password must not garble every word that contains it. */
+function redact(text: string, secrets: readonly string[]): string {
+  return secrets.reduce((rest, secret) => {
+    const literal = secret.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
+    return rest.replaceAll(new RegExp(`(?<![a-z\\d])${literal}(?![a-z\\d])`, "gi"), "***");
+  }, text);
+}

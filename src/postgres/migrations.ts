@@ -1,0 +1,87 @@
+/**
+ * Applies the migrations of one feature and records them in that feature's ledger table.
+ *
+ * A migration only adds, so that older processes keep working beside newer ones. One that cannot records the oldest
+ * version that may still use the schema, and older processes then reject it.
+ */
+import { StateManagerError } from "../errors.js";
+import { queryJson, type SqlSession } from "./session.js";
+
+export interface Migration {
+  readonly name: string;
+  readonly oldestReader: number;
+  /** `s` is the schema, quoted. */
+  readonly sql: (s: string) => string;
+}
+
+export interface Ledger {
+  /** The table that lists the applied migrations. */
+  readonly table: string;
+  /** The version of a migration is its position, from 1. A released migration never changes. */
+  readonly migrations: readonly Migration[];
+}
+
+interface Server {
+  readonly number: number;
+  readonly version: string;
+  readonly encoding: string;
+  readonly hasLedger: boolean;
+}
+
+const SERVER_VERSION_MIN = 120_000;
+
+/** Counts the migrations that the schema lacks. @throws StateManagerError if this process cannot use the database */
+export async function missingMigrations(session: SqlSession, s: string, ledger: Ledger): Promise<number> {
+  const known = ledger.migrations.length;
+  if (!(await checkServer(session, s, ledger)).hasLedger) return known;
+  const [[version, oldest] = [0, 0]] = await queryJson<[number, number]>(
+    session,
+    `select json_build_array(count(*), max(oldest_reader))::text as json from ${s}.${ledger.table}`,
+  );
+  if (oldest <= known) return Math.max(0, known - version);
+  throw new StateManagerError(
+    `the schema ${s} is for readers from version ${oldest} on, and this process has ${known}`,
+    "update fractal-tree",
+  );
+}
+
+async function checkServer(session: SqlSession, s: string, { table }: Ledger): Promise<Server> {
+  const [server] = (await queryJson<Server>(
+    session,
+    `select json_build_object(
+       'number', current_setting('server_version_num')::integer, 'version', current_setting('server_version'),
+       'encoding', current_setting('server_encoding'),
+       'hasLedger', exists (select from pg_tables where schemaname = trim('"' from $1) and tablename = $2))::text as json`,
+    [s, table],
+  )) as [Server];
+  if (server.number < SERVER_VERSION_MIN)
+    throw new StateManagerError(`PostgreSQL ${server.version} is too old`, "use version 12 or newer");
+  if (server.encoding === "UTF8" || server.encoding === "SQL_ASCII") return server;
+  throw new StateManagerError(
+    `the database's encoding ${server.encoding} cannot store every string`,
+    "use a database with UTF8",
+  );
+}
+
+/** Applies the missing migrations in one transaction, one process at a time. */
+export async function migrate(session: SqlSession, s: string, ledger: Ledger): Promise<void> {
+  const { table, migrations } = ledger;
+  await session.query("begin isolation level read committed");
+  await session.query("select pg_advisory_xact_lock(hashtext($1))", [`fractal-tree ${s}`]);
+  const missing = await missingMigrations(session, s, ledger);
+  if (missing === migrations.length) await createLedger(session, s, table);
+  for (const [index, { name, oldestReader, sql }] of migrations.entries()) {
+    if (index < migrations.length - missing) continue;
+    await session.query(sql(s));
+    await session.query(`insert into ${s}.${table} values ($1, $2, $3)`, [index + 1, name, oldestReader]);
+  }
+  await session.query("commit");
+}
+
+/** A user who was given a schema may lack the privilege to create one, which `if not exists` still requires. */
+async function createLedger(session: SqlSession, s: string, table: string): Promise<void> {
+  const { rows } = await session.query(`select from pg_namespace where nspname = trim('"' from $1)`, [s]);
+  if (rows.length === 0) await session.query(`create schema ${s}`);
+  await session.query(`create table if not exists ${s}.${table}
+    (version integer primary key, name text not null, oldest_reader integer not null, applied_at timestamptz not null default now())`);
+}

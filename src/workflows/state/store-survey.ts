@@ -1,0 +1,138 @@
+/**
+ * Reads the store's indexes for an orchestrator: which runs it owns, which need an owner, and which children have ended.
+ * While the store does not change and no timer is due, a survey is one small request, however many runs wait.
+ */
+import { isSameData } from "../../../machines/state/plain-data.js";
+import type { StoreVersion } from "../../../machines/store/requests.js";
+import type { Store } from "../../services/store/store.js";
+import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type Survey } from "./state-manager.js";
+import {
+  duePrefix,
+  endedKey,
+  executorPrefix,
+  FORMATS,
+  type Indexed,
+  PARKED,
+  PREFIX,
+  readHead,
+  runKey,
+} from "./store-layout.js";
+
+/** Entries of a first page. Most surveys find that the first timer is not due, and read no further. */
+const PEEK = 4;
+/** How many due runs a survey reads in search of those whose executor the orchestrator has. */
+const SCAN_MAX = 20 * FREE_MAX;
+
+interface Cached {
+  readonly survey: Survey;
+  readonly peer: Peer;
+  /** Of the store before the survey was read. */
+  readonly revision: number;
+  readonly nextDueMs: number;
+}
+
+interface Due {
+  readonly entries: readonly StoreVersion[];
+  readonly nextDueMs: number;
+}
+
+const indexed = ({ value }: StoreVersion): Indexed => value as Indexed;
+const positionOf = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
+
+export class StoreSurvey {
+  readonly #store: Store;
+  #cached: Cached | null = null;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  async read(peer: Peer, nowMs: number): Promise<Survey> {
+    const { revision, entries } = await this.#store.list(`${PREFIX}peer/`);
+    const listed = entries.map(({ value }) => value as Peer);
+    if (!listed.some((each) => isSameData(each, peer)))
+      await this.#store.put(`${PREFIX}peer/${peer.id}`, peer, { isLeased: true });
+    const cached = this.#cached;
+    if (cached?.revision === revision && nowMs < cached.nextDueMs && isSameData(cached.peer, peer))
+      return cached.survey;
+    const others = listed.filter(({ id }) => id !== peer.id);
+    this.#cached = { ...(await this.#read(peer, others, nowMs)), peer, revision };
+    return this.#cached.survey;
+  }
+
+  async peers(): Promise<readonly Peer[]> {
+    return (await this.#store.list(`${PREFIX}peer/`)).entries.map(({ value }) => value as Peer);
+  }
+
+  async #read(peer: Peer, others: readonly Peer[], nowMs: number): Promise<Pick<Cached, "survey" | "nextDueMs">> {
+    const elsewhere = new Set(others.flatMap(({ types }) => types).filter((type) => !peer.types.includes(type)));
+    const isWanted = ({ nextExecutor = "" }: Indexed): boolean => !elsewhere.has(nextExecutor);
+    const [ownedList, ended, revived, ...queues] = await Promise.all([
+      this.#store.list(`${PREFIX}owned`), // all formats
+      this.#store.list(endedKey(""), { limit: SCAN_MAX }),
+      this.#parkedFor(peer.types),
+      this.#due(duePrefix(1, 0), undefined, nowMs, isWanted), // ready runs that an older release has written
+      ...FORMATS.map((format) => this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted)),
+    ]);
+    const owned = ownedList.entries.map(indexed);
+    const owners = new Map(owned.map(({ id, owner }) => [id, owner]));
+    const due = queues.flatMap(({ entries }) => entries).toSorted((one, other) => positionOf(one) - positionOf(other));
+    const survey: Survey = {
+      peers: [peer, ...others],
+      owned: owned.filter(({ owner }) => owner === peer.id),
+      free: [...(await this.#orphans(owned, [peer, ...others])), ...revived, ...due.slice(0, FREE_MAX).map(indexed)],
+      endedChildren: ended.entries
+        .map(({ value, revision }) => ({ ...(value as EndedChild), version: revision }))
+        .filter(({ parent }) => (owners.get(parent) ?? peer.id) === peer.id)
+        .slice(0, FREE_MAX),
+    };
+    return { survey, nextDueMs: Math.min(...queues.map(({ nextDueMs }) => nextDueMs)) };
+  }
+
+  /** An owner joins before it owns a run, so only a list of peers that was read after the runs proves that it is gone. */
+  async #orphans(owned: readonly Indexed[], known: readonly Peer[]): Promise<readonly FreeRun[]> {
+    const suspects = owned.filter(({ owner }) => !known.some(({ id }) => id === owner));
+    const peers = suspects.length === 0 ? [] : await this.peers();
+    return suspects.filter(({ owner }) => !peers.some(({ id }) => id === owner));
+  }
+
+  async #due(
+    prefix: string,
+    from: string | undefined,
+    nowMs: number,
+    isWanted: (run: Indexed) => boolean,
+  ): Promise<Due> {
+    const entries: StoreVersion[] = [];
+    for (let [after, limit, scanned] = [from, PEEK, 0]; ; limit = Math.min(4 * limit, FREE_MAX)) {
+      const page = (await this.#store.list(prefix, { limit, ...(after !== undefined && { after }) })).entries;
+      entries.push(...page.filter((entry) => indexed(entry).dueMs <= nowMs && isWanted(indexed(entry))));
+      const nextDueMs = page.map(indexed).find(({ dueMs }) => dueMs > nowMs)?.dueMs ?? Infinity;
+      scanned += page.length;
+      const isEnough = entries.length >= FREE_MAX || scanned >= SCAN_MAX;
+      if (nextDueMs < Infinity || page.length < limit || isEnough) return { entries, nextDueMs };
+      after = page.at(-1)?.key;
+    }
+  }
+
+  /** The parked runs that wait for one of these executors. */
+  async #parkedFor(types: readonly string[]): Promise<readonly FreeRun[]> {
+    if (types.length === 0) return [];
+    const first = (await this.#store.list(`${PREFIX}executor/`, { limit: PEEK })).entries;
+    const listOf = async (prefix: string): Promise<readonly StoreVersion[]> =>
+      first.length < PEEK
+        ? first.filter(({ key }) => key.startsWith(prefix))
+        : (await this.#store.list(prefix, { limit: FREE_MAX })).entries;
+    const entries = (await Promise.all(types.map((type) => listOf(executorPrefix(type))))).flat();
+    return (await Promise.all(entries.map((entry) => this.#unlessStale(entry)))).flat();
+  }
+
+  /** An older release changes a parked run without removing it from this index. */
+  async #unlessStale(entry: StoreVersion): Promise<readonly FreeRun[]> {
+    const { id, version } = indexed(entry);
+    const head = await this.#store.get(runKey(id));
+    if (head !== null && readHead(head).summary.version === version) return [{ id, owner: null }];
+    const { key, revision } = entry;
+    await this.#store.transaction({ compare: [{ key, revision }], success: [{ type: "delete", key }] });
+    return [];
+  }
+}
