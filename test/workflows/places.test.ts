@@ -12,6 +12,7 @@ import {
   sequential,
   serveSteps,
   storeState,
+  variable,
   workflows,
   workSteps,
 } from "../../src/workflows.js";
@@ -86,10 +87,21 @@ describe.each([
     expect((await flows.result(id)).output).toEqual({ far: 1 });
   });
 
-  it("a handoff that is too large fails its step", async () => {
+  it("reads variables and results that are too large for a message, and leaves no copy in the store", async () => {
+    const { flows, world, b, shop } = await orchestrated({ valueBytesMax: 1e7 });
+    const size: Executors[string] = ({ variables, previousResults }) =>
+      String(variables["large"]).length + String(previousResults[0]?.result).length;
+    await world.settle(serve(b, { size }));
+    const steps = sequential({ id: "echo", input: variable("large") }, { id: "size", map: { over: [1, 2] }, ...place });
+    expect((await flows.run(steps, { variables: { large: "x".repeat(2e6) } })).output).toEqual({ size: [4e6, 4e6] });
+    await world.run(100);
+    expect((await world.settle(stores(shop).list("ft/workflows/context/"))).entries).toHaveLength(0);
+  });
+
+  it("an input that is too large fails its step", async () => {
     const { flows, world, b, executors } = await orchestrated({ valueBytesMax: 1e7 });
     await world.settle(serve(b, executors));
-    await expect(flows.run([{ id: "echo", ...place }], { variables: { large: "x".repeat(2e6) } })).rejects.toThrow(
+    await expect(flows.run([{ id: "echo", input: "x".repeat(2e6), ...place }]).then(() => "ran")).rejects.toThrow(
       /step echo: .*bytes/,
     );
   });

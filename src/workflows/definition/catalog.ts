@@ -1,9 +1,10 @@
 /** Definitions by name and version. A version never changes, and a run has a copy of its own. */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StepDefinition, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
+import { formatOf, seal, unseal } from "../../../machines/workflows/format.js";
 import { OrchestrationError } from "../../errors.js";
 import { list } from "../../option-checks.js";
-import type { DefinedWorkflow, StateManager } from "../state/state-manager.js";
+import type { DefinedWorkflow, DefinitionReader, StateManager } from "../state/state-manager.js";
 import { checkWorkflow, toObject } from "./definition-checks.js";
 import { checkName } from "./json.js";
 
@@ -13,22 +14,22 @@ export async function define(state: StateManager, given: WorkflowDefinition): Pr
   list("workflow.steps", definition.steps);
   for (;;) {
     const present = await state.definitions(name, definition.version ?? "all");
-    const same = present.find((each) => isSameData(each, { ...definition, version: each.version }));
+    const same = present.find((each) => isSameData(each, { ...seal(definition), version: each.version }));
     if (same !== undefined) return { name, version: same.version };
     const { version = (present[0]?.version ?? 0) + 1 } = definition;
     if (present[0]?.version === version) {
       throw new OrchestrationError(
         "WORKFLOW_REFUSED",
-        `version ${version} of the workflow ${name} is defined otherwise, and never changes; give a new version, or none`,
+        `version ${version} of the workflow ${name} already has a different definition, and a version never changes; give a new version, or none`,
       );
     }
-    if (await state.define({ ...definition, name, version })) return { name, version };
+    if (await state.define({ ...seal(definition), name, version }, formatOf(definition))) return { name, version };
   }
 }
 
 /** The definition itself, in which each child workflow has the version that it means now. */
 export async function resolve(
-  state: StateManager,
+  state: DefinitionReader,
   workflow: WorkflowDefinition | WorkflowName,
 ): Promise<WorkflowDefinition> {
   const definition = "steps" in workflow ? workflow : await find(state, workflow);
@@ -36,17 +37,19 @@ export async function resolve(
   return { ...definition, steps: await Promise.all(definition.steps.map((step) => pin(state, step))) };
 }
 
-async function pin(state: StateManager, step: StepDefinition): Promise<StepDefinition> {
+async function pin(state: DefinitionReader, step: StepDefinition): Promise<StepDefinition> {
   if (step.workflow === undefined) return step;
   const child = toObject(step.workflow);
   if ("steps" in child) return { ...step, workflow: await resolve(state, child) };
-  const { name, version } = await find(state, child);
-  return { ...step, workflow: { name, version } };
+  const found = await find(state, child);
+  // An older release would not find such a child by its name. As part of its parent, it keeps that release away from both.
+  return { ...step, workflow: formatOf(found) === 1 ? { name: found.name, version: found.version } : found };
 }
 
-async function find(state: StateManager, { name, version }: WorkflowName): Promise<DefinedWorkflow> {
-  const [found] = await state.definitions(name, version ?? "latest");
-  if (found !== undefined) return found;
+async function find(state: DefinitionReader, { name, version }: WorkflowName): Promise<DefinedWorkflow> {
+  const isByName = version === undefined && state.deployed !== undefined;
+  const found = isByName ? await state.deployed?.(name) : (await state.definitions(name, version ?? "latest"))[0];
+  if (found !== undefined) return unseal(found);
   throw new OrchestrationError(
     "WORKFLOW_NOT_FOUND",
     `there is no workflow ${name}${version === undefined ? "" : ` of version ${version}`}; define() it first`,

@@ -1,7 +1,10 @@
 /** Executors at other nodes than the orchestrator's. They need no state: a step arrives as a handoff, and its outcome is the answer. */
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { whenAborted } from "../../async/abort.js";
+import { sleep } from "../../async/sleep.js";
 import { WrongStateError } from "../../errors.js";
-import { callUser } from "../../mishaps.js";
+import { guardedController } from "../../guarded-signal.js";
+import { callUser, propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { contract, operation } from "../../node/options/contract.js";
 import { callable, record } from "../../option-checks.js";
@@ -12,13 +15,17 @@ import { checkName } from "../definition/json.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffMessage } from "../handoff/schema.js";
 import { fromHandoff } from "./assignment.js";
-import { execute, type Executor } from "./executor.js";
+import { execute, type Executor, timedOut } from "./executor.js";
+import { fetchHandoff, isEnvelope } from "./large-context.js";
 
 /** Executors by the type of step that they run. */
 export type Executors = Readonly<Record<string, Executor>>;
 
 /** What `serveSteps` serves: any node may hand work to it by `node.call(path, stepsContract.run, message)`. */
 export const stepsContract = contract("steps", 1, { run: operation<HandoffMessage, AttemptOutcome>() });
+
+/** A node that serves this measures each step's `timeoutMs` itself. */
+export const stepTimeoutsContract = contract("stepTimeouts", 1, { areMeasured: operation<null, boolean>() });
 
 export const taskTypeOf = (type: string): string => `step:${type}`;
 
@@ -33,7 +40,11 @@ export const taskTypeOf = (type: string): string => `step:${type}`;
  */
 export function serveSteps(node: Endpoint, executors: Executors): () => void {
   const byType = checkExecutors(executors);
-  return node.serve(stepsContract, { run: (message, call) => answer(node, byType, message, call) });
+  const stops = [
+    node.serve(stepsContract, { run: (message, call) => answerInTime(node, byType, message, call) }),
+    node.serve(stepTimeoutsContract, { areMeasured: () => true }),
+  ];
+  return () => stops.forEach((stop) => stop());
 }
 
 /**
@@ -52,7 +63,7 @@ export async function workSteps(
   const byType = checkExecutors(executors);
   const handler: TaskHandler = (task) => answer(node, byType, task.input, task);
   const handlers = Object.fromEntries([...byType.keys()].map((type) => [taskTypeOf(type), handler]));
-  return tasks(node).work(handlers, options);
+  return tasks(node).work(handlers, { finishOnStop: true, ...record("options", options) });
 }
 
 /** @throws InvalidOptionError */
@@ -66,13 +77,45 @@ interface Carrier {
   readonly progress: (value: unknown) => unknown;
 }
 
+async function answerInTime(
+  node: Endpoint,
+  executors: ReadonlyMap<string, Executor>,
+  message: unknown,
+  call: Carrier,
+): Promise<AttemptOutcome> {
+  const metadata = propertyOf(isEnvelope(message) ? message.handoff : message, "metadata");
+  const [stepId, timeoutMs] = [
+    String(propertyOf(metadata, "stepId")),
+    propertyOf(propertyOf(metadata, "step"), "timeoutMs"),
+  ];
+  if (typeof timeoutMs !== "number") return answer(node, executors, message, call);
+  const over = guardedController(`step ${stepId}`);
+  const finished = new AbortController();
+  const expiry = async (): Promise<AttemptOutcome> => {
+    await sleep(node.clock, timeoutMs, finished.signal);
+    return timedOut(stepId, timeoutMs);
+  };
+  const unfollow = whenAborted(call.signal, () => over.abort(call.signal.reason));
+  try {
+    const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value) };
+    const running = answer(node, executors, message, carrier).finally(() => finished.abort());
+    const outcome = await Promise.race([running, expiry()]);
+    if (finished.signal.aborted) return await running;
+    over.abort(new WrongStateError(`this attempt at step ${stepId} is over: it took longer than ${timeoutMs} ms`));
+    return outcome;
+  } finally {
+    unfollow();
+  }
+}
+
 async function answer(
   node: Endpoint,
   executors: ReadonlyMap<string, Executor>,
   message: unknown,
   carrier: Carrier,
 ): Promise<AttemptOutcome> {
-  const handoff = HandoffProtocol.validate(message);
+  const handoff = isEnvelope(message) ? await fetchHandoff(node, message) : HandoffProtocol.validate(message);
+  if (handoff === null) return { status: "unrunnable", reason: "the orchestrator that stored its variables is gone" };
   const { agentType } = handoff.target;
   const executor = executors.get(agentType);
   if (executor === undefined)

@@ -1,4 +1,5 @@
 /** One attempt at a step, as the run's owner has it under way. */
+import { type ChildOrder, childOrderOf } from "../../../machines/workflows/children.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
@@ -9,6 +10,7 @@ import type { HandoffMessage } from "../handoff/schema.js";
 import type { StateManager, UserWrite } from "../state/state-manager.js";
 import { assignmentOf, attemptId, toHandoff } from "./assignment.js";
 import type { Assignment, Surroundings } from "./executor.js";
+import { wallMs } from "./waiting.js";
 
 export interface AttemptPort {
   readonly node: Endpoint;
@@ -21,6 +23,8 @@ export class Attempt implements Surroundings {
   readonly assignment: Assignment;
   /** Of its run, when it began. */
   readonly summary: RunSummary;
+  /** What it asks of its child workflow, if it has one. */
+  readonly order: ChildOrder;
   readonly writes: UserWrite[] = [];
   /** It has ended, or was aborted. */
   isOver = false;
@@ -28,8 +32,20 @@ export class Attempt implements Surroundings {
   creation: Promise<unknown> | null = null;
   /** Its step was cancelled gracefully. */
   isCancelling = false;
-  onCancelling: (() => void) | null = null;
+  /** Its step was paused or cancelled: if it has not started, it must not. */
+  isHalted = false;
+  /** Called when it is paused, and when it is cancelled. */
+  onHalted: (() => void) | null = null;
+  /** Its child workflow has received every order, and only the child's end is left to wait for. */
+  isAwaitingChild = false;
+  /** For an overdue task or child workflow: whether it had ended by `alarmMs`, and that it had not. */
+  inTime: Promise<boolean> | null = null;
+  isLate = false;
+  /** When it began in this process, and when its step's record says that it times out. Milliseconds since 1970. */
+  readonly startedMs: number;
+  readonly alarmMs: number;
   readonly #port: AttemptPort;
+  readonly #child: Step["child"];
   /** Most executors never ask for it, and it costs as much as all the rest. */
   #abort: AbortController | null = null;
 
@@ -37,10 +53,14 @@ export class Attempt implements Surroundings {
     this.#port = port;
     this.assignment = assignmentOf(run, step);
     this.summary = run.summary;
+    this.startedMs = wallMs(port.node.clock);
+    this.alarmMs = step.alarmMs;
+    this.order = childOrderOf(step);
+    this.#child = step.child;
   }
 
   get id(): string {
-    return attemptId(this.summary, this.assignment.stepId, this.assignment.token);
+    return attemptId(this.summary, this.#child.stepId, this.#child.token);
   }
 
   get valueBytesMax(): number {
@@ -66,9 +86,11 @@ export class Attempt implements Surroundings {
     this.writes.push(write);
   }
 
-  cancelGracefully(): void {
-    this.isCancelling = true;
-    this.onCancelling?.();
+  steer(isCancelling: boolean, isPaused: boolean): void {
+    const isNews = (isCancelling && !this.isCancelling) || (isPaused && !this.isHalted);
+    this.isCancelling = isCancelling;
+    this.isHalted = isCancelling || isPaused;
+    if (isNews) this.onHalted?.();
   }
 
   abort(why: string): void {

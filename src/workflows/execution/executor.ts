@@ -2,10 +2,9 @@
 import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
-import type { StepError } from "../../../machines/workflows/retry.js";
-import { codeOf, propertyOf, textOf } from "../../mishaps.js";
-import { DURATION_MAX_MS } from "../definition/fields.js";
-import { boundedJson, copyJson, shortText } from "../definition/json.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import { boundedJson, boundedResult, copyJson, shortText } from "../definition/json.js";
+import { toStepError } from "../definition/step-error.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
 import type { UserWrite } from "../state/state-manager.js";
 
@@ -81,7 +80,7 @@ export async function execute(
 /** A result that cannot be kept is not asked for again. */
 export function completed(stepId: string, result: unknown, bytesMax: number): AttemptOutcome {
   try {
-    return { status: "completed", result: boundedJson("result", result, bytesMax) };
+    return { status: "completed", result: boundedResult(result, bytesMax) };
   } catch (error) {
     return failedForGood(
       codeOf(error) === "INVALID_OPTION" ? "RESULT_TOO_LARGE" : "INVALID_RESULT",
@@ -90,21 +89,13 @@ export function completed(stepId: string, result: unknown, bytesMax: number): At
   }
 }
 
-export function failedForGood(code: string, message: string): AttemptOutcome {
-  return { status: "failed", error: { name: "ExecutionError", code, message: shortText(message), isFinal: true } };
+export function timedOut(stepId: string, timeoutMs: number): AttemptOutcome {
+  const message = `step ${stepId} took longer than ${timeoutMs} ms (timeoutMs)`;
+  return { status: "failed", error: { name: "ExecutionError", code: "TIMED_OUT", message } };
 }
 
-export function toStepError(thrown: unknown): StepError {
-  const [name, code, retryAfterMs] = [propertyOf(thrown, "name"), codeOf(thrown), propertyOf(thrown, "retryAfterMs")];
-  const stack = propertyOf(thrown, "stack");
-  return {
-    name: typeof name === "string" ? shortText(name) : "Error",
-    message: shortText(textOf(thrown)),
-    ...(code !== "" && { code: shortText(code) }),
-    ...(typeof stack === "string" && { stack: shortText(stack) }),
-    ...(propertyOf(thrown, "isFinal") === true && { isFinal: true }),
-    ...(typeof retryAfterMs === "number" && retryAfterMs >= 0 && retryAfterMs <= DURATION_MAX_MS && { retryAfterMs }),
-  };
+export function failedForGood(code: string, message: string): AttemptOutcome {
+  return { status: "failed", error: { name: "ExecutionError", code, message: shortText(message), isFinal: true } };
 }
 
 const SKIPPED = "ft.STEP_SKIPPED";

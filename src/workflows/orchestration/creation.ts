@@ -1,15 +1,20 @@
 /** The operation by which a run comes about. */
+import { advance } from "../../../machines/workflows/advance.js";
+import { directChild } from "../../../machines/workflows/children.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
-import type { RunSummary, Values } from "../../../machines/workflows/records.js";
+import type { RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { OrchestrationError } from "../../errors.js";
+import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
 import { boundedJson } from "../definition/json.js";
 import type { Attempt } from "../execution/attempt.js";
 import { wallMs } from "../execution/waiting.js";
+import type { DefinitionReader, SqlSession } from "../state/state-manager.js";
 import type { ResolvedOptions, RunOptions } from "./options.js";
+import { placed } from "./parking.js";
 import type { Operation } from "./run-writer.js";
 
 interface Creator {
@@ -17,7 +22,7 @@ interface Creator {
   readonly options: ResolvedOptions;
 }
 
-interface Wish extends RunOptions {
+export interface NewRun extends RunOptions {
   readonly id: string;
   /** Checked. */
   readonly workflow: WorkflowDefinition | WorkflowName;
@@ -28,13 +33,17 @@ interface Wish extends RunOptions {
 /** A workflow that runs itself without end fails. */
 const GENERATIONS_MAX = 32;
 
-export async function creation({ node, options }: Creator, wish: Wish): Promise<Operation> {
+export async function creation(
+  { node, options }: Creator,
+  wish: NewRun,
+  definitions: DefinitionReader = options.state,
+): Promise<Required<Pick<Operation, "apply" | "create" | "writes">>> {
   const { id, parent, writes = [] } = wish;
   for (const write of writes) options.state.checkWrite(write);
   const variables = boundedJson("variables", wish.variables ?? {}, options.valueBytesMax);
   const context = boundedJson("context", wish.context ?? {}, options.valueBytesMax);
   const identity = { id, tags: [...(wish.tags ?? [])], parent: parent?.id ?? null, depth: (parent?.depth ?? -1) + 1 };
-  const definition = await resolve(options.state, wish.workflow);
+  const definition = await resolve(definitions, wish.workflow);
   checkVariables(definition, variables);
   const plan = {
     definition,
@@ -54,6 +63,25 @@ export async function creation({ node, options }: Creator, wish: Wish): Promise<
   };
 }
 
+/** Writes a new run in the caller's transaction. It has no owner, and orchestrators find it once that has committed. */
+export async function createInTransaction(creator: Creator, wish: NewRun, writer: string): Promise<void> {
+  const { transaction } = wish;
+  const { state } = creator.options;
+  if (state.inTransaction === undefined)
+    throw new InvalidOptionError("transaction", transaction, "left out unless the state is in PostgreSQL; use writes");
+  // A pool has the same method, but would run each statement in a transaction of its own.
+  if (typeof propertyOf(transaction, "query") !== "function" || propertyOf(transaction, "idleCount") !== undefined)
+    throw new InvalidOptionError("transaction", transaction, "a client of pg on which you have run BEGIN, not a pool");
+  const scoped = await state.inTransaction(transaction as SqlSession);
+  const { create, apply, writes } = await creation(creator, wish, scoped);
+  const run = create();
+  apply(run);
+  advance(run);
+  const change = run.takeChange(writer) as RunChange;
+  // A conflict means that a run with this id exists, which is what the caller wants.
+  await scoped.commit({ summary: placed(run, false), change, writes, cursor: null, isReserved: false });
+}
+
 /** Whether it was pending. */
 export function begin(run: Run, by: string): boolean {
   if (run.status !== "pending") return false;
@@ -62,13 +90,16 @@ export function begin(run: Run, by: string): boolean {
 }
 
 /** An input that is no object is the variable `input`. */
-export function childCreation(creator: Creator, { id, summary: parent, assignment }: Attempt): Promise<Operation> {
+export async function childCreation(creator: Creator, attempt: Attempt): Promise<Operation> {
+  const { id, summary: parent, assignment, order } = attempt;
+  const direct = (run: Run): boolean => directChild(run, order, creator.node.path);
+  if (order.action === "undo") return { apply: direct };
   if (parent.depth >= GENERATIONS_MAX)
     throw new OrchestrationError("WORKFLOW_REFUSED", `child workflows are nested more than ${GENERATIONS_MAX} deep`);
   const { step, input, workflowContext: context } = assignment;
   const variables =
     typeof input === "object" && input !== null && !Array.isArray(input) ? (input as Values) : { input };
-  return creation(creator, {
+  const created = await creation(creator, {
     id,
     workflow: toObject(step.workflow as Workflow),
     parent,
@@ -76,4 +107,5 @@ export function childCreation(creator: Creator, { id, summary: parent, assignmen
     variables,
     context,
   });
+  return { ...created, apply: (run) => created.apply(run) || direct(run) };
 }

@@ -1,12 +1,13 @@
 /**
- * An orchestrator among others: it says that it lives, hears what they did to its runs, and takes its share of the runs that have nobody.
+ * Polling loop of an orchestrator. It renews the orchestrator's lease, picks up changes that other processes made to its
+ * runs, and claims a share of the runs without an owner, in the order in which they became ready.
  *
- * WL1. Whoever could not reach the state itself takes nobody for gone before a whole lease has passed: the others may have had the same outage.
+ * WL1. An orchestrator that could not reach the state considers no other gone for a whole lease: they may have had the same outage.
  */
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { Clock } from "../../time/clock.js";
 import { wallMs } from "../execution/waiting.js";
-import type { Peer, StateManager, Survey } from "../state/state-manager.js";
+import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type StateManager } from "../state/state-manager.js";
 import type { RunDriver } from "./run-driver.js";
 
 export interface LookoutPort {
@@ -14,17 +15,25 @@ export interface LookoutPort {
   readonly clock: Clock;
   readonly state: StateManager;
   readonly hasRoom: boolean;
-  readonly types: readonly string[];
+  /** This orchestrator as it presents itself. */
+  readonly peer: Peer;
   readonly drivers: ReadonlyMap<string, RunDriver>;
   driverOf(id: string): RunDriver;
+  /** Asks for another `look` without waiting for the next poll. */
+  lookSoon(): void;
 }
 
 export class Lookout {
   /** In the order of their ids, this one included. */
   peers: readonly Peer[] = [];
+  /** The executors that other orchestrators have. */
+  typesOfOthers: ReadonlySet<string> = new Set();
+  endedChildren: readonly EndedChild[] = [];
+  /** The state has more free runs than the last look has listed. */
+  hasMore = false;
   readonly #port: LookoutPort;
-  /** Free runs that it takes as soon as it has room, the first one last. */
-  #backlog: Survey["free"][number][] = [];
+  /** Free runs that it takes as soon as it has room, in order. */
+  #backlog: FreeRun[] = [];
   /** Those that were free at the last look. */
   #seen: ReadonlySet<string> = new Set();
   #lookedMs = Infinity;
@@ -35,9 +44,10 @@ export class Lookout {
   }
 
   async look(): Promise<void> {
-    const { id, types, hasRoom, state, clock, drivers } = this.#port;
+    const { peer, state, clock, drivers } = this.#port;
     const unlisted = new Map([...drivers].filter(([, driver]) => driver.isOwned));
-    const { peers, owned, free } = await state.survey({ id, types, hasRoom }, wallMs(clock));
+    const { peers, owned, free, endedChildren = [] } = await state.survey(peer, wallMs(clock));
+    const nowMs = wallMs(clock);
     for (const run of owned) {
       const driver = drivers.get(run.id);
       const isKnown = unlisted.delete(run.id);
@@ -45,6 +55,9 @@ export class Lookout {
         this.#port.driverOf(run.id).writer.wake(run.version);
     }
     for (const driver of unlisted.values()) if (driver.isOwned) driver.writer.wake(Infinity);
+    // The wall clock may have jumped, which a timer does not notice.
+    for (const driver of drivers.values()) if (driver.dueMs <= nowMs) driver.writer.wake();
+    this.endedChildren = endedChildren;
     this.#meet(peers.toSorted((one, other) => (one.id < other.id ? -1 : 1)));
     this.#share(this.#isLenient() ? free.filter(({ owner }) => owner === null) : free);
   }
@@ -52,10 +65,18 @@ export class Lookout {
   /** Takes free runs while there is room. */
   fill(): void {
     while (this.#port.hasRoom) {
-      const next = this.#backlog.pop();
+      const next = this.#backlog.shift();
       if (next === undefined) return;
-      if (!this.#port.drivers.has(next.id)) this.#port.driverOf(next.id).adopt(next.owner);
+      if (this.#port.drivers.has(next.id)) continue;
+      this.#port.driverOf(next.id).adopt(next.owner);
+      if (this.hasMore && this.#backlog.length === 0) this.#port.lookSoon();
     }
+  }
+
+  /** Remembers a run that this process has just left in the queue, so that later ones do not pass it before the next look. */
+  enqueue(id: string): void {
+    this.hasMore ||= this.#backlog.length >= FREE_MAX;
+    if (!this.hasMore) this.#backlog.push({ id, owner: null });
   }
 
   /** Somebody may have an executor that was missing. */
@@ -64,8 +85,10 @@ export class Lookout {
   }
 
   #meet(peers: readonly Peer[]): void {
-    if (!isSameData(peers, this.peers)) this.wakeStranded();
+    if (isSameData(peers, this.peers)) return;
     this.peers = peers;
+    this.typesOfOthers = new Set(peers.flatMap(({ id, types }) => (id === this.#port.id ? [] : types)));
+    this.wakeStranded();
   }
 
   #isLenient(): boolean {
@@ -78,15 +101,18 @@ export class Lookout {
     return nowMs < this.#lenientUntilMs;
   }
 
-  /** Each run is first for one of those who have room; what is still there at the next look is for anybody. */
-  #share(free: Survey["free"]): void {
-    const takers = this.peers.filter(({ id, hasRoom }) => hasRoom || id === this.#port.id);
-    const isOwn = ({ id }: { readonly id: string }): boolean => takers[sumOf(id) % takers.length]?.id === this.#port.id;
-    this.#backlog = [
-      ...free.filter(isOwn),
-      ...free.filter((run) => !isOwn(run) && this.#seen.has(run.id)),
-    ].toReversed();
+  /** Each run is first for one of those that have room and its executor; one that is still free at the next look is for any. */
+  #share(free: readonly FreeRun[]): void {
+    const own = this.#port.id;
+    const withRoom = this.peers.filter(({ id, hasRoom }) => hasRoom || id === own);
+    const isOwn = ({ id, nextExecutor }: FreeRun): boolean => {
+      const able = withRoom.filter(({ types }) => types.includes(nextExecutor ?? ""));
+      const takers = able.length > 0 ? able : withRoom;
+      return takers[sumOf(id) % takers.length]?.id === own;
+    };
+    this.#backlog = free.filter((run) => this.#seen.has(run.id) || isOwn(run));
     this.#seen = new Set(free.map(({ id }) => id));
+    this.hasMore = free.length >= FREE_MAX;
     this.fill();
   }
 }

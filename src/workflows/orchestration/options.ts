@@ -2,12 +2,13 @@
 import type { Values } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
 import { surface } from "../../mishaps.js";
+import { shutdownMsOf } from "../../node/core/background-work.js";
 import type { Endpoint } from "../../node/node.js";
 import { callable, delay, delayOrNone, positiveInteger, withMethods } from "../../option-checks.js";
 import type { Random } from "../../time/clock.js";
 import { anything, count, duration, fields } from "../definition/fields.js";
 import type { Executors } from "../execution/agents.js";
-import type { Retention, StateManager, UserWrite } from "../state/state-manager.js";
+import type { Retention, SqlSession, StateManager, UserWrite } from "../state/state-manager.js";
 import { storeState } from "../state/store-state.js";
 
 export interface WorkflowsOptions {
@@ -21,7 +22,7 @@ export interface WorkflowsOptions {
   readonly runsMax?: number;
   /** How often it looks for what other processes have done, milliseconds; at most a third of the state's `leaseMs`. @default 250 */
   readonly pollMs?: number;
-  /** How long attempts may go on when it closes, milliseconds; then they are aborted and left to others. @default 1_000 */
+  /** How long running steps may finish when it closes or its node stops, in milliseconds. Then they are aborted and run again elsewhere. @default the node's `shutdownTimeoutMs` */
   readonly drainMs?: number;
   /** How often a step may lose its process before it fails. @default 20 */
   readonly interruptionsMax?: number;
@@ -48,6 +49,11 @@ export interface RunOptions {
   readonly maxParallel?: number;
   /** Your own, in the transaction that creates the run: both happen, or neither. @default [] */
   readonly writes?: readonly UserWrite[];
+  /**
+   * A client of `pg` on which you have begun a transaction in the state's database. The run is written in that transaction,
+   * and exists only if you commit. Needs `postgresState`. @default a transaction of its own
+   */
+  readonly transaction?: SqlSession;
 }
 
 export type ResolvedOptions = Required<WorkflowsOptions>;
@@ -75,14 +81,14 @@ export function resolveOptions(node: Endpoint, options: WorkflowsOptions): Resol
   const {
     maxParallel = 10,
     runsMax = 1_000,
-    drainMs = 1_000,
+    drainMs = shutdownMsOf(node),
     interruptionsMax = 20,
     valueBytesMax = 1_048_576,
   } = options;
   const pollMaxMs = (state.leaseMs ?? Infinity) / 3;
   const {
     pollMs = Math.min(250, pollMaxMs),
-    onError = (error) => surface(error, `the workflows of ${node.path} are held up`),
+    onError = (error) => surface(error, `the workflows of ${node.path} are delayed`),
   } = options;
   if (pollMs > pollMaxMs)
     throw new InvalidOptionError("pollMs", pollMs, `at most a third of the state's leaseMs (${state.leaseMs})`);

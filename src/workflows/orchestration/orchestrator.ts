@@ -1,12 +1,14 @@
 /** What one process does for workflows: it has executors, drives the runs that it owns, and leaves them to others when it closes. */
 import type { AttemptOutcome, AttemptRules } from "../../../machines/workflows/attempts.js";
-import { cancel } from "../../../machines/workflows/control.js";
+import { cancelChild } from "../../../machines/workflows/children.js";
+import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Recall } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../mishaps.js";
+import { onDrain } from "../../node/core/background-work.js";
 import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import type { WaitOptions } from "../../node/wait.js";
@@ -15,32 +17,38 @@ import { Deadline } from "../../async/deadline.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
+import { define } from "../definition/catalog.js";
 import { checkExecutors } from "../execution/agents.js";
 import type { Attempt } from "../execution/attempt.js";
 import { execute, type Executor } from "../execution/executor.js";
 import { endOfStep, stepActivity } from "../execution/measured-steps.js";
-import { type Children, runAsChild, runAsTask, runAtNode } from "../execution/remote.js";
+import { type Children, runAsChild } from "../execution/child-steps.js";
+import { runAtNode } from "../execution/node-steps.js";
+import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
 import { sleep } from "../../async/sleep.js";
-import { wallMs } from "../execution/waiting.js";
-import type { StateManager } from "../state/state-manager.js";
-import { childCreation } from "./creation.js";
+import type { Peer, StateManager } from "../state/state-manager.js";
+import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
+import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
+import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import type { ResolvedOptions } from "./options.js";
-import { prune } from "./retention.js";
+import { type ParentsPort, wakeParents } from "./parking.js";
+import { Pruner } from "./retention.js";
 import { type DriverPort, RunDriver } from "./run-driver.js";
 import type { Operation } from "./run-writer.js";
 
 const COMPLAIN_MS = 30_000;
-/** It prunes after so long, or so many ends. */
-const PRUNE_MS = 60_000;
-const PRUNE_ENDS = 2_000;
 /** How long it tries to write that it leaves; after that its lease tells. */
 const LEAVE_MS = 2_000;
 
+/** How long running steps may finish when the node ends without an orderly stop. */
+const ABRUPT_DRAIN_MS = 1_000;
+const HANDLERS_POLL_MS = 10;
+
 const UNWANTED = "its step does not need it any more";
 
-export class Orchestrator implements DriverPort, Children {
+export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly id: string;
   readonly node: Endpoint;
   readonly clock: Clock;
@@ -50,19 +58,25 @@ export class Orchestrator implements DriverPort, Children {
   readonly valueBytesMax: number;
   readonly drivers = new Map<string, RunDriver>();
   readonly busy = new Set<RunDriver>();
+  readonly isolation: Isolation;
   phase: DriverPort["phase"] = "running";
   readonly #executors: Map<string, Executor>;
   readonly #lookout = new Lookout(this);
   readonly #endings: Endings;
+  readonly #deployments: Deployments;
+  readonly #pruner: Pruner;
+  readonly #undrain: () => void;
   readonly #over = new AbortController();
   /** Aborts when it closes and has no run left. */
   readonly #emptied = new AbortController();
   #looking: Promise<void> | null = null;
+  #draining: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
   #hasJoined = false;
   #unhook: () => void;
   #complainedMs = -Infinity;
-  #endsSincePruning = 0;
+  #isLookWanted = false;
+  readonly #jobs = new Set<string>();
 
   constructor(id: string, node: Endpoint, options: ResolvedOptions) {
     const { state, interruptionsMax, random, valueBytesMax, executors } = options;
@@ -75,7 +89,12 @@ export class Orchestrator implements DriverPort, Children {
     this.valueBytesMax = valueBytesMax;
     this.rules = { interruptionsMax, random, canRun: (type) => this.#executors.has(type) };
     this.#endings = new Endings(state);
+    this.#deployments = new Deployments(state);
+    this.isolation = new Isolation(interruptionsMax, () => this.drivers.values());
+    const { retention, pollMs } = options;
+    this.#pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
+    this.#undrain = onDrain(node, () => this.#drainWithNode());
     this.clock.defer(() => this.#begin());
   }
 
@@ -84,16 +103,39 @@ export class Orchestrator implements DriverPort, Children {
   }
 
   get hasRoom(): boolean {
-    return this.phase === "running" && this.busy.size < this.options.runsMax;
+    return this.phase === "running" && this.busy.size < this.options.runsMax && !this.isolation.isHeld(OWN_PROCESS);
   }
 
-  get types(): readonly string[] {
-    return this.phase === "running" ? [...this.#executors.keys()] : [];
+  get hasFreeSlot(): boolean {
+    return this.hasRoom && !this.#lookout.hasMore;
+  }
+
+  get peer(): Peer {
+    const isRunning = this.phase === "running";
+    const types = isRunning && this.options.runsMax > 0 ? [...this.#executors.keys()] : [];
+    return { id: this.id, types, hasRoom: this.hasRoom, workflows: isRunning ? this.#deployments.announced : [] };
   }
 
   register(type: string, executor: Executor): void {
     this.#executors.set(type, executor);
     this.#lookout.wakeStranded();
+    if (this.#hasJoined) this.lookSoon();
+  }
+
+  /** Stores a definition, and resolves once other processes know that this one has deployed it. */
+  async define(definition: WorkflowDefinition): Promise<Required<WorkflowName>> {
+    const defined = await define(this.state, definition);
+    if (this.state.deployed === undefined) return defined;
+    this.#deployments.add(defined);
+    await this.#looking?.catch(() => {});
+    if (this.phase === "running") await this.#look();
+    await this.#deployments.mark(this.#lookout.peers);
+    return defined;
+  }
+
+  async create(run: NewRun): Promise<void> {
+    if (run.transaction === undefined) await this.write(run.id, await creation(this, run));
+    else await createInTransaction(this, run, this.id);
   }
 
   /** Resolves when it is written. */
@@ -124,8 +166,12 @@ export class Orchestrator implements DriverPort, Children {
     }
   }
 
+  childEnded(id: string, signal: AbortSignal): Promise<WorkflowState> {
+    return this.ended(id, { signal });
+  }
+
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return (this.#closing ??= this.#close(this.#drain()));
   }
 
   driverOf(id: string): RunDriver {
@@ -134,17 +180,37 @@ export class Orchestrator implements DriverPort, Children {
     return driver;
   }
 
-  forget(id: string): void {
+  forget(id: string, isQueued: boolean): void {
     this.drivers.delete(id);
-    this.#lookout.fill();
+    if (isQueued && this.options.runsMax > 0) this.#lookout.enqueue(id);
     if (this.phase !== "running" && this.drivers.size === 0) this.#emptied.abort();
   }
 
-  peerWith(type: string): string | undefined {
-    const able = this.#lookout.peers.filter(
-      ({ id, types, hasRoom }) => id !== this.id && hasRoom && types.includes(type),
-    );
-    return able[Math.floor(this.rules.random() * able.length)]?.id;
+  freeSlot(driver: RunDriver): void {
+    this.busy.delete(driver);
+    this.#lookout.fill();
+  }
+
+  isElsewhere(type: string): boolean {
+    return !this.#executors.has(type) && this.#lookout.typesOfOthers.has(type);
+  }
+
+  childHasEnded(parent: string): boolean {
+    return this.drivers.get(parent)?.childHasEnded() ?? false;
+  }
+
+  lookSoon(): void {
+    if (this.#isLookWanted) return;
+    this.#isLookWanted = true;
+    this.clock.defer(() => {
+      this.#isLookWanted = false;
+      if (this.phase === "running") this.#look().catch((error: unknown) => this.complain(error));
+    });
+  }
+
+  async endedMs(attempt: Attempt, { vertex }: Step): Promise<number | null> {
+    if (vertex.kind === "task") return taskEndedMs(this.node, attempt);
+    return (await this.state.list({ ids: [attempt.id] }))[0]?.endedMs ?? null;
   }
 
   perform(attempt: Attempt, step: Step): Promise<AttemptOutcome> {
@@ -165,12 +231,12 @@ export class Orchestrator implements DriverPort, Children {
   }
 
   cancelChild(id: string, mode: "graceful" | "immediate"): Promise<void> {
-    return this.write(id, { apply: (run) => cancel(run, { mode, by: this.node.path, reason: UNWANTED }) === null });
+    return this.write(id, { apply: (run) => cancelChild(run, { mode, by: this.node.path, reason: UNWANTED }) });
   }
 
   async recall(kind: Recall["kind"], id: string): Promise<void> {
     try {
-      if (kind === "task") await tasks(this.node).cancel(id, UNWANTED);
+      if (kind === "task") await tasks(this.node).cancel(id, { reason: UNWANTED });
       else await this.cancelChild(id, "immediate");
     } catch (error) {
       const isAbsent =
@@ -180,7 +246,7 @@ export class Orchestrator implements DriverPort, Children {
   }
 
   runEnded(run: Run): void {
-    this.#endsSincePruning += 1;
+    if (run.summary.parent === null) this.#pruner.runEnded();
     this.#endings.tell(run);
   }
 
@@ -200,20 +266,34 @@ export class Orchestrator implements DriverPort, Children {
   }
 
   #begin(): void {
-    const { runsMax, retention } = this.options;
     void this.#repeat(() => this.#endings.look(this.#endings.ids.filter((id) => !this.#owns(id))));
-    if (runsMax === 0) return;
-    void this.#repeat(() => (this.phase === "leaving" ? null : this.#look()));
-    let prunedMs = this.clock.now();
-    void this.#repeat(() => {
-      if (this.clock.now() - prunedMs < PRUNE_MS && this.#endsSincePruning < PRUNE_ENDS) return null;
-      [prunedMs, this.#endsSincePruning] = [this.clock.now(), 0];
-      return prune(this.state, retention, {
-        nowMs: wallMs(this.clock),
-        signal: this.signal,
-        graceMs: 4 * this.options.pollMs,
-      });
-    });
+    void this.#repeat(() => (this.phase === "leaving" || !this.#isPeer ? null : this.#look()));
+  }
+
+  /** A process that runs nothing needs no lease, unless it announces definitions. */
+  get #isPeer(): boolean {
+    return this.options.runsMax > 0 || this.#deployments.announced.length > 0;
+  }
+
+  /** Starts the writes that follow from a look. The next heartbeat does not wait for them. */
+  #looked(): void {
+    this.#joined();
+    if (this.phase !== "running") return;
+    const { endedChildren, peers } = this.#lookout;
+    this.#startJob("deployments", () =>
+      this.#deployments.announced.length > 0 ? this.#deployments.mark(peers) : null,
+    );
+    if (this.options.runsMax === 0) return;
+    this.#startJob("parents", () => (endedChildren.length > 0 ? wakeParents(this, endedChildren) : null));
+    this.#startJob("retention", () => this.#pruner.pruneIfDue());
+  }
+
+  /** Does nothing while the last job of this name is running. */
+  #startJob(name: string, start: () => Promise<void> | null): void {
+    const job = this.#jobs.has(name) ? null : start();
+    if (job === null) return;
+    this.#jobs.add(name);
+    void job.catch((error: unknown) => this.complain(error)).finally(() => this.#jobs.delete(name));
   }
 
   async #repeat(work: () => Promise<unknown> | null): Promise<void> {
@@ -225,9 +305,9 @@ export class Orchestrator implements DriverPort, Children {
 
   /** It owns nothing before the others can see that it lives. */
   #look(): Promise<void> {
-    const look = (): Promise<unknown> => (this.options.runsMax === 0 ? this.state.peers() : this.#lookout.look());
+    const look = (): Promise<unknown> => (this.#isPeer ? this.#lookout.look() : this.state.peers());
     return (this.#looking ??= look()
-      .then(() => this.#joined())
+      .then(() => this.#looked())
       .finally(() => (this.#looking = null)));
   }
 
@@ -242,19 +322,45 @@ export class Orchestrator implements DriverPort, Children {
   #hook(): () => void {
     return this.node.onStop("workflows", ({ signal }) => {
       onAbort(signal, () => this.#end());
-      return this.close();
+      // In an orderly stop, the node has already waited for the drain as long as it could.
+      const drainMs = Math.min(this.options.drainMs, ABRUPT_DRAIN_MS);
+      const drained = this.phase === "running" ? this.#enter("draining", drainMs) : Promise.resolve();
+      const closing = this.#close(drained);
+      this.#closing ??= closing;
+      return closing;
     });
   }
 
-  async #close(): Promise<void> {
-    await this.#enter("draining", this.options.drainMs);
+  /** A handler that the node still finishes may be waiting for a run, so steps keep starting until the handlers are done. */
+  async #drainWithNode(): Promise<void> {
+    while (this.phase === "running" && this.#endings.ids.length > 0 && hasHandlersAtWork(this.node))
+      await sleep(this.clock, HANDLERS_POLL_MS, this.signal);
+    await this.#drain();
+  }
+
+  /** Lets running steps finish, leaves all runs to others, and prunes a last time. */
+  #drain(): Promise<void> {
+    const drain = async (): Promise<void> => {
+      if (this.phase === "running") await this.#enter("draining", this.options.drainMs);
+      await this.#enter("leaving", LEAVE_MS);
+      if (this.#hasJoined && this.options.runsMax > 0) await this.#within(LEAVE_MS, this.#pruner.close());
+    };
+    return (this.#draining ??= drain());
+  }
+
+  async #close(drained: Promise<void>): Promise<void> {
+    await drained;
     const leave = async (): Promise<void> => {
       await this.#enter("leaving", LEAVE_MS);
       await this.#looking;
       if (this.#lookout.peers.length > 0) await this.state.leave(this.id);
     };
-    await Promise.race([leave().catch(() => {}), sleep(this.clock, LEAVE_MS, this.signal)]);
+    if (!this.signal.aborted) await this.#within(LEAVE_MS, leave());
     this.#end();
+  }
+
+  async #within(timeoutMs: number, work: Promise<void>): Promise<void> {
+    await Promise.race([work.catch(() => {}), sleep(this.clock, timeoutMs, this.signal)]);
   }
 
   async #enter(phase: DriverPort["phase"], withinMs: number): Promise<void> {
@@ -269,7 +375,9 @@ export class Orchestrator implements DriverPort, Children {
         `the workflows of ${this.node.path} are closed; their runs go on at another orchestrator, or the next one`,
       ),
     );
+    this.phase = "leaving";
     this.#emptied.abort();
+    this.#undrain();
     this.#unhook();
     for (const driver of this.drivers.values()) {
       driver.halt(null);
@@ -281,4 +389,9 @@ export class Orchestrator implements DriverPort, Children {
   #owns(id: string): boolean {
     return this.drivers.get(id)?.isOwned === true;
   }
+}
+
+function hasHandlersAtWork(node: Endpoint): boolean {
+  const status = propertyOf(node, "status");
+  return Number(propertyOf(status, "running")) + Number(propertyOf(status, "queued")) > 0;
 }

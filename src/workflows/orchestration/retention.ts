@@ -1,6 +1,9 @@
-/** Deleting runs that have ended. */
+/** Deletes runs that have ended, on request and by the retention. */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
+import { sleep } from "../../async/sleep.js";
+import type { Clock } from "../../time/clock.js";
+import { wallMs } from "../execution/waiting.js";
 import type { Retention, RunQuery, StateManager } from "../state/state-manager.js";
 
 const ENDED: RunQuery = {
@@ -29,28 +32,116 @@ export interface Pruning {
 /** Returns how many it has deleted, children not counted. */
 export async function prune(
   state: StateManager,
-  { endedMs, endedMax }: Retention,
+  retention: Retention,
   { nowMs, graceMs, signal }: Pruning,
 ): Promise<number> {
+  let count = 0;
+  for (const query of beyond(retention, nowMs, graceMs)) count += await deleteAll(state, query, signal);
+  return count;
+}
+
+function beyond({ endedMs, endedMax }: Retention, nowMs: number, graceMs: number): readonly RunQuery[] {
   const olderThan = (ms: number): RunQuery => ({
     ...ENDED,
     endedBeforeMs: Math.floor(nowMs - Math.max(ms, graceMs)) + 1,
   });
-  const old = endedMs === undefined ? 0 : await deleteAll(state, olderThan(endedMs), signal);
-  return old + (endedMax === undefined ? 0 : await deleteAll(state, { ...olderThan(0), offset: endedMax }, signal));
+  return [
+    ...(endedMs === undefined ? [] : [olderThan(endedMs)]),
+    ...(endedMax === undefined ? [] : [{ ...olderThan(0), offset: endedMax }]),
+  ];
 }
 
-/** Deletions under way at a time. */
-const LANES = 32;
+/** Runs that are deleted together. */
+const BATCH = 250;
 
 async function deleteAll(state: StateManager, query: RunQuery, signal: AbortSignal): Promise<number> {
-  const runs = await state.list(query);
+  const listed = await state.list(query);
+  // A failed undo waits for an operator, and the run is its only record.
+  const runs = listed.filter(({ undo, dueMs }) => undo !== "failed" && dueMs === null);
   let count = 0;
-  for (let place = 0; place < runs.length; place += LANES) {
+  for (let start = 0; start < runs.length; start += BATCH) {
     signal.throwIfAborted();
-    count += (await Promise.all(runs.slice(place, place + LANES).map((run) => deleteRun(state, run)))).filter(
-      Boolean,
-    ).length;
+    const batch = runs.slice(start, start + BATCH);
+    const deleted = new Set(await state.deleteChildless?.(batch));
+    const others = await Promise.all(batch.filter(({ id }) => !deleted.has(id)).map((run) => deleteRun(state, run)));
+    count += deleted.size + others.filter(Boolean).length;
   }
-  return count > 0 && runs.length === query.limit ? count + (await deleteAll(state, query, signal)) : count;
+  return count > 0 && listed.length === query.limit ? count + (await deleteAll(state, query, signal)) : count;
+}
+
+const PRUNE_MS = 60_000;
+const PRUNE_ENDS_MAX = 2_000;
+/** A search that finds nothing takes at most a thousandth of the time: on the store it reads every run. */
+const IDLE_REST = 1_000;
+const IDLE_MAX_MS = 3_600_000;
+/** The longest grace period that a closing process waits out. */
+const CLOSING_GRACE_MAX_MS = 1_000;
+
+export interface PrunerOptions extends Omit<Pruning, "nowMs"> {
+  readonly state: StateManager;
+  readonly retention: Retention;
+  readonly clock: Clock;
+}
+
+/** Applies an orchestrator's retention: at its start, in step with the runs that it ends, periodically, and at its close. */
+export class Pruner {
+  readonly #options: PrunerOptions;
+  readonly #endsMax: number;
+  /** How long after an end it prunes at the latest. */
+  readonly #delayMs: number;
+  #dueMs = -Infinity;
+  #ends = 0;
+  #lastEndMs = -Infinity;
+
+  constructor(options: PrunerOptions) {
+    const { endedMs = Infinity, endedMax = Infinity } = options.retention;
+    this.#options = options;
+    this.#endsMax = Math.max(1, Math.min(PRUNE_ENDS_MAX, Math.ceil(endedMax / 2)));
+    this.#delayMs = Math.min(PRUNE_MS, Math.max(endedMs, options.graceMs));
+  }
+
+  runEnded(): void {
+    this.#ends += 1;
+    this.#lastEndMs = this.#options.clock.now();
+    this.#dueMs = Math.min(this.#dueMs, this.#lastEndMs + this.#delayMs);
+  }
+
+  /** Returns null if nothing is due. */
+  pruneIfDue(): Promise<void> | null {
+    return this.#ends >= this.#endsMax || this.#options.clock.now() >= this.#dueMs ? this.#pruneAndPlan() : null;
+  }
+
+  /** A short-lived process may be the only one that ever prunes. It waits out the grace period if that keeps runs. */
+  async close(): Promise<void> {
+    const { state, retention, clock, graceMs, signal } = this.#options;
+    if (this.#lastEndMs === -Infinity && this.#dueMs > -Infinity) return;
+    const found = await Promise.all(
+      beyond(retention, wallMs(clock), 0).map((query) => state.list({ ...query, limit: 1 })),
+    );
+    if (found.flat().length === 0) return;
+    const leftMs = this.#lastEndMs + graceMs - clock.now();
+    if (leftMs > 0 && graceMs <= CLOSING_GRACE_MAX_MS) await sleep(clock, leftMs + 1, signal);
+    await this.#prune();
+  }
+
+  async #pruneAndPlan(): Promise<void> {
+    const { clock, graceMs } = this.#options;
+    const startedMs = clock.now();
+    // Runs that are too young now need another pass.
+    const nextMs = this.#lastEndMs + (this.#ends >= this.#endsMax ? graceMs : this.#delayMs) + 1;
+    this.#ends = 0;
+    this.#dueMs = nextMs > startedMs ? nextMs : Infinity;
+    let restMs = PRUNE_MS;
+    try {
+      if ((await this.#prune()) === 0)
+        restMs = Math.min(Math.max(restMs, (clock.now() - startedMs) * IDLE_REST), IDLE_MAX_MS);
+    } finally {
+      this.#dueMs = Math.min(this.#dueMs, clock.now() + restMs);
+    }
+  }
+
+  #prune(): Promise<number> {
+    const { state, retention, clock, graceMs, signal } = this.#options;
+    return prune(state, retention, { nowMs: wallMs(clock), graceMs, signal });
+  }
 }

@@ -1,89 +1,100 @@
 /**
- * One run in this process, for as long as it owns the run or has something to write.
+ * One run in this process, for as long as it owns the run or has something to write. Decides when steps start, and when
+ * the run gets or loses its owner.
  *
- * WD1. The attempts under way here are those that the written run has, while this process is its owner; all others are aborted.
  * WD2. A run with nothing to do soon has no owner, and takes no memory anywhere.
+ * WD3. Steps start only in a run that counts against `runsMax`. A ready run without such a slot queues in the state.
+ * WD4. A step whose executor only another orchestrator has stays ready, and its run moves there.
  */
 import { advance } from "../../../machines/workflows/advance.js";
-import {
-  attemptOf,
-  type AttemptOutcome,
-  type AttemptRules,
-  endAttempt,
-  letGo,
-  reviveSteps,
-  ringAlarms,
-  startSteps,
-  takeOver,
-} from "../../../machines/workflows/attempts.js";
+import { letGo, reviveSteps, ringAlarms, startSteps, takeOver } from "../../../machines/workflows/attempts.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
-import type { Recall, RunChange } from "../../../machines/workflows/records.js";
+import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import type { Endpoint } from "../../node/node.js";
 import { Alarm } from "../../time/alarm.js";
-import { attemptId } from "../execution/assignment.js";
-import { Attempt, type AttemptPort } from "../execution/attempt.js";
-import { toStepError } from "../execution/executor.js";
-import { pauseAfterMs, wallMs } from "../execution/waiting.js";
-import { sleep } from "../../async/sleep.js";
-import { type Operation, RunWriter, type WriterListener, type WriterPort } from "./run-writer.js";
+import { wallMs } from "../execution/waiting.js";
+import { logFailures, skipStoredFailures } from "./failure-log.js";
+import { type Isolation, type Occupant, placeOf } from "./isolation.js";
+import { areChildrenRunning, childrenOf, isOnlyWaiting, placed } from "./parking.js";
+import { type AttemptsOwner, type AttemptsPort, RunAttempts } from "./run-attempts.js";
+import { RunWriter, type WriterListener } from "./run-writer.js";
+import { leaveTimeoutToExecutor, prepareAlarms } from "./timeouts.js";
 
-export interface DriverPort extends WriterPort {
-  readonly node: Endpoint;
-  readonly rules: AttemptRules;
-  readonly valueBytesMax: number;
+export interface DriverPort extends AttemptsPort {
   /** `draining`: nothing begins any more. `leaving`: what has not ended is given up. */
   readonly phase: "running" | "draining" | "leaving";
-  readonly hasRoom: boolean;
+  /** A slot is free, and no run is queued for it. */
+  readonly hasFreeSlot: boolean;
   /** Those that count against `runsMax`. */
   readonly busy: Set<RunDriver>;
-  /** Another orchestrator that has this executor. */
-  peerWith(type: string): string | undefined;
-  perform(attempt: Attempt, step: Step): Promise<AttemptOutcome>;
-  recall(kind: Recall["kind"], id: string): Promise<void>;
+  readonly isolation: Isolation;
+  /** Whether this process lacks an executor that another orchestrator has. */
+  isElsewhere(type: string): boolean;
+  freeSlot(driver: RunDriver): void;
   runEnded(run: Run): void;
-  forget(id: string): void;
+  /** `isQueued`: the run is ready, and was left in the state for lack of a slot. */
+  forget(id: string, isQueued: boolean): void;
+}
+
+/** What one decision has found out, until it is written. */
+interface Decision {
+  readonly started: Step[];
+  /** Ids of the ready steps that wait because a step runs alone. */
+  readonly blocked: string[];
+  hasForeignStep: boolean;
+  /** A timeout is due, and waits for an attempt's outcome. */
+  isAlarmHeld: boolean;
+  isParked: boolean;
 }
 
 /** A run that is due within so many milliseconds keeps its owner. */
 const SOON_MS = 5_000;
 /** Each report that is kept is a version in the history. */
 const PROGRESS_MS = 1_000;
-const SLEEP_MAX_MS = 60_000;
+/** A parent keeps its owner for so long, because most children end sooner than parking pays. */
+const PARK_MS = 1_000;
+const BLOCKED_MS = 100;
 
-export class RunDriver implements WriterListener {
+const newDecision = (): Decision => ({
+  started: [],
+  blocked: [],
+  hasForeignStep: false,
+  isAlarmHeld: false,
+  isParked: false,
+});
+
+export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
   readonly writer: RunWriter;
   /** As it is written. */
   isOwned = false;
   version = 0;
   /** It has steps for which this process has no executor. */
   isStranded = false;
+  /** The wall-clock time of its next timer. */
+  dueMs = Infinity;
   readonly #id: string;
   readonly #port: DriverPort;
-  readonly #attemptPort: AttemptPort;
-  readonly #attempts = new Map<string, Attempt>();
-  readonly #progress = new Map<Attempt, unknown>();
-  /** Of the tasks and child workflows that were given up, by their ids. */
-  readonly #creations = new Map<string, Promise<unknown>>();
-  #isRecalling = false;
+  readonly #attempts: RunAttempts;
   readonly #alarm: Alarm;
+  #decision = newDecision();
+  /** As last decided. */
+  #run: Run | null = null;
+  #isQueued = false;
+  #parkAtMs = Infinity;
+  /** The version at which all its children were seen running, and the check that may establish it. */
+  #parkableVersion = 0;
+  #childCheck: object | null = null;
 
   constructor(id: string, port: DriverPort) {
-    const { node, state, valueBytesMax, clock } = port;
     this.#id = id;
     this.#port = port;
     this.writer = new RunWriter(id, port, this);
-    this.#attemptPort = {
-      node,
-      state,
-      valueBytesMax,
-      progressed: (attempt, value) => this.#progressed(attempt, value),
-    };
-    this.#alarm = new Alarm({ clock, wake: () => this.#ring() });
+    this.#attempts = new RunAttempts(port, this);
+    this.#alarm = new Alarm({ clock: port.clock, wake: (nowMs) => this.#ring(nowMs) });
   }
 
-  /** Takes the run if it still is `owner`'s, who is gone, or nobody's. */
+  /** Takes the run if it still belongs to `owner`, which is gone, or has no owner. */
   adopt(owner: string | null): void {
     const { id, rules, busy } = this.#port;
     busy.add(this);
@@ -95,172 +106,216 @@ export class RunDriver implements WriterListener {
     });
   }
 
-  decide(run: Run): void {
-    const { id, phase, busy, hasRoom } = this.#port;
-    const mayOwn = phase === "running" && (hasRoom || busy.has(this));
-    if (run.owner === null && mayOwn && isDueSoon(run)) run.owner = id;
-    if (run.owner === id && phase === "running") this.#lead(run);
-    else if (run.owner === id) this.#leave(run);
-    // Who waits for children, or for an executor, must not hold the room that others need.
-    const isBusy = run.owner === id && run.steps.running > (run.steps.waits.get("workflow") ?? 0);
-    busy[isBusy ? "add" : "delete"](this);
+  loaded(run: Run): void {
+    skipStoredFailures(run);
   }
 
-  written(run: Run | null, change: Pick<RunChange, "steps"> | null): void {
+  decide(run: Run): void {
+    const { id, phase, busy } = this.#port;
+    const hasSlot = busy.has(this) || this.#port.hasFreeSlot;
+    this.#run = run;
+    this.#decision = newDecision();
+    if (run.owner === null && phase === "running" && hasSlot && this.#needsOwner(run)) run.owner = id;
+    if (run.owner === id && phase === "running") this.#lead(run, hasSlot);
+    else if (run.owner === id) this.#leave(run);
+    if (this.#needsSlot(run)) busy.add(this);
+    this.#isQueued = !hasSlot && run.owner === null && run.startable !== undefined;
+  }
+
+  summarize(run: Run): RunSummary {
+    return placed(run, this.#decision.isParked);
+  }
+
+  committed(change: RunChange): void {
+    logFailures(this.#port.node, this.#id, change);
+  }
+
+  written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void {
     const wasOwned = this.isOwned;
     this.isOwned = run?.owner === this.#port.id && !this.#port.signal.aborted;
     this.version = run?.summary.version ?? 0;
     if (run !== null && hasEnded(run)) this.#port.runEnded(run);
     if (run === null || !this.isOwned) return this.halt(run);
-    for (const { id } of change?.steps ?? []) this.#match(run, id); // WD1
-    if (change === null) for (const id of [...this.#attempts.keys(), ...run.steps.byId.keys()]) this.#match(run, id);
-    else if (!wasOwned && run.steps.running > this.#attempts.size)
-      for (const id of run.steps.byId.keys()) this.#match(run, id);
-    this.isStranded = run.steps.stranded.size > 0;
-    if (run.recalls.length > 0 && !this.#isRecalling) void this.#recall(run);
-    if (this.#port.phase === "running") this.#plan(run);
+    this.#matchAttempts(run, change, wasOwned);
+    const { blocked, hasForeignStep } = this.#decision;
+    this.isStranded = hasForeignStep || run.steps.stranded.size > 0;
+    this.#port.isolation.release(this, (id) => blocked.includes(id) || this.#attempts.byStep.has(id));
+    if (!this.#needsSlot(run)) this.#port.freeSlot(this);
+    if (run.recalls.length > 0) void this.#attempts.recall(run);
+    if (this.#port.phase !== "leaving") this.#plan(run);
   }
 
   rested(): void {
     if (this.isOwned) return;
-    this.#port.busy.delete(this);
-    this.#port.forget(this.#id);
+    this.#port.forget(this.#id, this.#isQueued);
+    this.#port.freeSlot(this);
   }
 
   /** Nothing of the run goes on here. */
   halt(run: Run | null): void {
-    for (const attempt of this.#attempts.values()) this.#dismiss(attempt, run);
-    this.#progress.clear();
+    this.#attempts.abortAll(run);
     this.#alarm.stop();
-    this.#port.busy.delete(this);
+    this.#run = this.#childCheck = null;
+    this.dueMs = this.#parkAtMs = Infinity;
+    this.#port.isolation.release(this, () => false);
+    this.#port.freeSlot(this);
   }
 
-  #lead(run: Run): void {
+  progressed(): void {
+    this.#alarm.coverUntil(this.#port.clock.now() + PROGRESS_MS);
+  }
+
+  occupies(place: string): boolean {
+    if (this.#run?.owner !== this.#port.id) return false;
+    const { byId } = this.#run.steps;
+    return [...this.#attempts.byStep.keys(), ...this.#decision.started.map(({ id }) => id)].some((id) => {
+      const step = byId.get(id);
+      return step?.isAtWork === true && placeOf(step) === place;
+    });
+  }
+
+  /** Keeps the run from being parked on what was known before. False if it is too late for that. */
+  childHasEnded(): boolean {
+    this.#parkableVersion = 0;
+    this.#childCheck = null;
+    if (this.isOwned) this.writer.wake();
+    return this.isOwned && !this.#decision.isParked;
+  }
+
+  #needsOwner(run: Run): boolean {
+    const { summary, steps, nowMs } = run;
+    if (summary.isParked !== true || run.version !== summary.version) return isDueSoon(run.dueMs, nowMs);
+    return (
+      isDueSoon(summary.dueMs, nowMs) || [...steps.stranded].some(({ vertex }) => this.#port.rules.canRun(vertex.type))
+    );
+  }
+
+  /** A run that waits for children must not hold the slot that they need. */
+  #needsSlot(run: Run): boolean {
+    const isAtWork = run.steps.running > childrenOf(run) || this.#decision.blocked.length > 0;
+    return isAtWork && run.owner === this.#port.id;
+  }
+
+  #lead(run: Run, hasSlot: boolean): void {
     const { rules } = this.#port;
-    ringAlarms(run, rules);
+    this.#ringAlarms(run);
     reviveSteps(run, rules);
     advance(run);
-    startSteps(run, rules);
-    if (!isDueSoon(run)) run.owner = null; // WD2
-    else if (run.steps.running === 0 && run.startable === undefined) this.#handOver(run);
+    if (hasSlot && run.startable !== undefined) this.#startSteps(run); // WD3
+    if (!isDueSoon(run.dueMs, run.nowMs) || this.#shouldMove(run, hasSlot)) run.owner = null; // WD2
+    else if (this.#mayPark(run)) this.#park(run);
   }
 
-  #handOver(run: Run): void {
-    for (const { vertex } of run.steps.stranded) run.owner = this.#port.peerWith(vertex.type) ?? run.owner;
+  #ringAlarms(run: Run): void {
+    if (prepareAlarms(run, this.isOwned ? this.#attempts.byStep : null)) ringAlarms(run, this.#port.rules);
+    else this.#decision.isAlarmHeld = true;
+  }
+
+  #startSteps(run: Run): void {
+    const { interruptionsMax, random, canRun } = this.#port.rules;
+    startSteps(run, { interruptionsMax, random, canRun, admit: (step) => this.#admit(step) });
+    for (const step of this.#decision.started) leaveTimeoutToExecutor(run, step);
+  }
+
+  #admit(step: Step): boolean {
+    const decision = this.#decision;
+    if (step.vertex.kind === "local" && this.#port.isElsewhere(step.vertex.type)) {
+      decision.hasForeignStep = true; // WD4
+      return false;
+    }
+    if (this.#port.isolation.admit(this, step)) return decision.started.push(step) > 0;
+    decision.blocked.push(step.id);
+    return false;
+  }
+
+  /** Whether the run has to queue for a slot, or for another orchestrator. */
+  #shouldMove(run: Run, hasSlot: boolean): boolean {
+    const { stranded } = run.steps;
+    const { hasForeignStep, blocked, isAlarmHeld } = this.#decision;
+    const isWanted =
+      hasForeignStep ||
+      (!hasSlot && run.startable !== undefined) ||
+      (stranded.size > 0 && [...stranded].some(({ vertex }) => this.#port.isElsewhere(vertex.type)));
+    return isWanted && !isAlarmHeld && blocked.length === 0 && !this.#hasAttachedAttempts(run);
+  }
+
+  #mayPark(run: Run): boolean {
+    return this.#isParkable(run) && (childrenOf(run) === 0 || run.version === this.#parkableVersion); // WP1
+  }
+
+  #isParkable(run: Run): boolean {
+    if (this.#port.state.acknowledge === undefined || !isOnlyWaiting(run)) return false;
+    return !isDueSoon(run.steps.nextAlarmed?.alarmMs ?? null, run.nowMs);
+  }
+
+  #park(run: Run): void {
+    run.owner = null;
+    this.#decision.isParked = run.summary.isParked !== true || run.version !== run.summary.version;
+    if (this.#decision.isParked) run.note({ type: "run.parked" });
+  }
+
+  /** Attempts at this process or at a node end with their owner; tasks and child workflows do not. */
+  #hasAttachedAttempts({ steps }: Run): boolean {
+    const isAttached = (step: Step | undefined): boolean => step?.isAtWork === true && !step.isDetached;
+    return (
+      this.#decision.started.some(isAttached) ||
+      [...this.#attempts.byStep.keys()].some((id) => isAttached(steps.byId.get(id)))
+    );
   }
 
   #leave(run: Run): void {
-    const isFinishing = (id: string): boolean =>
-      run.steps.byId.get(id)?.isAtWork === true && run.steps.byId.get(id)?.isDetached === false;
-    if (this.#port.phase === "draining" && [...this.#attempts.keys()].some(isFinishing)) return;
+    if (this.#port.phase === "draining") {
+      this.#ringAlarms(run);
+      if (this.#hasAttachedAttempts(run)) return;
+    }
     letGo(run);
     advance(run);
   }
 
+  #matchAttempts(run: Run, change: Pick<RunChange, "steps" | "events"> | null, wasOwned: boolean): void {
+    const attempts = this.#attempts;
+    for (const { id } of change?.steps ?? []) attempts.match(run, id);
+    // An event may have paused or resumed all of them.
+    if (change === null || change.events.length > 0)
+      for (const id of Array.from(attempts.byStep.keys())) attempts.match(run, id);
+    if (change === null || (!wasOwned && run.steps.running > attempts.byStep.size))
+      for (const id of run.steps.byId.keys()) attempts.match(run, id);
+  }
+
   #plan(run: Run): void {
-    const { clock } = this.#port;
-    const alarmMs = run.steps.nextAlarmed?.alarmMs;
-    if (alarmMs !== undefined) this.#alarm.coverUntil(clock.now() + Math.min(alarmMs - wallMs(clock), SLEEP_MAX_MS));
-    if (run.startable !== undefined) this.writer.wake();
+    const { clock, phase } = this.#port;
+    const { started, blocked, isAlarmHeld } = this.#decision;
+    if (isAlarmHeld) this.#attempts.checkOverdue(run);
+    this.dueMs = isAlarmHeld ? Infinity : (run.steps.nextAlarmed?.alarmMs ?? Infinity);
+    if (this.dueMs < Infinity) this.#alarm.coverUntil(clock.now() + this.dueMs - wallMs(clock));
+    if (phase !== "running") return;
+    if (blocked.length > 0) this.#alarm.coverUntil(clock.now() + BLOCKED_MS);
+    if (started.length > 0 && run.startable !== undefined) this.writer.wake();
+    if (!this.#isParkable(run)) this.#parkAtMs = Infinity;
+    else if (this.#parkAtMs === Infinity && this.#childCheck === null) this.#parkAtMs = clock.now() + PARK_MS;
+    this.#alarm.coverUntil(this.#parkAtMs);
   }
 
-  #match(run: Run, id: string): void {
-    this.#matchAttempt(run, id);
-    if (run.steps.byId.get(id)?.record.isCancelling === true) this.#attempts.get(id)?.cancelGracefully();
-  }
-
-  #matchAttempt(run: Run, id: string): void {
-    const present = this.#attempts.get(id);
-    if (present !== undefined && attemptOf(run, id, present.assignment.token) !== null) return;
-    if (present !== undefined) this.#dismiss(present, run);
-    const step = run.steps.byId.get(id);
-    if (step?.isAtWork === true) void this.#attempt(new Attempt(this.#attemptPort, run, step), step);
-  }
-
-  #dismiss(attempt: Attempt, run: Run | null): void {
-    const { stepId } = attempt.assignment;
-    this.#attempts.delete(stepId);
-    if (attempt.isOver) return;
-    if (attempt.creation !== null) this.#creations.set(attempt.id, attempt.creation);
-    const record = run?.steps.byId.get(stepId)?.record;
-    attempt.abort(
-      record === undefined || record.status === "running"
-        ? "it is not this orchestrator's any more"
-        : (record.error?.message ?? `the step is ${record.status}`),
-    );
-  }
-
-  async #attempt(attempt: Attempt, step: Step): Promise<void> {
-    this.#attempts.set(step.id, attempt);
-    const outcome = await this.#port.perform(attempt, step);
-    if (attempt.isOver) return;
-    attempt.isOver = true;
-    this.writer.submit(this.#ending(attempt, outcome));
-  }
-
-  #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {
-    return {
-      apply: onAttempt(attempt, (run, step) => endAttempt(run, step, outcome, this.#port.rules)),
-      writes: outcome.status === "completed" ? attempt.writes : [],
-      instead: (error) => this.#ending(attempt, { status: "failed", error: toStepError(error) }),
-    };
-  }
-
-  #progressed(attempt: Attempt, value: unknown): void {
-    this.#progress.set(attempt, value);
-    this.#alarm.coverUntil(this.#port.clock.now() + PROGRESS_MS);
-  }
-
-  #ring(): number {
-    for (const [attempt, progress] of this.#progress)
-      this.writer.submit({ apply: onAttempt(attempt, (run, step) => run.amend(step, { progress })) });
-    this.#progress.clear();
+  #ring(nowMs: number): number {
+    this.#attempts.flushProgress();
+    if (nowMs >= this.#parkAtMs) void this.#checkChildren();
     this.writer.wake();
     return Infinity;
   }
 
-  /** They stay written down until they are told. */
-  async #recall({ summary, recalls }: Run): Promise<void> {
-    const idOf = ({ step, token }: Recall): string => attemptId(summary, step, token);
-    const kinds = new Map(recalls.map((recall) => [idOf(recall), recall.kind]));
-    this.#isRecalling = true;
-    const told = await Promise.all(Array.from(kinds, ([id, kind]) => this.#tell(kind, id)));
-    this.#isRecalling = false;
-    if (!this.isOwned) return;
-    if (told.includes(false)) return this.writer.wake();
-    this.writer.submit({
-      apply: (run) => {
-        run.recalls = run.recalls.filter((recall) => !kinds.has(idOf(recall)));
-        run.note({ type: "attempts.recalled" });
-        return true;
-      },
-    });
-  }
-
-  async #tell(kind: Recall["kind"], id: string): Promise<boolean> {
-    await Promise.allSettled([this.#creations.get(id) ?? Promise.resolve()]);
-    this.#creations.delete(id);
-    try {
-      await this.#port.recall(kind, id);
-      return true;
-    } catch (error) {
-      this.#port.complain(error);
-      await sleep(this.#port.clock, pauseAfterMs(Infinity), this.#port.signal);
-      return false;
-    }
+  async #checkChildren(): Promise<void> {
+    const [check, version, attempts] = [{}, this.version, [...this.#attempts.byStep.values()]];
+    this.#childCheck = check;
+    this.#parkAtMs = Infinity;
+    // After a failure it tries again; the survey reports an outage.
+    const areRunning = await areChildrenRunning(this.#port.state, attempts).catch(() => false);
+    if (this.#childCheck !== check) return;
+    this.#childCheck = null;
+    if (areRunning) this.#parkableVersion = version;
+    this.writer.wake();
   }
 }
 
-/** Decides only while the attempt counts. */
-function onAttempt({ assignment, summary }: Attempt, decide: (run: Run, step: Step) => void): Operation["apply"] {
-  return (run) => {
-    const step =
-      run.summary.createdMs === summary.createdMs ? attemptOf(run, assignment.stepId, assignment.token) : null;
-    if (step !== null) decide(run, step);
-    return step !== null;
-  };
-}
-
-function isDueSoon(run: Run): boolean {
-  return (run.dueMs ?? Infinity) <= run.nowMs + SOON_MS;
+function isDueSoon(dueMs: number | null, nowMs: number): boolean {
+  return (dueMs ?? Infinity) <= nowMs + SOON_MS;
 }

@@ -9,7 +9,7 @@
  * WK4. An operation is refused only by a copy that was loaded after it came.
  */
 import { advance } from "../../../machines/workflows/advance.js";
-import type { RunChange } from "../../../machines/workflows/records.js";
+import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { OrchestrationError, StateManagerError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
@@ -43,10 +43,14 @@ export interface WriterPort {
 
 export interface WriterListener {
   readonly isOwned: boolean;
+  loaded(run: Run): void;
   /** Decides what follows from the operations. */
   decide(run: Run): void;
+  /** Returns the summary to store for the change that was just decided. */
+  summarize(run: Run): RunSummary;
+  committed(change: RunChange): void;
   /** This is written; null if the run is not there. `change` is null if it was loaded, so that anything may differ. */
-  written(run: Run | null, change: Pick<RunChange, "steps"> | null): void;
+  written(run: Run | null, change: Pick<RunChange, "steps" | "events"> | null): void;
   rested(): void;
 }
 
@@ -128,13 +132,15 @@ export class RunWriter {
       return this.#forget(); // WK4
     this.#listener.decide(run);
     const change = run.takeChange(this.#port.id);
+    if (change !== null) run.summary = this.#listener.summarize(run);
     const writing = batch.filter((operation, place) => results[place] === true && hasWrites(operation));
     if (change === null) await this.#unreserve();
     else if (!(await this.#commit(run, change, writing))) return this.#forget();
+    if (change !== null) this.#listener.committed(change);
     this.#isContended = false;
     this.#failures = 0;
     for (const [place, operation] of batch.entries()) this.#answer(operation, results[place]); // WK1
-    this.#listener.written(run, isKnown || isNew ? (change ?? { steps: [] }) : null);
+    this.#listener.written(run, isKnown || isNew ? (change ?? { steps: [], events: [] }) : null);
   }
 
   #nextBatch(): readonly Operation[] {
@@ -166,6 +172,7 @@ export class RunWriter {
     const stored = await this.#port.state.load(this.#id);
     this.#run = stored && new Run(stored.summary, stored);
     this.#cursor = stored?.cursor ?? null;
+    if (this.#run !== null) this.#listener.loaded(this.#run);
   }
 
   /** Whoever holds it for too long may be dead. To take it from him is safe: the version decides. */
@@ -219,7 +226,8 @@ export class RunWriter {
         this.#wanted = Infinity; // for its cursor
         return { type: "committed", cursor: null };
       } catch (error) {
-        if (await this.#failed(error, "it may have been done: look before you repeat it")) return { type: "conflict" };
+        if (await this.#failed(error, "it may have been done: read the run before you repeat it"))
+          return { type: "conflict" };
       }
     }
   }
@@ -230,7 +238,7 @@ export class RunWriter {
     if (culprit === undefined) {
       const refusal = new StateManagerError(
         `run ${this.#id} cannot be written: ${textOf(error)}`,
-        "runs that have begun go on when that is mended",
+        "runs that have started continue when that is fixed",
         error,
       );
       this.reject(refusal);

@@ -1,0 +1,67 @@
+/** Runs an attempt as a child workflow: ensures that the child exists, then waits for its end. */
+import { stepError } from "../../../machines/workflows/advance.js";
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { undoOutcome, withChildUndo } from "../../../machines/workflows/children.js";
+import type { WorkflowState } from "../../../machines/workflows/views.js";
+import { sleep } from "../../async/sleep.js";
+import { ExecutionError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
+import type { Endpoint } from "../../node/node.js";
+import { shortText } from "../definition/json.js";
+import type { Attempt } from "./attempt.js";
+import { completed, failedForGood } from "./executor.js";
+import { notDelivered } from "./remote.js";
+import { pauseAfterMs } from "./waiting.js";
+
+export interface Children {
+  /** Does nothing if the child exists. */
+  startChild(attempt: Attempt): Promise<unknown>;
+  cancelChild(id: string, mode: "graceful"): Promise<unknown>;
+  childEnded(id: string, signal: AbortSignal): Promise<WorkflowState>;
+}
+
+const PASSING: ReadonlySet<string> = new Set(["STATE_UNAVAILABLE", "LEASE_LOST", "NODE_ENDED", "WRONG_STATE"]);
+
+export async function runAsChild(node: Endpoint, attempt: Attempt, children: Children): Promise<AttemptOutcome> {
+  const { signal } = attempt;
+  for (let failures = 1; ; failures += 1) {
+    try {
+      signal.throwIfAborted();
+      await (attempt.creation = children.startChild(attempt));
+      return outcomeOf(attempt, await waitForChild(attempt, children));
+    } catch (error) {
+      attempt.isAwaitingChild = false;
+      // The child may exist: only this attempt leads to it.
+      if (signal.aborted || !PASSING.has(codeOf(error))) return notDelivered(attempt, error);
+      await sleep(node.clock, pauseAfterMs(failures), signal);
+    }
+  }
+}
+
+function outcomeOf(attempt: Attempt, state: WorkflowState): AttemptOutcome {
+  if (attempt.order.action === "undo") return undoOutcome(state);
+  if (state.status === "cancelled" && attempt.isCancelling)
+    return { status: "unrunnable", reason: "its child workflow was cancelled with it" };
+  if (state.status === "completed")
+    return withChildUndo(completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax), state);
+  const message = shortText(new ExecutionError(state).message);
+  const cause = state.steps[state.failed[0] ?? ""]?.error;
+  return state.status === "cancelled"
+    ? failedForGood("CHILD_CANCELLED", message)
+    : { status: "failed", error: { ...stepError("CHILD_FAILED", message), ...(cause && { cause }) } };
+}
+
+/** Passes a graceful cancellation on: the child would keep starting steps, or wait for a signal for ever. */
+function waitForChild(attempt: Attempt, children: Children): Promise<WorkflowState> {
+  return new Promise((resolve, reject) => {
+    children.childEnded(attempt.id, attempt.signal).then(resolve, reject);
+    attempt.isAwaitingChild = true;
+    attempt.onHalted = () => {
+      if (!attempt.isCancelling) return;
+      attempt.onHalted = null;
+      attempt.isAwaitingChild = false;
+      children.cancelChild(attempt.id, "graceful").then(() => (attempt.isAwaitingChild = true), reject);
+    };
+    attempt.onHalted();
+  });
+}

@@ -1,0 +1,109 @@
+/** Runs an attempt as a task. The task queue measures `timeoutMs`, from the handler's start and without an orchestrator. */
+import { isSameData } from "../../../machines/state/plain-data.js";
+import type { AttemptOutcome } from "../../../machines/workflows/attempts.js";
+import { sleep } from "../../async/sleep.js";
+import { TaskFailedError } from "../../errors.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
+import type { Endpoint } from "../../node/node.js";
+import type { Meta } from "../../protocol/messages.js";
+import { fitsTask } from "../../services/tasks/task-options.js";
+import { tasks } from "../../services/tasks/tasks.js";
+import { toStepError } from "../definition/step-error.js";
+import { taskTypeOf } from "./agents.js";
+import type { Attempt } from "./attempt.js";
+import { timedOut } from "./executor.js";
+import { sendHandoff } from "./large-context.js";
+import { notDelivered, readAnswer, reportProgress } from "./remote.js";
+
+/** How often the task's progress is read. */
+const PROGRESS_MS = 1_000;
+/** How long a task may be without any able worker until its step is unrunnable: a restart takes less. */
+const DESERTED_MS = 10_000;
+
+/** These go into the reason of a cancellation, where the next orchestrator finds them, too. */
+const NO_WORKER = "its step is unrunnable: ";
+/** Counts as an interruption, or a step that kills its only worker would do so for ever. */
+const WORKER_LOST = "its step has lost its worker: ";
+
+/** The reason of the `unrunnable` outcome of a task that was withdrawn before it started. */
+export const WITHDRAWN = "it was paused or cancelled while it waited for a worker";
+
+export async function runAsTask(node: Endpoint, attempt: Attempt, meta: Meta | null): Promise<AttemptOutcome> {
+  const { id, assignment } = attempt;
+  const { step } = assignment;
+  const spec = {
+    id,
+    type: taskTypeOf(step.type ?? step.id),
+    needs: step.needs ?? [],
+    priority: Math.min(9, Math.max(0, Math.round(step.priority ?? 0))),
+    retry: { maxAttempts: 1 },
+    ...(step.timeoutMs !== undefined && { timeoutMs: Math.ceil(step.timeoutMs) }),
+    ...(meta !== null && fitsTask(meta) && { meta }),
+  };
+  const watching = new AbortController();
+  const send = async (input: object): Promise<AttemptOutcome> => {
+    const { obstacle, result } = await (attempt.creation = tasks(node).create({ ...spec, input }));
+    if (obstacle !== null) await withdraw(node, id, NO_WORKER + obstacle);
+    void followTask(node, attempt, watching.signal);
+    return readAnswer(attempt, await result);
+  };
+  try {
+    return await sendHandoff(node, attempt, send);
+  } catch (error) {
+    return error instanceof TaskFailedError ? taskFailed(attempt, error) : notDelivered(attempt, error);
+  } finally {
+    watching.abort();
+  }
+}
+
+/** When the attempt's task ended, in milliseconds since 1970; null if it has not. */
+export async function taskEndedMs(node: Endpoint, { id }: Attempt): Promise<number | null> {
+  try {
+    const { state, sinceMs } = await tasks(node).explain(id);
+    return state === "completed" || state === "dead" ? sinceMs : null;
+  } catch (error) {
+    if (codeOf(error) === "NOT_HOSTED" || propertyOf(error, "reason") === "UNKNOWN_TASK") return null;
+    throw error;
+  }
+}
+
+async function withdraw(node: Endpoint, id: string, reason: string): Promise<void> {
+  await tasks(node)
+    .cancel(id, { reason, ifState: "waiting" })
+    .catch(() => {});
+}
+
+function taskFailed({ assignment: { stepId, step } }: Attempt, error: TaskFailedError): AttemptOutcome {
+  // Older roots give a timeout no code.
+  const isTimeout = error.failure?.code === "TIMED_OUT" || /took longer than \d+ ms/.test(error.message);
+  if (error.state === "dead" && step.timeoutMs !== undefined && isTimeout) return timedOut(stepId, step.timeoutMs);
+  const why = error.state === "cancelled" ? error.message : "";
+  const [reason, loss] = [why.split(NO_WORKER)[1], why.split(WORKER_LOST)[1]];
+  if (loss !== undefined) return { status: "lost", reason: loss };
+  return reason === undefined ? { status: "failed", error: toStepError(error) } : { status: "unrunnable", reason };
+}
+
+async function followTask(node: Endpoint, attempt: Attempt, signal: AbortSignal): Promise<void> {
+  attempt.onHalted = () => void check(node, attempt);
+  if (attempt.isHalted) attempt.onHalted();
+  for (let last: unknown, desertedMs = 0; ;) {
+    await sleep(node.clock, PROGRESS_MS, signal);
+    if (signal.aborted || attempt.isOver) return;
+    const task = await check(node, attempt);
+    if (task === null) continue;
+    if (!isSameData(last, task.progress)) reportProgress(attempt, (last = task.progress));
+    desertedMs = task.obstacle === null ? 0 : desertedMs + PROGRESS_MS;
+    if (desertedMs >= DESERTED_MS)
+      await withdraw(node, task.id, (task.interruptions > 0 ? WORKER_LOST : NO_WORKER) + task.explanation);
+  }
+}
+
+/** Reads the task, and withdraws it if it has not started and its step is paused or cancelled. */
+async function check(node: Endpoint, attempt: Attempt) {
+  const task = await tasks(node)
+    .explain(attempt.id)
+    .catch(() => null);
+  if (task?.state === "waiting" && attempt.isHalted && !attempt.isOver)
+    await withdraw(node, task.id, NO_WORKER + WITHDRAWN);
+  return task;
+}

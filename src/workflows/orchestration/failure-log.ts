@@ -1,0 +1,39 @@
+/** Logs each failed attempt once: in the process that writes the failure, after it is written. */
+import type { RunChange, StepRecord } from "../../../machines/workflows/records.js";
+import type { StepError } from "../../../machines/workflows/retry.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import type { Endpoint } from "../../node/node.js";
+import { loggerOf } from "../../node/options/endpoint-logger.js";
+
+/** A step keeps its error until an attempt succeeds, so later changes carry the same object again. */
+const logged = new WeakSet<StepError>();
+
+/** Changes that copy an earlier error. */
+const REWINDS: ReadonlySet<string> = new Set(["run.rolledBack"]);
+
+/** The errors of a run that was just loaded have been logged by their writers. */
+export function skipStoredFailures({ steps }: Run): void {
+  for (const { record } of steps.byId.values()) if (record.error !== undefined) logged.add(record.error);
+}
+
+export function logFailures(node: Endpoint, runId: string, { steps, events }: RunChange): void {
+  for (const record of steps) {
+    const { error, token } = record;
+    if (error === undefined || token === undefined || logged.has(error)) continue;
+    logged.add(error);
+    const isByHand = events.some(
+      ({ type, step }) => REWINDS.has(type) || (type === "step.updated" && step === record.id),
+    );
+    if (!isByHand) log(node, runId, record, error);
+  }
+}
+
+function log(node: Endpoint, runId: string, { id: stepId, status, failures = 1 }: StepRecord, error: StepError): void {
+  const willRetry = status !== "failed" && status !== "cancelled";
+  const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
+  const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, err };
+  const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
+  const logger = loggerOf(node);
+  if (willRetry) logger?.warn({ event: "step.failed", ...fields }, message);
+  else logger?.error({ event: "step.failed", ...fields }, message);
+}

@@ -1,0 +1,186 @@
+/**
+ * The attempts of one run that are in flight in this process.
+ *
+ * WD1. They are those that the written run has, while this process is its owner; all others are aborted.
+ */
+import { attemptOf, type AttemptOutcome, type AttemptRules, endAttempt } from "../../../machines/workflows/attempts.js";
+import type { Recall } from "../../../machines/workflows/records.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import type { Step } from "../../../machines/workflows/step.js";
+import { sleep } from "../../async/sleep.js";
+import type { Endpoint } from "../../node/node.js";
+import { toStepError } from "../definition/step-error.js";
+import { attemptId } from "../execution/assignment.js";
+import { Attempt, type AttemptPort } from "../execution/attempt.js";
+import { WITHDRAWN } from "../execution/task-steps.js";
+import { pauseAfterMs, wallMs } from "../execution/waiting.js";
+import type { Operation, RunWriter, WriterPort } from "./run-writer.js";
+
+export interface AttemptsPort extends WriterPort {
+  readonly node: Endpoint;
+  readonly rules: AttemptRules;
+  readonly valueBytesMax: number;
+  perform(attempt: Attempt, step: Step): Promise<AttemptOutcome>;
+  /** When the task or child workflow of an attempt ended; null if it has not. */
+  endedMs(attempt: Attempt, step: Step): Promise<number | null>;
+  recall(kind: Recall["kind"], id: string): Promise<void>;
+}
+
+export interface AttemptsOwner {
+  readonly writer: RunWriter;
+  readonly isOwned: boolean;
+  /** Asks for a call of `flushProgress` soon. */
+  progressed(): void;
+}
+
+export class RunAttempts {
+  /** By step id. */
+  readonly byStep = new Map<string, Attempt>();
+  readonly #port: AttemptsPort;
+  readonly #owner: AttemptsOwner;
+  readonly #attemptPort: AttemptPort;
+  readonly #progress = new Map<Attempt, unknown>();
+  /** Of the tasks and child workflows that were given up, by their ids. */
+  readonly #creations = new Map<string, Promise<unknown>>();
+  #isRecalling = false;
+
+  constructor(port: AttemptsPort, owner: AttemptsOwner) {
+    const { node, state, valueBytesMax } = port;
+    this.#port = port;
+    this.#owner = owner;
+    const progressed = (attempt: Attempt, value: unknown): void => {
+      this.#progress.set(attempt, value);
+      owner.progressed();
+    };
+    this.#attemptPort = { node, state, valueBytesMax, progressed };
+  }
+
+  /** Starts, halts or aborts the attempt of a step, as its written record says (WD1). */
+  match(run: Run, id: string): void {
+    const present = this.byStep.get(id);
+    const step = run.steps.byId.get(id);
+    if (present === undefined || attemptOf(run, id, present.assignment.token) === null) {
+      if (present !== undefined) this.#dismiss(present, run);
+      if (step?.isAtWork === true) void this.#perform(new Attempt(this.#attemptPort, run, step), step);
+    }
+    this.byStep.get(id)?.steer(step?.record.isCancelling === true, step?.isPaused === true || run.status === "paused");
+  }
+
+  abortAll(run: Run | null): void {
+    for (const attempt of this.byStep.values()) this.#dismiss(attempt, run);
+    this.#progress.clear();
+  }
+
+  flushProgress(): void {
+    for (const [attempt, progress] of this.#progress)
+      this.#owner.writer.submit({ apply: onAttempt(attempt, (run, step) => run.amend(step, { progress })) });
+    this.#progress.clear();
+  }
+
+  /** Finds out for each overdue task and child workflow whether it has ended in time. */
+  checkOverdue(run: Run): void {
+    for (const [id, attempt] of this.byStep) {
+      const step = run.steps.byId.get(id);
+      if (step?.isDetached === true && step.alarmMs <= run.nowMs) void this.#isInTime(attempt, step);
+    }
+  }
+
+  /** Cancels the tasks and child workflows that the run has given up. They stay in its record until that is done. */
+  async recall({ summary, recalls }: Run): Promise<void> {
+    if (this.#isRecalling) return;
+    const idOf = ({ step, token }: Recall): string => attemptId(summary, step, token);
+    const kinds = new Map(recalls.map((recall) => [idOf(recall), recall.kind]));
+    const { writer } = this.#owner;
+    this.#isRecalling = true;
+    const told = await Promise.all(Array.from(kinds, ([id, kind]) => this.#tell(kind, id)));
+    this.#isRecalling = false;
+    if (!this.#owner.isOwned) return;
+    if (told.includes(false)) return writer.wake();
+    writer.submit({
+      apply: (run) => {
+        run.recalls = run.recalls.filter((recall) => !kinds.has(idOf(recall)));
+        run.note({ type: "attempts.recalled" });
+        return true;
+      },
+    });
+  }
+
+  #dismiss(attempt: Attempt, run: Run | null): void {
+    const { stepId } = attempt.assignment;
+    this.byStep.delete(stepId);
+    if (attempt.isOver) return;
+    if (attempt.creation !== null) this.#creations.set(attempt.id, attempt.creation);
+    const record = run?.steps.byId.get(stepId)?.record;
+    attempt.abort(
+      record === undefined || record.status === "running"
+        ? "its run has left this orchestrator"
+        : (record.error?.message ?? `the step is ${record.status}`),
+    );
+  }
+
+  async #perform(attempt: Attempt, step: Step): Promise<void> {
+    this.byStep.set(step.id, attempt);
+    const outcome = await this.#port.perform(attempt, step);
+    const isOverdue = step.isDetached && !attempt.isOver && attempt.alarmMs <= wallMs(this.#port.clock);
+    if ((isOverdue && !(await this.#isInTime(attempt, step))) || attempt.isOver) return;
+    attempt.isOver = true;
+    this.#owner.writer.submit(this.#ending(attempt, outcome));
+  }
+
+  #ending(attempt: Attempt, outcome: AttemptOutcome): Operation {
+    const isWithdrawn = outcome.status === "unrunnable" && outcome.reason === WITHDRAWN;
+    const end = (run: Run, step: Step): void => {
+      if (isWithdrawn && step.record.isCancelling !== true) run.move(step, "step.returned");
+      else endAttempt(run, step, outcome, this.#port.rules);
+    };
+    return {
+      apply: onAttempt(attempt, end),
+      writes: outcome.status === "completed" ? attempt.writes : [],
+      instead: (error) => this.#ending(attempt, { status: "failed", error: toStepError(error) }),
+    };
+  }
+
+  #isInTime(attempt: Attempt, step: Step): Promise<boolean> {
+    return (attempt.inTime ??= this.#askEnd(attempt, step).then((endedMs) => {
+      attempt.isLate = endedMs === null || endedMs > attempt.alarmMs;
+      if (attempt.isLate && !attempt.isOver) this.#owner.writer.wake();
+      return !attempt.isLate;
+    }));
+  }
+
+  async #askEnd(attempt: Attempt, step: Step): Promise<number | null> {
+    await attempt.creation?.catch(() => {});
+    for (let failures = 1; !attempt.isOver; failures += 1) {
+      try {
+        return await this.#port.endedMs(attempt, step);
+      } catch (error) {
+        this.#port.complain(error);
+        await sleep(this.#port.clock, pauseAfterMs(failures), attempt.signal);
+      }
+    }
+    return null;
+  }
+
+  async #tell(kind: Recall["kind"], id: string): Promise<boolean> {
+    await Promise.allSettled([this.#creations.get(id) ?? Promise.resolve()]);
+    this.#creations.delete(id);
+    try {
+      await this.#port.recall(kind, id);
+      return true;
+    } catch (error) {
+      this.#port.complain(error);
+      await sleep(this.#port.clock, pauseAfterMs(Infinity), this.#port.signal);
+      return false;
+    }
+  }
+}
+
+/** Decides only while the attempt counts. */
+function onAttempt({ assignment, summary }: Attempt, decide: (run: Run, step: Step) => void): Operation["apply"] {
+  return (run) => {
+    const step =
+      run.summary.createdMs === summary.createdMs ? attemptOf(run, assignment.stepId, assignment.token) : null;
+    if (step !== null) decide(run, step);
+    return step !== null;
+  };
+}
