@@ -7,8 +7,9 @@ export interface Whose {
   readonly dir: string;
 }
 
+/** The folder may hold the only copy of some decisions, so no message advises deleting it. */
 const replace = (member: string): string =>
-  `start a member with a new name and an empty folder, then run "fractal-tree raft replace ${member} NEW"`;
+  `keep the folder as it is; if a majority of the other members runs, start a member with a new name and a new folder, then run "fractal-tree raft replace ${member} NEW"`;
 
 export const failures = {
   closed: ({ member }: Whose) => new RaftMemberError(member, "closed", "it was closed; make a new one with raftLog()"),
@@ -22,11 +23,17 @@ export const failures = {
     ),
   otherMember: ({ member, dir }: Whose, owner: string) =>
     new RaftMemberError(member, "wrongFolder", `${dir} is that of member ${owner}; give each member its own folder`),
+  otherTree: ({ member, dir }: Whose, owner: string, tree: string) =>
+    new RaftMemberError(
+      member,
+      "wrongFolder",
+      `${dir} holds the data of the tree ${owner}, not of ${tree}; give each tree its own folder or, if the tree was renamed, write ${tree} into the file "tree" there`,
+    ),
   otherFounders: ({ member }: Whose, who: string, founders: readonly string[]) =>
     new RaftMemberError(
       member,
       "wrongMembers",
-      `${who} began with members ${JSON.stringify(founders)}; give just these as "members", also to a new member (with an empty folder), and change who belongs by add() and remove()`,
+      `${who} began with members ${JSON.stringify(founders)}; give exactly these as "members", also to a new member, and change the membership with add() and remove()`,
     ),
   notAlone: ({ member }: Whose, others: readonly string[]) =>
     new RaftMemberError(member, "wrongMembers", `${others.join(", ")} are members, too; give it a transport`),
@@ -40,18 +47,22 @@ export const failures = {
     new RaftMemberError(
       member,
       "damaged",
-      `the write-ahead log in ${dir} is damaged at byte ${offset}, and not by a crash; ${replace(member)}, or restore a backup if it is the only member`,
+      `the write-ahead log in ${dir} is damaged at byte ${offset}, and not by a crash; ${replace(member)}; if it is the only member, restore a backup into a new folder`,
     ),
   tooNew: ({ member, dir }: Whose, format: number) =>
     new RaftMemberError(member, "tooNew", `${dir} has format ${format}, of a newer fractal-tree; update this one`),
   removed: ({ member, dir }: Whose) =>
-    new RaftMemberError(member, "removed", `it was removed; delete ${dir}, and use a new name to join again`),
+    new RaftMemberError(
+      member,
+      "removed",
+      `it was removed, and ${dir} is no longer updated; to join again, use a new name and a new folder`,
+    ),
   bug: ({ member }: Whose, cause: unknown) =>
     new RaftMemberError(member, "bug", `${textOf(cause)}; start it again, and report this`, cause),
   disk: ({ member, dir }: Whose, cause: unknown) => {
     if (cause instanceof RaftMemberError) return cause;
     return ["ENOSPC", "EDQUOT", "EFBIG"].includes(codeOf(cause))
       ? new RaftMemberError(member, "diskFull", `the disk of ${dir} is full; make room and start it again`, cause)
-      : new RaftMemberError(member, "diskFailed", `${dir}: ${textOf(cause)}; mend that and start it again`, cause);
+      : new RaftMemberError(member, "diskFailed", `${dir}: ${textOf(cause)}; fix that and start it again`, cause);
   },
 } as const;

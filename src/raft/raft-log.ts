@@ -51,7 +51,7 @@ const WARNING_TIMEOUTS = 16;
  */
 export function raftLog(options: RaftLogOptions): RaftLog {
   const resolved = resolveRaftOptions(options);
-  return raftLogOf(new RaftMember(resolved, new Folder(resolved)));
+  return raftLogOf(new RaftMember(resolved, new Folder(resolved, resolved.transport)));
 }
 
 export function raftLogOf(member: RaftMember): RaftLog {

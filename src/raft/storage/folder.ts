@@ -1,8 +1,11 @@
-/** A member's folder: the file `wal`, and a lock. */
+/** A member's folder: the file `wal`, a lock, and the file `tree`, which names the tree that the data belongs to. */
 import { constants, fstatSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import writeAtomically from "write-file-atomic";
 import { codeOf } from "../../mishaps.js";
+import type { Names } from "../../protocol/subjects.js";
+import { decodeText } from "../../text-input.js";
 import { failures, type Whose } from "../failures.js";
 import type { Disk } from "./disk.js";
 import { lockFolder, type Unlock } from "./folder-lock.js";
@@ -17,12 +20,15 @@ export class Folder implements Disk {
   readonly #whose: Whose;
   readonly #path: string;
   readonly #draft: string;
+  readonly #tree: string | null;
   #unlock: Unlock | null = null;
   #file: FileHandle | null = null;
   #end = 0;
   #size = 0;
 
-  constructor(whose: Whose) {
+  /** A member without a transport belongs to no tree. */
+  constructor(whose: Whose, names: Names | null = null) {
+    this.#tree = names === null ? null : `${names.namespace}/${names.tree}`;
     this.#whose = whose;
     this.#path = join(whose.dir, "wal");
     this.#draft = join(whose.dir, "wal.new");
@@ -34,7 +40,18 @@ export class Folder implements Disk {
     this.#unlock = await lockFolder(dir);
     if (this.#unlock === null) throw failures.inUse(this.#whose);
     await rm(this.#draft, { force: true });
-    return readFile(this.#path).catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
+    const wal = await readIfThere(this.#path);
+    if (this.#tree !== null) await this.#claim(this.#tree, wal !== null);
+    return wal;
+  }
+
+  /** A folder without the mark, as earlier releases wrote it, belongs to the first tree that opens it. */
+  async #claim(tree: string, hasData: boolean): Promise<void> {
+    const file = join(this.#whose.dir, "tree");
+    const owner = decodeText((await readIfThere(file)) ?? "").trim();
+    if (owner === tree) return;
+    if (owner !== "" && hasData) throw failures.otherTree(this.#whose, owner, tree);
+    await writeAtomically(file, `${tree}\n`);
   }
 
   async keep(length: number): Promise<void> {
@@ -77,6 +94,10 @@ export class Folder implements Disk {
       await this.#unlock?.();
     }
   }
+}
+
+function readIfThere(file: string): Promise<Uint8Array | null> {
+  return readFile(file).catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
 }
 
 /** Returns where it ends. A disk that fills up takes a part before it fails. */
