@@ -1,7 +1,8 @@
 /** How every command reaches a tree: flags, else environment variables, which are named like those of the `nats` tool. */
 import { readFileSync } from "node:fs";
-import { credsAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
+import { type Authenticator, jwtAuthenticator, nkeyAuthenticator } from "@nats-io/transport-node";
 import { toError } from "../mishaps.js";
+import { decodeText } from "../text-input.js";
 import { connectNats, type NatsOptions } from "../transport/connect-nats.js";
 import type { Transport } from "../transport/transport.js";
 import { environment, present } from "./environment.js";
@@ -71,31 +72,69 @@ export async function openTransport(
 /** `fallback` counts where neither flag nor variable is set. @throws UsageError */
 export function natsOptionsOf(flags: ConnectionFlags, usage: string, fallback: ConnectionFlags = {}): NatsOptions {
   const text = (flag: Flag) => flags[flag] ?? environment(SETTINGS[flag][1]) ?? fallback[flag];
-  const file = (flag: Flag) => contentOf(text(flag), flag, usage);
+  const pem = (flag: Flag) => pemOf(text(flag), flag, usage);
   const tree = text("tree");
   if (tree === undefined) throw new UsageError(`${nameOf("tree")} is missing`, usage);
   if ((text("tls-cert") === undefined) !== (text("tls-key") === undefined))
     throw new UsageError(`${nameOf("tls-cert")} and ${nameOf("tls-key")} must be given together`, usage);
-  const tls = present({ ca: file("tls-ca"), cert: file("tls-cert"), key: file("tls-key") });
+  const tls = present({ ca: pem("tls-ca"), cert: pem("tls-cert"), key: pem("tls-key") });
   return {
     tree,
-    servers: (text("servers") ?? DEFAULT_SERVER).split(",").map((server) => server.trim()),
+    servers: text("servers") ?? DEFAULT_SERVER,
     ...present({ namespace: text("namespace"), inboxPrefix: text("inbox-prefix"), user: text("user") }),
     // No flags for these two: every user of a machine can read its command lines.
     ...present({ pass: environment("NATS_PASSWORD"), token: environment("NATS_TOKEN") }),
-    ...authentication({ creds: file("creds"), nkey: file("nkey") }),
+    ...authentication({ creds: text("creds"), nkey: text("nkey") }, usage),
     ...(Object.keys(tls).length > 0 && { tls }),
   };
 }
 
-function authentication({ creds, nkey }: ConnectionFlags): Pick<NatsOptions, "authenticator"> {
-  if (creds !== undefined) return { authenticator: credsAuthenticator(Buffer.from(creds)) };
-  return nkey === undefined ? {} : { authenticator: nkeyAuthenticator(Buffer.from(nkey.trim())) };
+function authentication({ creds, nkey }: ConnectionFlags, usage: string): Pick<NatsOptions, "authenticator"> {
+  if (creds !== undefined) return { authenticator: rereading(() => credsOf(creds, usage)) };
+  if (nkey === undefined) return {};
+  return { authenticator: rereading(() => nkeyAuthenticator(seedIn(contentOf(nkey, "nkey", usage), "nkey", usage))) };
 }
 
-function contentOf(file: string | undefined, flag: Flag, usage: string): string | undefined {
+/** Reads the file now, and again for each connection attempt, so that a renewed JWT needs no restart. */
+function rereading(read: () => Authenticator): Authenticator {
+  let latest = read();
+  return (nonce) => {
+    try {
+      latest = read();
+    } catch {
+      // The file is being replaced. The previous credentials may still be valid.
+    }
+    return latest(nonce);
+  };
+}
+
+function credsOf(file: string, usage: string): Authenticator {
+  const text = contentOf(file, "creds", usage);
+  const jwt = /^\s*(eyJ[\w-]*\.[\w=-]+\.[\w=-]+)\s*$/m.exec(text)?.[1];
+  if (jwt === undefined) throw new UsageError(`${nameOf("creds")} must be a credentials file, but has no JWT`, usage);
+  return jwtAuthenticator(jwt, seedIn(text, "creds", usage));
+}
+
+/** Errors never quote the file: it is secret. */
+function seedIn(text: string, flag: Flag, usage: string): Uint8Array {
+  const seed = /^\s*(S[A-Z2-7]{57})\s*$/m.exec(text)?.[1];
+  if (seed !== undefined) return Buffer.from(seed);
+  throw new UsageError(`${nameOf(flag)} must be a file with an nkey seed: a line of 58 characters, "SU…"`, usage);
+}
+
+function pemOf(file: string | undefined, flag: Flag, usage: string): string | undefined {
+  if (file === undefined) return undefined;
+  const text = contentOf(file, flag, usage);
+  if (text.includes("-----BEGIN ")) return text.replaceAll(/^[ \t]+|[ \t]+$/gm, "");
+  throw new UsageError(`${nameOf(flag)} must be a PEM file, but has no line "-----BEGIN …"`, usage);
+}
+
+function contentOf(file: string, flag: Flag, usage: string): string {
+  // A variable may hold the secret itself where its path is expected, and the error of `readFileSync` would quote it.
+  if (/-----BEGIN |^\s*(?:S[A-Z2-7]{57}|eyJ[\w-]*\.[\w-]{20,}\.[\w-]+)\s*$/.test(file))
+    throw new UsageError(`${nameOf(flag)} must be the path of a file, not its content`, usage);
   try {
-    return file === undefined ? undefined : readFileSync(file, "utf8");
+    return decodeText(readFileSync(file));
   } catch (error) {
     throw new UsageError(`${nameOf(flag)} must be a readable file: ${toError(error).message}`, usage);
   }

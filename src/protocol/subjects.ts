@@ -6,7 +6,7 @@ import { CLIENTS_ID, isAmongClients } from "./client-path.js";
 import { lastToken } from "./path.js";
 
 /** The first two tokens of every subject, as a `Transport` has them. */
-interface Names {
+export interface Names {
   readonly namespace: string;
   readonly tree: string;
 }
@@ -55,7 +55,13 @@ export function logSubject(names: Names, log: string): string {
   return `${names.namespace}.${names.tree}.log.${log}`;
 }
 
-/** The stream that keeps a log: streams' names have no dots. */
+/** Parses the subject of a log's stream. Returns null for any other subject. */
+export function logOfSubject(subject: string): (Names & { readonly log: string }) | null {
+  const [namespace = "", tree = "", kind, ...rest] = subject.split(".");
+  return kind === "log" && rest.length > 1 ? { namespace, tree, log: rest.slice(0, -1).join(".") } : null;
+}
+
+/** The stream that keeps a log. Stream names have no dots, so two trees can get the same name: see `assertStreamOfLog`. */
 export function streamOfLog(names: Names, log: string): string {
   return `${names.namespace}-${names.tree}-log-${log.replaceAll(".", "=")}`;
 }

@@ -1,14 +1,17 @@
 /** Opens a NATS connection with the settings that a supervisor needs, and closes it with the transport. */
-import { connect, type NodeConnectionOptions } from "@nats-io/transport-node";
+import { type Authenticator, connect, type NodeConnectionOptions } from "@nats-io/transport-node";
 import { InvalidOptionError, TransportUnavailableError } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
 import { assertPath } from "../protocol/path.js";
 import { NatsTransport, type NatsTransportSettings, resolveNatsSettings } from "./nats.js";
+import { parseServers } from "./server-list.js";
 import type { Transport } from "./transport.js";
 
 export interface NatsOptions extends NatsTransportSettings {
   /**
-   * Address or addresses of one cluster, for example "nats://127.0.0.1:4222". `nats://user:pass@host` and
-   * `nats://token@host` are understood too, where none of the options below is given; the first one counts.
+   * The addresses of one cluster, as an array or separated by commas: "nats://10.0.0.1:4222,nats://10.0.0.2:4222". An address
+   * may hold credentials (`nats://user:pass@host`, `nats://token@host`). The first such address counts for all, unless an
+   * option below gives credentials.
    */
   readonly servers: string | readonly string[];
   readonly user?: string;
@@ -55,40 +58,44 @@ export async function connectNats(options: NatsOptions): Promise<Transport> {
     const connection = await connect(connectionOptions);
     return new NatsTransport(connection, settings, () => connection.close());
   } catch (cause) {
-    throw new TransportUnavailableError(addresses(options.servers).join(", "), cause);
+    noteExpiry(cause, options.authenticator);
+    throw new TransportUnavailableError([connectionOptions.servers].flat().join(", "), cause);
+  }
+}
+
+/** To a new connection the server reports an expired JWT only as "Authorization Violation", so the date is added here. */
+function noteExpiry(cause: unknown, authenticator: NatsOptions["authenticator"]): void {
+  if (!(cause instanceof Error) || cause.name !== "AuthorizationError") return;
+  const expiresAtMs = Math.min(...[authenticator ?? []].flat().map(expiryOf));
+  if (expiresAtMs <= Date.now()) cause.message += ` (the JWT expired at ${new Date(expiresAtMs).toISOString()})`;
+}
+
+/** Milliseconds since 1970; Infinity without a readable JWT that expires. */
+function expiryOf(authenticate: Authenticator): number {
+  try {
+    const [, claims = ""] = String(propertyOf(authenticate(), "jwt")).split(".");
+    return Number(propertyOf(JSON.parse(Buffer.from(claims, "base64url").toString()), "exp")) * 1_000 || Infinity;
+  } catch {
+    return Infinity;
   }
 }
 
 function toConnectionOptions(options: NatsOptions): NodeConnectionOptions {
-  const { servers, tls, name = options.tree, inboxPrefix = "_INBOX", connectTimeoutMs = 5_000 } = options;
-  assertServers(servers);
+  const { tls, name = options.tree, inboxPrefix = "_INBOX", connectTimeoutMs = 5_000 } = options;
+  const servers = parseServers(options.servers).map(({ address }) => address);
   assertPath("inboxPrefix", inboxPrefix);
   if (!(connectTimeoutMs > 0)) throw new InvalidOptionError("connectTimeoutMs", connectTimeoutMs, "> 0");
   return {
     ...SUPERVISION_SETTINGS,
-    servers: addresses(servers),
+    servers,
     name,
     inboxPrefix,
     timeout: connectTimeoutMs,
     ...credentials(options),
     // The client ignores the scheme, and would send credentials in plain text to a server that offers no TLS.
-    ...([servers].flat().some((server) => /^tls:/i.test(server)) && { tls: {} }),
+    ...(servers.some((server) => /^tls:/i.test(server)) && { tls: {} }),
     ...(tls !== undefined && { tls }),
   };
-}
-
-function assertServers(servers: unknown): void {
-  const list: unknown[] = Array.isArray(servers) ? servers : [servers];
-  if (list.length === 0 || !list.every((server) => typeof server === "string" && server !== "")) {
-    throw new InvalidOptionError("servers", servers, "an address such as nats://127.0.0.1:4222, or several");
-  }
-}
-
-const USER_INFO = /^((?:[a-z]+:\/\/)?)([^@/]*)@/;
-
-/** The servers without credentials: the client would ignore them, and they do not belong in an error's message. */
-function addresses(servers: string | readonly string[]): string[] {
-  return [servers].flat().map((server) => server.replace(USER_INFO, "$1"));
 }
 
 type Credentials = Pick<NatsOptions, "user" | "pass" | "token" | "authenticator">;
@@ -96,13 +103,6 @@ type Credentials = Pick<NatsOptions, "user" | "pass" | "token" | "authenticator"
 export function credentials({ servers, user, pass, token, authenticator }: NatsOptions): Credentials {
   const given = { user, pass, token, authenticator };
   const present = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  return Object.keys(present).length > 0 ? present : credentialsInAddress([servers].flat());
-}
-
-function credentialsInAddress(servers: readonly string[]): Credentials {
-  const userInfo = servers.map((server) => USER_INFO.exec(server)?.[2]).find((found) => found !== undefined);
-  if (userInfo === undefined) return {};
-  const colon = userInfo.indexOf(":");
-  if (colon === -1) return { token: decodeURIComponent(userInfo) };
-  return { user: decodeURIComponent(userInfo.slice(0, colon)), pass: decodeURIComponent(userInfo.slice(colon + 1)) };
+  if (Object.keys(present).length > 0) return present;
+  return parseServers(servers).find((server) => server.credentials !== null)?.credentials ?? {};
 }

@@ -1,22 +1,22 @@
-/** Who wants to know whether a transport is connected. */
+/** Listeners to a transport's connection: by default, to whether it is connected. */
 import { surface } from "../mishaps.js";
 import type { Subscription } from "./transport.js";
 
-type Call = (connected: boolean) => void;
+type Call<Value> = (value: Value) => void;
 
-export class ConnectionListeners {
-  readonly #listeners = new Set<ConnectionListener>();
+export class ConnectionListeners<Value = boolean> {
+  readonly #listeners = new Set<ConnectionListener<Value>>();
 
-  add(call: Call): Subscription {
+  add(call: Call<Value>): Subscription {
     const listener = new ConnectionListener(this.#listeners, call);
     this.#listeners.add(listener);
     return listener;
   }
 
-  notify(connected: boolean): void {
+  notify(value: Value): void {
     for (const { call } of this.#listeners) {
       try {
-        call(connected);
+        call(value);
       } catch (error) {
         surface(error);
       }
@@ -24,11 +24,11 @@ export class ConnectionListeners {
   }
 }
 
-class ConnectionListener implements Subscription {
-  readonly call: Call;
-  readonly #all: Set<ConnectionListener>;
+class ConnectionListener<Value> implements Subscription {
+  readonly call: Call<Value>;
+  readonly #all: Set<ConnectionListener<Value>>;
 
-  constructor(all: Set<ConnectionListener>, call: Call) {
+  constructor(all: Set<ConnectionListener<Value>>, call: Call<Value>) {
     this.#all = all;
     this.call = call;
   }

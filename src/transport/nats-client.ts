@@ -7,6 +7,8 @@ interface ClientInternals {
   readonly protocol?: {
     /** There while a handshake is under way. */
     readonly connectError?: (error: Error) => void;
+    readonly lastError?: Error;
+    readonly sendSubscriptions?: () => void;
     readonly transport?: { readonly isClosed?: boolean; readonly socket?: { destroy?: () => void } };
   };
 }
@@ -27,6 +29,16 @@ export function endDeadHandshake(connection: object): void {
   const { protocol } = connection as ClientInternals;
   // A next attempt may have begun already, on a socket that lives.
   if (protocol?.transport?.isClosed === true) protocol.connectError?.(new Error("the server closed the connection"));
+}
+
+/** Sends all subscriptions of the connection again. The server ignores those that it already has. */
+export function resendSubscriptions(connection: object): void {
+  (connection as ClientInternals).protocol?.sendSubscriptions?.();
+}
+
+/** The server's latest error. The statuses of version 2 carry only a code, which is the same for most errors. */
+export function lastErrorOf(connection: object): Error | undefined {
+  return (connection as ClientInternals).protocol?.lastError;
 }
 
 /** Both clients' status iterators can be stopped from outside. */

@@ -12,7 +12,8 @@ export interface NatsConnectionLike {
   ): { unsubscribe(): void };
   /** Resolves once the server has processed everything sent before. */
   flush(): Promise<void>;
-  stats(): { readonly inMsgs: number };
+  /** Without it, a busy process may take a slow answer of the server for an outage. */
+  stats?(): { readonly inMsgs: number };
   /** Resolves, with the reason if it was an error, once the connection has ended for good. */
   closed(): Promise<void | Error>;
   isClosed(): boolean;

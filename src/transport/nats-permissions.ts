@@ -19,9 +19,10 @@ import {
   streamOfLog,
   upSubject,
 } from "../protocol/subjects.js";
+import { apiPrefixOf, DEFAULT_API_PREFIX, type JetStreamAddress } from "./jet-stream-prefix.js";
 import { type ResolvedNatsSettings, resolveNatsSettings } from "./nats.js";
 
-export interface NatsPermissionsOptions {
+export interface NatsPermissionsOptions extends JetStreamAddress {
   /** The tree's name, as for `connectNats`. */
   readonly tree: string;
   /** First token of every subject, as for `connectNats`. @default "ft" */
@@ -71,13 +72,15 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   const pools = (options.pools ?? []).map((id) => `${held}.${id}`);
   for (const log of logs) assertPath("logs", log);
   assertPath("inboxPrefix", inboxPrefix);
+  // A server in the domain itself maps requests to the default prefix before it checks permissions.
+  const prefixes = [...new Set([DEFAULT_API_PREFIX, apiPrefixOf(options)])];
   const raft = options.raftMember === undefined ? null : raftPermissions({ ...names, member: options.raftMember });
   return {
     publish: {
       allow: [
         ...(subtree ? publishedBySubtree(names, held) : publishedByNode(names, held)),
         ...pools.flatMap((pool) => publishedByNode(names, pool)),
-        ...logs.flatMap((log) => publishedForLog(names, log)),
+        ...logs.flatMap((log) => publishedForLog(names, log, prefixes)),
         ...(raft?.publish.allow ?? []),
       ],
     },
@@ -205,12 +208,16 @@ function heardFromAbove(names: Names, path: string): string[] {
   return [downSubject(names, path), broadcastSubject(names, parent)];
 }
 
-/** Its records, and of JetStream what concerns its stream alone. */
-function publishedForLog(names: Names, log: string): string[] {
+/** The log's records, and the JetStream requests that concern only its stream. */
+function publishedForLog(names: Names, log: string, prefixes: readonly string[]): string[] {
   const stream = streamOfLog(names, log);
-  const requests = ["STREAM.INFO", "STREAM.CREATE", "STREAM.MSG.GET", "STREAM.PURGE", "CONSUMER.CREATE"];
-  const api = requests.map((request) => `$JS.API.${request}.${stream}`);
-  return [`${logSubject(names, log)}.*`, ...api, `$JS.FC.${stream}.>`];
+  // Only processes of the previous release, which share the user during a deploy, send STREAM.MSG.GET.
+  const verbs = ["STREAM.INFO", "STREAM.CREATE", "STREAM.MSG.GET", "STREAM.PURGE", "CONSUMER.CREATE"];
+  const requests = [...verbs.map((verb) => `${verb}.${stream}`), `CONSUMER.DELETE.${stream}.*`];
+  const api = prefixes.flatMap((prefix) => requests.map((request) => `${prefix}.${request}`));
+  // Newer servers can put a domain and an account hash before the stream's name.
+  const flowControl = [`$JS.FC.${stream}.>`, `$JS.FC.*.*.${stream}.>`];
+  return [`${logSubject(names, log)}.*`, ...api, ...flowControl];
 }
 
 function heardByWatcher(names: Names, { watch = [], watchSubtrees = [] }: NatsPermissionsOptions): string[] {

@@ -8,20 +8,34 @@
  * NA4. A subscription that the server refuses is tried again, so that a node is not deaf once its permissions are mended.
  * NA5. A server that owes an answer for seconds counts as disconnected until it answers: the client itself notices after 15 s,
  *      and until then its silence would be taken for that of others.
+ * NA6. No error of the server is dropped: see `ServerErrors`.
  */
-import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../errors.js";
+import { withDeadline } from "../async/deadline.js";
+import {
+  InvalidOptionError,
+  PayloadTooLargeError,
+  TransportClosedError,
+  type TransportRejectedError,
+} from "../errors.js";
 import type { Timer } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
 import { callUser, surface, toError } from "../mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
-import { destroySocket, endDeadHandshake, stopIteration } from "./nats-client.js";
+import { destroySocket, endDeadHandshake, lastErrorOf, resendSubscriptions, stopIteration } from "./nats-client.js";
 import type { NatsConnectionLike, NatsStatusLike } from "./nats-connection.js";
 import { Outbox } from "./outbox.js";
-import { refusalIn, Refusals, warnOfRefusal } from "./refusals.js";
+import { isHarmless, refusalIn, Refusals, warnOfRefusal } from "./refusals.js";
 import { ServerCheck } from "./server-check.js";
+import { ServerErrors } from "./server-errors.js";
 import { type ListenerSet, SubscriptionTable } from "./subscriptions.js";
-import type { MessageListener, PublishOptions, Subscription, Transport } from "./transport.js";
+import {
+  type MessageListener,
+  type PublishOptions,
+  type Subscription,
+  type Transport,
+  withoutSecrets,
+} from "./transport.js";
 
 /** How long `close()` waits for the server to confirm what was published; it may never do so on a half-open socket. */
 const FLUSH_LIMIT_MS = 2_000;
@@ -45,8 +59,8 @@ export interface NatsTransportSettings {
   /** Most bytes kept while disconnected; beyond it the oldest are dropped. @default 8_388_608 */
   readonly outboxMaxBytes?: number;
   /**
-   * Told of the connection's errors, and with a `PermissionDeniedError` of each subject that the server refuses, again
-   * after a minute if it still does. @default refusals become process warnings, the rest is ignored
+   * Receives the NATS client's errors, and a `PermissionDeniedError` for each subject that the server denies (again after a
+   * minute if it still does). @default the server's errors become process warnings, each at most once a minute
    */
   readonly onError?: (error: Error) => void;
 }
@@ -65,7 +79,7 @@ export interface NatsTransportOptions extends NatsTransportSettings {
 export function natsTransport(options: NatsTransportOptions): Transport {
   const settings = resolveNatsSettings(options);
   if (typeof options.connection?.publish !== "function" || options.connection.isClosed()) {
-    throw new InvalidOptionError("connection", options.connection, "an open NATS connection");
+    throw new InvalidOptionError("connection", withoutSecrets(options.connection), "an open NATS connection");
   }
   return new NatsTransport(options.connection, settings);
 }
@@ -104,15 +118,24 @@ export class NatsTransport implements Transport {
     closed: (set) => this.#unsubscribeAtServer(set),
   });
   readonly #refusals = new Refusals();
+  readonly #serverErrors = new ServerErrors({
+    clock: realClock,
+    resubscribe: async () => {
+      resendSubscriptions(this.#connection);
+      await this.#connection.flush();
+    },
+  });
   #retryTimer: Timer | null = null;
   readonly #check = new ServerCheck({
     clock: realClock,
     ask: () => this.#connection.flush(),
-    received: () => this.#connection.stats().inMsgs,
+    received: () => this.#connection.stats?.().inMsgs ?? this.#delivered,
     silent: () => this.#disconnected(), // NA5
     answered: () => this.#reconnected(),
   });
   #connected: boolean;
+  /** Counts received messages for a connection that has no `stats`. */
+  #delivered = 0;
   #maxPayloadBytes = SERVER_DEFAULT_MAX_PAYLOAD_BYTES;
   /** Nothing gets through any more. */
   #isClosed = false;
@@ -131,6 +154,7 @@ export class NatsTransport implements Transport {
     this.#connection = connection;
     this.#closeConnection = closeConnection;
     this.#onError = settings.onError;
+    if (settings.onError === warnOfRefusal) this.onRejection((error) => process.emitWarning(error)); // NA6
     this.#outbox = new Outbox({ messagesMax: settings.outboxMax, bytesMax: settings.outboxMaxBytes });
     // The client forgets the server's info when it starts to dial again.
     this.#connected = connection.info !== undefined;
@@ -146,6 +170,10 @@ export class NatsTransport implements Transport {
 
   get connected(): boolean {
     return this.#connected;
+  }
+
+  get rejection(): TransportRejectedError | null {
+    return this.#serverErrors.current;
   }
 
   get maxPayloadBytes(): number {
@@ -171,6 +199,10 @@ export class NatsTransport implements Transport {
     return this.#connectionListeners.add(listener);
   }
 
+  onRejection(listener: (error: TransportRejectedError) => void): Subscription {
+    return this.#serverErrors.listeners.add(listener);
+  }
+
   check(): void {
     if (this.#connected) this.#check.begin();
   }
@@ -183,8 +215,13 @@ export class NatsTransport implements Transport {
     const wasConnected = this.#connected;
     stopIteration(this.#statuses);
     this.#shut();
-    if (wasConnected) await settledWithin(this.#connection.flush(), FLUSH_LIMIT_MS);
+    if (wasConnected) await this.#flush();
     await this.#closeConnection();
+  }
+
+  async #flush(): Promise<void> {
+    const wait = { clock: realClock, what: "the server's confirmation" };
+    await withDeadline({ timeoutMs: FLUSH_LIMIT_MS }, wait, () => this.#connection.flush()).catch(() => {});
   }
 
   /** Tells everyone, also when the connection was lost before: this time it does not come back. */
@@ -195,6 +232,7 @@ export class NatsTransport implements Transport {
     this.#outbox.clear();
     this.#stopRetryTimer();
     this.#check.end();
+    this.#serverErrors.clear();
     this.#connected = false;
     this.#connectionListeners.notify(false);
   }
@@ -227,6 +265,7 @@ export class NatsTransport implements Transport {
 
   #receiver(set: ListenerSet): (error: Error | null, message: { data: Uint8Array; subject: string }) => void {
     return (error, message) => {
+      this.#delivered++;
       // Refused: the client has dropped it, and reports the error as a status too.
       if (error !== null) this.#subscriptionRefused(set);
       else set.deliver(message.data, message.subject, this.#subscriptions.stamp());
@@ -268,7 +307,7 @@ export class NatsTransport implements Transport {
 
   #onStatus(status: NatsStatusLike): void {
     if (this.#isClosed) return;
-    if (status.type === "reconnect") this.#reconnected();
+    if (status.type === "reconnect") this.#accepted();
     else if (status.type === "disconnect") this.#lostServer();
     else if (status.type === "staleConnection") this.#wentStale();
     else if (status.type === "error") this.#onErrorStatus(status);
@@ -276,8 +315,20 @@ export class NatsTransport implements Transport {
 
   #onErrorStatus(status: NatsStatusLike): void {
     const refusal = refusalIn(status);
-    if (refusal === null) this.#report(status.error ?? new Error(`NATS server: ${JSON.stringify(status)}`));
-    else if (this.#refusals.isNews(refusal, realClock.now())) this.#report(refusal);
+    if (refusal === null) this.#onServerError(status);
+    else if (!isHarmless(refusal) && this.#refusals.isNews(refusal, realClock.now())) this.#report(refusal);
+  }
+
+  #onServerError(status: NatsStatusLike): void {
+    const error = status.error ?? new Error(`NATS server: ${JSON.stringify(status)}`);
+    this.#serverErrors.received(status.error ?? lastErrorOf(this.#connection) ?? error); // NA6
+    this.#report(error);
+  }
+
+  /** A server has accepted a new connection. */
+  #accepted(): void {
+    this.#serverErrors.reconnected();
+    this.#reconnected();
   }
 
   /** The client has given up, or its owner has closed it: nothing gets through any more. */
@@ -318,15 +369,4 @@ export class NatsTransport implements Transport {
   #report(error: unknown): void {
     callUser(this.#onError, toError(error), (thrown) => surface(thrown, "onError of a NATS transport failed"));
   }
-}
-
-async function settledWithin(promise: Promise<unknown>, limitMs: number): Promise<void> {
-  await new Promise<void>((resolve) => {
-    const timer = realClock.setTimeout(resolve, limitMs);
-    const settle = () => {
-      realClock.clearTimeout(timer);
-      resolve();
-    };
-    promise.then(settle, settle);
-  });
 }

@@ -22,13 +22,17 @@ export function warnOfRefusal(error: Error): void {
   if (error instanceof PermissionDeniedError) process.emitWarning(error);
 }
 
+/** Permissions that were written for an earlier release lack this one. The server then deletes idle consumers itself. */
+export function isHarmless({ subject }: PermissionDeniedError): boolean {
+  return subject.includes(".CONSUMER.DELETE.");
+}
+
 /** Which refusals were told lately. */
 export class Refusals {
   readonly #toldAtMs = new Map<string, number>();
 
   /** Whether to tell of this one now. */
-  isNews({ operation, subject }: PermissionDeniedError, nowMs: number): boolean {
-    const key = `${operation} ${subject}`;
+  isNews({ message: key }: Error, nowMs: number): boolean {
     const toldAtMs = this.#toldAtMs.get(key);
     if (toldAtMs !== undefined && nowMs - toldAtMs < TELL_AGAIN_MS) return false;
     if (toldAtMs === undefined && this.#toldAtMs.size >= SUBJECTS_MAX) this.#toldAtMs.clear();

@@ -7,7 +7,7 @@
  *     a process once.
  * T4. Listeners are never called from within `publish` or `subscribe`.
  */
-import { InvalidOptionError } from "../errors.js";
+import { InvalidOptionError, type TransportRejectedError } from "../errors.js";
 
 /** Bytes that the largest message without user data takes, rounded up: an error with its text in three-byte characters. */
 const TRANSPORT_PAYLOAD_MIN = 8_192;
@@ -45,6 +45,13 @@ export interface Transport {
   check?(): void;
   /** Calls back at each change of `connected`, and when it is closed. */
   onConnection(listener: (connected: boolean) => void): Subscription;
+  /**
+   * The server's error that impairs this transport now, such as rejected credentials or a subscription limit. Null once the
+   * cause is gone. A subscription limit leaves `connected` true.
+   */
+  readonly rejection?: TransportRejectedError | null;
+  /** Calls back when the server sends an error; for the same error again, at most once a minute. */
+  onRejection?(listener: (error: TransportRejectedError) => void): Subscription;
   /** Ends subscriptions and, where the transport opened it, the connection. Idempotent. */
   close(): Promise<void>;
 }
@@ -75,12 +82,19 @@ export interface Subscription {
   unsubscribe(): void;
 }
 
+/** Replaces a value that an error would keep: a connection, its options or its URL may hold a password. */
+export function withoutSecrets(value: unknown): unknown {
+  if (typeof value === "string") return value.replace(/^([a-z]+:\/\/)?.*@/is, "$1");
+  if (typeof value !== "object" || value === null) return value;
+  return Array.isArray(value) ? [] : {};
+}
+
 /** @throws InvalidOptionError */
 export function assertTransport(transport: unknown): void {
   const candidate = transport as Partial<Transport> | null | undefined;
   if (typeof candidate?.publish !== "function" || typeof candidate.subscribe !== "function") {
     const rule = "a Transport, such as memoryTransport() or await connectNats(…)";
-    throw new InvalidOptionError("transport", transport, rule);
+    throw new InvalidOptionError("transport", withoutSecrets(transport), rule);
   }
   const { maxPayloadBytes = 0 } = candidate;
   if (!(maxPayloadBytes >= TRANSPORT_PAYLOAD_MIN)) {

@@ -40,12 +40,15 @@ const POLL_MS = 50;
 export interface NatsClusterOptions {
   /** @default false */
   readonly jetstream?: boolean;
+  /** Added to the configuration of each server. */
+  readonly config?: string;
 }
 
-export async function startNatsCluster(size = 3, { jetstream = false }: NatsClusterOptions = {}): Promise<NatsCluster> {
+export async function startNatsCluster(size = 3, options: NatsClusterOptions = {}): Promise<NatsCluster> {
+  const { jetstream = false, config: shared = "" } = options;
   const ports = await freePorts(size);
   const routes = await startRoutes(ports);
-  const configs = ports.map((port, index) => configOf(index, port, routes));
+  const configs = ports.map((port, index) => `${configOf(index, port, routes)}\n${shared}`);
   const servers = await Promise.all(configs.map((config) => startNatsServer({ config, jetstream })));
   const stop = async (): Promise<void> => {
     await Promise.all([...servers.map((server) => server.stop()), ...routes.map(({ proxy }) => proxy.close())]);

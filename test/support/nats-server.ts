@@ -1,5 +1,6 @@
 /** Real NATS servers for tests: each a child process on 127.0.0.1, none of which survives the test run. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { Socket } from "node:net";
@@ -28,6 +29,8 @@ export interface NatsServer extends AsyncDisposable {
   /** Address of the monitoring endpoints, for example `${monitoringUrl}/connz?subs=1`. */
   readonly monitoringUrl: string;
   readonly pid: number;
+  /** The server's `store_dir`, if it was started with `jetstream`. */
+  readonly storeDir: string;
   /** Sends a signal and, if it is one that ends the process, waits for the end. @default "SIGKILL" */
   kill(signal?: NodeJS.Signals): Promise<void>;
   /** Starts it again on the same port with the same data; options replace those given before. */
@@ -72,6 +75,7 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
     url: `nats://127.0.0.1:${ports.port}`,
     port: ports.port,
     monitoringUrl: `http://127.0.0.1:${ports.monitoringPort}`,
+    storeDir: join(folder, "jetstream"),
     get pid() {
       return child.pid ?? 0;
     },
@@ -191,7 +195,7 @@ export async function signalChild(child: ChildProcess, signal: NodeJS.Signals, w
 
 /** A port to try: it may be taken. */
 export function candidatePort(): number {
-  const port = FIRST_PORT + Math.floor(Math.random() * LANE.ports);
+  const port = FIRST_PORT + randomInt(LANE.ports);
   if (drawn.has(port)) return candidatePort();
   drawn.add(port);
   return port;

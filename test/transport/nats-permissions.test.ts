@@ -65,7 +65,9 @@ describe("natsPermissions", () => {
       "$JS.API.STREAM.MSG.GET.ft-prod-log-acme=shop",
       "$JS.API.STREAM.PURGE.ft-prod-log-acme=shop",
       "$JS.API.CONSUMER.CREATE.ft-prod-log-acme=shop",
+      "$JS.API.CONSUMER.DELETE.ft-prod-log-acme=shop.*",
       "$JS.FC.ft-prod-log-acme=shop.>",
+      "$JS.FC.*.*.ft-prod-log-acme=shop.>",
     ]);
     expect(natsPermissions("shop", { tree: "prod", logs: ["shop"] }).subscribe.allow).toContain("_INBOX.>");
   });
