@@ -1,215 +1,257 @@
 /**
- * What a log needs of JetStream, by the server's own requests: the client's library adds nothing here, and its consumers stay
- * silent, or skip records, when a stream is made anew.
+ * The JetStream requests that a log needs. They are sent directly: the consumers of the client's JetStream library stay
+ * silent, or skip records, when a stream is recreated.
+ *
+ * JS4. No request has a record as its answer. In base64 a record can exceed `max_payload`, and a leaf node then drops
+ *      the link to its hub.
  */
+import { Deadline } from "../async/deadline.js";
 import { LogUnavailableError } from "../errors.js";
-import { codeOf, propertyOf, textOf } from "../mishaps.js";
+import { propertyOf, textOf } from "../mishaps.js";
+import { type Names, streamOfLog } from "../protocol/subjects.js";
+import { type Clock, type Random, randomId } from "../time/clock.js";
+import { DEFAULT_API_PREFIX } from "../transport/jet-stream-prefix.js";
 import type { NatsConnectionLike, NatsMessageLike } from "../transport/nats-connection.js";
+import { assertStreamOfLog, configOf, type StreamConfig, type StreamPlan } from "./jet-stream-config.js";
+import {
+  type ApiError,
+  consumerFailureOf,
+  ENABLE_JETSTREAM,
+  failureOf,
+  isNoResponders,
+  NAME_IN_USE,
+  NO_SUCH_STREAM,
+  NO_SUCH_TIER,
+  NOT_ENABLED,
+  PassingFailure,
+  permissionErrorIn,
+} from "./jet-stream-failures.js";
+import type { ConsumerMessage } from "./jet-stream-reader.js";
 
-/** Connections of `@nats-io/transport-node` 3 and of `nats` 2.29 have it all. */
+/** Connections of `@nats-io/transport-node` 3 and of `nats` 2.29 both implement this. */
 export interface JetStreamConnection extends NatsConnectionLike {
   publish(subject: string, payload: Uint8Array, options?: { readonly reply?: string }): void;
   request(subject: string, payload: Uint8Array, options: { readonly timeout: number }): Promise<NatsMessageLike>;
 }
 
-/** A stream that exists. */
+export interface JetStreamApiOptions {
+  /** The log's name. */
+  readonly name: string;
+  readonly transport: Names;
+  readonly connection: JetStreamConnection;
+  readonly apiPrefix: string;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** An existing stream, as its leader reports it. */
 export interface StreamState {
-  /** The subject to write to; it is another one when the stream was made anew. */
+  /** The subject to write to. A recreated stream has a different one. */
   readonly subject: string;
+  readonly replicas: number;
+  /** The stream's size limit in bytes, or Infinity. */
+  readonly bytesMax: number;
   readonly isEmpty: boolean;
   /** Sequence of the first record that is left. */
   readonly first: number;
   readonly last: number;
-  /** How long ago it was made, by the clocks of the server and of this process, milliseconds. */
+  /** When the server stored the last record, in nanoseconds since 1970. */
+  readonly lastTime: string;
+  /** The stream's age, by the clocks of the server and of this process, in milliseconds. */
   readonly ageMs: number;
 }
 
-export interface StreamPlan {
-  readonly stream: string;
-  /** Of a new stream. */
-  readonly subject: string;
+export interface ConsumerPlan {
+  readonly deliverTo: string;
+  /** The first record to send; null for the first that the consumer's server has. */
+  readonly from: number | null;
+  readonly heartbeatMs: number;
+  /** The stream's number of replicas. */
   readonly replicas: number;
 }
 
-export interface ConsumerPlan {
-  readonly stream: string;
-  readonly deliverTo: string;
-  /** The first record to send. */
-  readonly from: number;
-  readonly heartbeatMs: number;
+export interface Consumer {
+  readonly name: string;
+  /** The server whose copy of the stream it reads; empty outside a cluster. */
+  readonly server: string;
+}
+
+interface Answer {
+  readonly error?: ApiError;
+}
+
+interface StreamInfo extends Answer {
+  readonly created: string;
+  readonly config: StreamConfig;
+  readonly state: Readonly<Record<"first_seq" | "last_seq" | "messages", number>> & { readonly last_ts: string };
+}
+
+interface ConsumerInfo extends Answer {
+  readonly name: string;
+  readonly cluster?: { readonly leader?: string };
 }
 
 const REQUEST_LIMIT_MS = 2_000;
 const NANOSECONDS_PER_MS = 1_000_000;
 
-/** A cluster that has just begun says so, too. */
-const TOO_FEW_SERVERS = 10_005;
-const NO_SUCH_STREAM = 10_059;
-const NAME_IN_USE = 10_058;
+/** Connections over which JetStream has answered: when it stops doing so, that is an outage and no missing setting. */
+const answered = new WeakSet<JetStreamConnection>();
 
-/** What the server says about a request that it cannot fulfil, and what helps. */
-const REMEDIES: Readonly<Record<number, string>> = {
-  10_005: "give the cluster more servers with JetStream, or ask for fewer replicas",
-  10_023: "give JetStream more storage",
-  10_039: "enable JetStream for this account",
-  10_047: "give JetStream more storage",
-  10_065: "another stream takes this log's subjects; change its subjects or delete it",
-  10_074: "several replicas need a cluster: ask for one, or start more servers",
-  10_076: "start nats-server with -js, or with jetstream in its configuration",
-  10_077: "the stream has a limit that is reached; remove it",
-};
-
-/** Codes of answers that a healthy cluster gives for a while. */
-const PASSING = new Set([10_008, 10_009, 10_118]);
-
-/** The request failed, and may succeed later without anybody's doing. */
-export class PassingFailure extends Error {
-  /** What is wrong if it goes on; null where only time can tell. */
-  readonly lasting: LogUnavailableError | null;
-
-  constructor(message: string, lasting: LogUnavailableError | null = null) {
-    super(message);
-    this.lasting = lasting;
-  }
-}
-
-interface ApiError {
-  readonly code: number;
-  readonly err_code: number;
-  readonly description: string;
-}
-
-interface StreamInfo {
-  readonly created: string;
-  readonly config: { readonly subjects: readonly string[] };
-  readonly state: { readonly first_seq: number; readonly last_seq: number; readonly messages: number };
-}
-
+/** Its methods throw `LogUnavailableError` for what needs an operator, and `PassingFailure` for what may pass. */
 export class JetStreamApi {
-  readonly #connection: JetStreamConnection;
-  readonly #log: string;
-  readonly #wallNow: () => number;
+  readonly stream: string;
+  readonly #options: JetStreamApiOptions;
+  /** An account without a tier for one replica requires replicated consumers. */
+  #replicatesConsumers = false;
+  #mayDelete = true;
 
-  /** `log` names the log in errors. */
-  constructor(connection: JetStreamConnection, log: string, wallNow: () => number) {
-    this.#connection = connection;
-    this.#log = log;
-    this.#wallNow = wallNow;
+  constructor(options: JetStreamApiOptions) {
+    this.#options = options;
+    this.stream = streamOfLog(options.transport, options.name);
   }
 
-  /**
-   * The stream as it is, made if there is none.
-   *
-   * @throws LogUnavailableError, PassingFailure, like all below
-   */
-  async open(plan: StreamPlan): Promise<StreamState> {
-    const found = await this.#inspect(plan.stream);
+  /** Returns a new subject for answers, under the connection's inbox prefix. */
+  newInbox(): string {
+    const { connection, random } = this.#options;
+    const prefix = propertyOf(propertyOf(connection, "options"), "inboxPrefix");
+    return `${typeof prefix === "string" ? prefix : "_INBOX"}.${randomId(random, 22)}`;
+  }
+
+  /** Returns the stream's state, after creating the stream if there is none. */
+  async open(plan: Omit<StreamPlan, "stream">): Promise<StreamState> {
+    const found = await this.inspect();
     if (found !== null) return found;
-    const answer = await this.#ask(`STREAM.CREATE.${plan.stream}`, configOf(plan));
-    // Another candidate has made it at the same time.
-    if (answer.error !== undefined && answer.error.err_code !== NAME_IN_USE) throw this.#failure(answer.error);
-    const made = await this.#inspect(plan.stream);
-    if (made === null) throw new PassingFailure("the stream is gone again");
-    return made;
+    await this.#create({ ...plan, stream: this.stream });
+    const created = await this.inspect();
+    if (created === null) throw new PassingFailure("the stream is gone again");
+    return created;
   }
 
-  async #inspect(stream: string): Promise<StreamState | null> {
-    const answer = await this.#ask(`STREAM.INFO.${stream}`, {});
-    if (answer.error?.err_code === NO_SUCH_STREAM) return null;
-    if (answer.error !== undefined) throw this.#failure(answer.error);
-    const { created, config, state } = answer as unknown as StreamInfo;
-    const ageMs = this.#wallNow() - Date.parse(created);
-    const { first_seq: first, last_seq: last, messages } = state;
-    return { subject: config.subjects[0] ?? "", isEmpty: messages === 0, first, last, ageMs };
+  async #create(plan: StreamPlan): Promise<void> {
+    const { error } = await this.#ask(`STREAM.CREATE.${this.stream}`, configOf(plan));
+    if (error?.err_code === NO_SUCH_TIER && plan.replicas === undefined) return this.#create({ ...plan, replicas: 3 });
+    // The name is in use if another candidate has created the stream at the same time.
+    if (error !== undefined && error.err_code !== NAME_IN_USE) throw failureOf(this.#options.name, error);
   }
 
-  async consume({ stream, deliverTo, from, heartbeatMs }: ConsumerPlan): Promise<void> {
+  /** Returns the stream's state, or null if there is no stream. Also throws `LogTooNewError`. */
+  async inspect(): Promise<StreamState | null> {
+    const { name, transport, clock } = this.#options;
+    const { error, created, config, state } = await this.#ask<StreamInfo>(`STREAM.INFO.${this.stream}`, {});
+    if (error?.err_code === NO_SUCH_STREAM) return null;
+    if (error !== undefined) throw failureOf(name, error);
+    assertStreamOfLog(config, transport, name);
+    return {
+      subject: config.subjects?.[0] ?? "",
+      replicas: config.num_replicas,
+      bytesMax: config.max_bytes > 0 ? config.max_bytes : Infinity,
+      isEmpty: state.messages === 0,
+      first: state.first_seq,
+      last: state.last_seq,
+      lastTime: nanosecondsOf(state.last_ts),
+      ageMs: clock.wallNow() - Date.parse(created),
+    };
+  }
+
+  async consume(plan: ConsumerPlan): Promise<Consumer> {
     const config = {
-      deliver_subject: deliverTo,
-      deliver_policy: "by_start_sequence",
-      opt_start_seq: from,
+      deliver_subject: plan.deliverTo,
+      ...(plan.from === null
+        ? { deliver_policy: "all" }
+        : { deliver_policy: "by_start_sequence", opt_start_seq: plan.from }),
       ack_policy: "none",
       max_deliver: 1,
       mem_storage: true,
-      num_replicas: 1,
+      num_replicas: this.#replicatesConsumers ? plan.replicas : 1,
       flow_control: true,
-      idle_heartbeat: heartbeatMs * NANOSECONDS_PER_MS,
+      idle_heartbeat: plan.heartbeatMs * NANOSECONDS_PER_MS,
     };
-    const answer = await this.#ask(`CONSUMER.CREATE.${stream}`, { stream_name: stream, config });
-    if (answer.error !== undefined) throw this.#failure(answer.error);
+    const request = { stream_name: this.stream, config };
+    const { error, name, cluster } = await this.#ask<ConsumerInfo>(`CONSUMER.CREATE.${this.stream}`, request);
+    if (error === undefined) return { name, server: cluster?.leader ?? "" };
+    if (error.err_code !== NO_SUCH_TIER || this.#replicatesConsumers)
+      throw consumerFailureOf(this.#options.name, error);
+    this.#replicatesConsumers = true;
+    return this.consume(plan);
   }
 
-  /** When the server took the record of this sequence, nanoseconds since 1970; null if there is none. */
-  async timeOf(stream: string, sequence: number): Promise<string | null> {
-    const answer = await this.#ask(`STREAM.MSG.GET.${stream}`, { seq: sequence });
-    const time = propertyOf(propertyOf(answer, "message"), "time");
-    return typeof time === "string" ? nanosecondsOf(time) : null;
+  /** Deletes a consumer without waiting. If that fails, the server deletes it five seconds after its last subscriber left. */
+  discard({ name }: Consumer): void {
+    if (!this.#mayDelete) return;
+    this.#request(`CONSUMER.DELETE.${this.stream}.${name}`, new Uint8Array(0)).catch((error: unknown) => {
+      if (permissionErrorIn(error) !== undefined) this.#mayDelete = false;
+    });
   }
 
-  /** Removes the records before this sequence; none if the stream has other subjects by now. */
-  async purge(stream: string, subject: string, before: number): Promise<void> {
-    const answer = await this.#ask(`STREAM.PURGE.${stream}`, { filter: subject, seq: before });
-    if (answer.error !== undefined) throw this.#failure(answer.error);
+  /** Removes the records before this sequence; none if the stream has another subject by now. */
+  async purge(subject: string, before: number): Promise<void> {
+    const { error } = await this.#ask(`STREAM.PURGE.${this.stream}`, { filter: subject, seq: before });
+    if (error !== undefined) throw failureOf(this.#options.name, error);
   }
 
-  async #ask(what: string, question: object): Promise<{ readonly error?: ApiError }> {
-    const payload = Buffer.from(JSON.stringify(question));
+  async #request(what: string, payload: Uint8Array): Promise<NatsMessageLike> {
+    const { connection, apiPrefix } = this.#options;
+    return await connection.request(`${apiPrefix}.${what}`, payload, { timeout: REQUEST_LIMIT_MS });
+  }
+
+  async #ask<Result extends Answer>(what: string, question: object): Promise<Result> {
+    const { connection } = this.#options;
+    let answer: Result;
     try {
-      const { data } = await this.#connection.request(`$JS.API.${what}`, payload, { timeout: REQUEST_LIMIT_MS });
-      return JSON.parse(Buffer.from(data).toString()) as { readonly error?: ApiError };
+      const { data } = await this.#request(what, Buffer.from(JSON.stringify(question)));
+      answer = JSON.parse(Buffer.from(data).toString()) as Result;
     } catch (error) {
-      throw this.#unanswered(error);
+      throw await this.#unanswered(error);
     }
+    if (answer.error === undefined || !NOT_ENABLED.has(answer.error.err_code)) answered.add(connection);
+    else if (answered.has(connection)) throw new PassingFailure(answer.error.description);
+    return answer;
   }
 
-  #unanswered(error: unknown): Error {
-    const hasJetStream = propertyOf(this.#connection.info, "jetstream") === true;
-    if (isNoResponders(error) && !hasJetStream) {
-      const remedy = "start nats-server with -js, or with jetstream in its configuration, for this account";
-      return new LogUnavailableError(this.#log, "no server with JetStream answers", remedy, error);
+  async #unanswered(error: unknown): Promise<Error> {
+    const { name, apiPrefix } = this.#options;
+    const denied = permissionErrorIn(error);
+    if (denied !== undefined) {
+      const remedy = "name this log in `logs` of natsPermissions(), and give it the `domain` or `apiPrefix` in use";
+      return new LogUnavailableError(name, textOf(denied), remedy, error);
     }
-    const refusal = [error, propertyOf(error, "cause")].find(isRefusal);
-    if (refusal !== undefined) {
-      return new LogUnavailableError(this.#log, textOf(refusal), "name this log in `logs` of natsPermissions()", error);
+    if (!isNoResponders(error)) return new PassingFailure(textOf(error));
+    if (await this.#expectsJetStream()) {
+      return new PassingFailure(`no server answers at ${apiPrefix}; check the JetStream servers, and the link to them`);
     }
-    return new PassingFailure(textOf(error));
+    const remedy = `${ENABLE_JETSTREAM}, for this account; behind a leaf node, give jetStreamLog() the hub's \`domain\``;
+    return new LogUnavailableError(name, "no server with JetStream answers", remedy, error);
   }
 
-  #failure({ err_code: code, description }: ApiError): Error {
-    if (PASSING.has(code)) return new PassingFailure(description);
-    const error = new LogUnavailableError(this.#log, description, REMEDIES[code] ?? "see the server's log");
-    return code === TOO_FEW_SERVERS ? new PassingFailure(description, error) : error;
+  /** Whether JetStream is set up somewhere, although no server answers now. */
+  async #expectsJetStream(): Promise<boolean> {
+    const { connection, apiPrefix } = this.#options;
+    if (apiPrefix !== DEFAULT_API_PREFIX || answered.has(connection)) return true;
+    if (connection.info === undefined || propertyOf(connection.info, "jetstream") === true) return true;
+    return await this.#isForwarded().catch(() => true);
+  }
+
+  /**
+   * Whether the server forwards requests to a domain (`default_js_domain`). Newer servers name the forwarded subject in
+   * their "no responders" status, which the client's `request` does not expose.
+   */
+  async #isForwarded(): Promise<boolean> {
+    const { connection, clock } = this.#options;
+    const [subject, reply] = [`${DEFAULT_API_PREFIX}.STREAM.INFO.${this.stream}`, this.newInbox()];
+    const timedOut = (): Error => new PassingFailure("timeout");
+    using deadline = new Deadline({ clock, timeoutMs: REQUEST_LIMIT_MS, signal: undefined, timedOut });
+    let inbox: { unsubscribe(): void } | undefined;
+    const answer = new Promise<ConsumerMessage>((resolve, reject) => {
+      inbox = connection.subscribe(reply, { callback: (error, message) => (error ? reject(error) : resolve(message)) });
+      connection.publish(subject, new Uint8Array(0), { reply });
+    });
+    const { headers } = await deadline.race(answer).finally(() => inbox?.unsubscribe());
+    return headers?.code !== 503 || !["", subject].includes(headers.get("Nats-Subject"));
   }
 }
 
-function configOf({ stream, subject, replicas }: StreamPlan): object {
-  return {
-    name: stream,
-    subjects: [subject],
-    retention: "limits",
-    discard: "new",
-    storage: "file",
-    num_replicas: replicas,
-    max_consumers: -1,
-    max_msgs: -1,
-    max_bytes: -1,
-    max_age: 0,
-  };
-}
-
-/** The third version of the client has it as the cause, the second by its code. */
-function isRefusal(error: unknown): boolean {
-  return propertyOf(error, "name") === "PermissionViolationError" || codeOf(error) === "PERMISSIONS_VIOLATION";
-}
-
-/** Of a time such as `2026-01-31T12:00:00.123456789Z`, whose last zeros are left out. */
+/** Converts a time such as `2026-01-31T12:00:00.123456789Z`, whose trailing zeros are left out. */
 function nanosecondsOf(time: string): string {
   const [whole = "", fraction = ""] = time.replace("Z", "").split(".");
   return `${Date.parse(`${whole}Z`) / 1_000}${fraction.padEnd(9, "0")}`;
-}
-
-/** The third version of the client has it as the cause, by a name that lacks its last word; the second by its code. */
-function isNoResponders(error: unknown): boolean {
-  const name = propertyOf(propertyOf(error, "cause"), "name");
-  return name === "NoResponders" || name === "NoRespondersError" || codeOf(error) === "503";
 }

@@ -3,14 +3,23 @@ import { InvalidOptionError } from "../errors.js";
 import { delay, known, positiveInteger } from "../option-checks.js";
 import type { Clock, Random } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
-import type { Transport } from "../transport/transport.js";
+import { apiPrefixOf, type JetStreamAddress } from "../transport/jet-stream-prefix.js";
+import { type Transport, withoutSecrets } from "../transport/transport.js";
 import type { JetStreamConnection } from "./jet-stream-api.js";
 import type { Log } from "./log.js";
 import { OpenJetStreamLog } from "./open-jet-stream-log.js";
 
-export interface JetStreamLogOptions {
-  /** Servers that keep each record, 1 to 5; with 3 one of them may fail. Counts for logs that are made. @default 1 */
+export interface JetStreamLogOptions extends JetStreamAddress {
+  /**
+   * How many servers store each record, 1 to 5. With 3, one of them may fail. Applies when a stream is created.
+   * @default 1, or 3 on an account that offers no tier for 1
+   */
   readonly replicas?: number;
+  /**
+   * The size limit of each stream in bytes, which hosted accounts require. Allow at least eight times the log's state: a full
+   * stream accepts no decisions. Applies when a stream is created. @default no limit
+   */
+  readonly streamBytesMax?: number;
   /** Silence after which the holder of a log is doubted, milliseconds; all processes use the same. @default 3_000 */
   readonly silenceMs?: number;
   /** How long what a process holds is kept for it without a word, milliseconds. @default 30_000 */
@@ -26,7 +35,10 @@ const SILENCE_MIN_MS = 300;
 /** The header that the server adds to a message of a stream. */
 const STREAM_OVERHEAD_BYTES = 1_024;
 
-const OPTIONS = ["replicas", "silenceMs", "leaseMs", "clock", "random"];
+/** Catches a size that was meant in megabytes. */
+const STREAM_BYTES_MIN = 1_000_000;
+
+const OPTIONS = ["replicas", "streamBytesMax", "domain", "apiPrefix", "silenceMs", "leaseMs", "clock", "random"];
 
 /**
  * Keeps logs in JetStream, on nats-server 2.9 or newer that runs with `-js`. Streams are named after tree and log, and are made
@@ -45,25 +57,32 @@ const OPTIONS = ["replicas", "silenceMs", "leaseMs", "clock", "random"];
  */
 export function jetStreamLog(transport: Transport, options: JetStreamLogOptions = {}): Log {
   known("options", options, OPTIONS);
-  const { replicas = 1, silenceMs = 3_000, leaseMs = 30_000, clock = realClock, random = Math.random } = options;
-  if (positiveInteger("replicas", replicas) > 5) throw new InvalidOptionError("replicas", replicas, "1 to 5");
+  const { replicas, streamBytesMax, silenceMs = 3_000, leaseMs = 30_000 } = options;
+  const { clock = realClock, random = Math.random } = options;
+  if (replicas !== undefined && positiveInteger("replicas", replicas) > 5) {
+    throw new InvalidOptionError("replicas", replicas, "1 to 5");
+  }
+  if (streamBytesMax !== undefined && positiveInteger("streamBytesMax", streamBytesMax) < STREAM_BYTES_MIN) {
+    throw new InvalidOptionError("streamBytesMax", streamBytesMax, `a number of bytes >= ${STREAM_BYTES_MIN}`);
+  }
   if (delay("silenceMs", silenceMs) < SILENCE_MIN_MS) {
     throw new InvalidOptionError("silenceMs", silenceMs, `>= ${SILENCE_MIN_MS}`);
   }
-  const connection = connectionOf(transport);
+  const apiPrefix = apiPrefixOf(options);
+  const shared = { transport, connection: connectionOf(transport), apiPrefix, replicas, streamBytesMax, silenceMs };
   return {
     silenceMs,
     leaseMs: delay("leaseMs", leaseMs),
     get recordBytesMax() {
       return transport.maxPayloadBytes - STREAM_OVERHEAD_BYTES;
     },
-    open: (name, reader) =>
-      new OpenJetStreamLog({ name, reader, transport, connection, replicas, silenceMs, clock, random }),
+    open: (name, reader) => new OpenJetStreamLog({ ...shared, name, reader, clock, random }),
   };
 }
 
 function connectionOf(transport: Transport): JetStreamConnection {
   const { connection } = transport as { readonly connection?: Partial<JetStreamConnection> };
   if (typeof connection?.request === "function") return connection as JetStreamConnection;
-  throw new InvalidOptionError("transport", transport, "one that connectNats() or natsTransport() made");
+  const given = typeof transport.onConnection === "function" ? transport : withoutSecrets(transport);
+  throw new InvalidOptionError("transport", given, "one that connectNats() or natsTransport() made");
 }

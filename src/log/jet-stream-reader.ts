@@ -31,6 +31,8 @@ export type Found =
   | "known"
   /** Records are missing. */
   | "gap"
+  /** The consumer is idle, although the stream has more records. */
+  | "stalled"
   /** Another record is where the last one was. */
   | "replaced"
   /** What was read is not in this stream. */
@@ -39,15 +41,21 @@ export type Found =
 /** `$JS.ACK.<stream>.<consumer>.<deliveries>.<sequence>.<consumer's sequence>.<time>.<pending>`; newer servers put two tokens after the second. */
 const TOKENS = 9;
 
+/** Heartbeats in a row after which a consumer that owes records counts as stalled. */
+const IDLE_MAX = 2;
+
 export class JetStreamReader {
   #last: Bookmark | null;
   #isChecked: boolean;
   readonly #end: number;
+  /** The highest sequence that the stream is known to have. */
+  #expected: number;
+  #idle = 0;
 
   /** Goes on after this record, or begins with the first; `end` is the last one that is there already. */
   constructor(last: Bookmark | null, end: number) {
     this.#last = last;
-    this.#end = end;
+    this.#end = this.#expected = end;
     this.#isChecked = last === null;
   }
 
@@ -60,12 +68,25 @@ export class JetStreamReader {
     return this.#isChecked && (this.#last?.sequence ?? 0) >= this.#end;
   }
 
+  /** Notes that the stream has stored a record under this sequence. */
+  expect(sequence: number): void {
+    this.#expected = Math.max(this.#expected, sequence);
+  }
+
   take(message: ConsumerMessage): Found {
     const { headers, reply = "" } = message;
     if (headers !== undefined && headers.code >= 100) {
-      return { answerTo: reply === "" ? headers.get("Nats-Consumer-Stalled") : reply };
+      return this.#takeStatus(reply === "" ? headers.get("Nats-Consumer-Stalled") : reply);
     }
+    this.#idle = 0;
     return this.#takeRecord(message.data, reply.split("."));
+  }
+
+  /** A status that needs no answer is a heartbeat. */
+  #takeStatus(answerTo: string): Found {
+    const isOwed = !this.#isChecked || (this.#last?.sequence ?? 0) < this.#expected;
+    this.#idle = answerTo === "" && isOwed ? this.#idle + 1 : 0;
+    return this.#idle >= IDLE_MAX ? "stalled" : { answerTo };
   }
 
   #takeRecord(bytes: Uint8Array, tokens: readonly string[]): Found {

@@ -69,6 +69,13 @@ export interface OpenLog {
   truncate(sequence: number): void;
   /** Somebody knows of records that this reader has not got: has the log look whether it is still what was read. */
   check(): void;
+  /**
+   * The reader has reached the end without finding a whole state. A backend with several copies reads another one after a
+   * `reset`, or reports by `failed` that none is complete. Without this method, the reader treats the log as damaged.
+   */
+  incomplete?(): void;
+  /** The most that the log can store, in bytes, if that is limited. Snapshots are then written early enough to fit. */
+  readonly bytesMax?: number;
   /** Has the reader begin anew. */
   reread(reason: string): void;
   close(): Promise<void>;

@@ -49,11 +49,11 @@ export class Member implements LogReader {
 
   constructor(options: MemberOptions) {
     this.#options = options;
-    const { log, name, id, candidate, clock, snapshotEvery } = options;
+    const { log, name, id, candidate, clock } = options;
     const courtesyMs = log.silenceMs === Infinity ? COURTESY_MS : log.silenceMs / 10;
     const silenceMs = log.vouches === true ? Infinity : log.silenceMs;
     this.#candidate = new Candidate({ id, name: candidate, silenceMs, courtesyMs });
-    this.#snapshots = new SnapshotHistory(snapshotEvery);
+    this.#snapshots = this.#newHistory();
     this.#alarm = new Alarm({ clock, wake: (nowMs) => this.#wake(nowMs) });
     this.#log = log.open(name, this);
   }
@@ -141,6 +141,8 @@ export class Member implements LogReader {
     const { record, content } = decoded;
     if (this.#isUnread) this.#beginWith(record, content);
     if (this.#isUnread) return;
+    // Records arrive again, so an error that was reported after catching up has passed.
+    if (this.isCaughtUp) this.#error = null;
     const reading = this.#candidate.read(record, this.#options.clock.now());
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
@@ -158,7 +160,7 @@ export class Member implements LogReader {
 
   caughtUp(doubtMs: number): void {
     if (this.#isStale) return;
-    if (!this.#replica.isWhole) return this.failed(new LogDamagedError(this.#options.name));
+    if (!this.#replica.isWhole) return this.#incomplete();
     this.#error = null;
     this.#candidate.caughtUp(this.#options.clock.now(), doubtMs);
     this.#look();
@@ -167,7 +169,7 @@ export class Member implements LogReader {
   reset(): void {
     this.#forget("unknown"); // L8
     this.#replica.clear();
-    this.#snapshots = new SnapshotHistory(this.#options.snapshotEvery);
+    this.#snapshots = this.#newHistory();
     this.#isUnread = true;
     this.#isStale = false;
     this.#options.changed();
@@ -176,6 +178,17 @@ export class Member implements LogReader {
   failed(error: Error): void {
     this.#error = error;
     this.#options.changed();
+  }
+
+  #newHistory(): SnapshotHistory {
+    return new SnapshotHistory(this.#options.snapshotEvery, () => this.#log.bytesMax ?? Infinity);
+  }
+
+  /** What was read lacks its beginning. Another copy of the log may have it. */
+  #incomplete(): void {
+    if (this.#log.incomplete === undefined) return this.failed(new LogDamagedError(this.#options.name));
+    this.#isStale = true;
+    this.#log.incomplete();
   }
 
   /** Nobody who does not understand all records knows the log's state. */

@@ -7,28 +7,31 @@
  */
 import { LogDamagedError, LogUnavailableError, TransportClosedError } from "../errors.js";
 import { propertyOf, surface, textOf, toError } from "../mishaps.js";
-import { logSubject, streamOfLog } from "../protocol/subjects.js";
-import { type Clock, type Random, randomId, type Timer } from "../time/clock.js";
+import { logSubject } from "../protocol/subjects.js";
+import { randomId, type Timer } from "../time/clock.js";
 import type { Subscription, Transport } from "../transport/transport.js";
-import { JetStreamApi, type JetStreamConnection, PassingFailure, type StreamState } from "./jet-stream-api.js";
+import { type Consumer, JetStreamApi, type JetStreamApiOptions, type StreamState } from "./jet-stream-api.js";
+import { BEGINNING, StreamCopies } from "./jet-stream-copies.js";
+import { PassingFailure } from "./jet-stream-failures.js";
 import { type ConsumerMessage, JetStreamReader } from "./jet-stream-reader.js";
+import { Truncation } from "./jet-stream-truncation.js";
 import type { LogReader, OpenLog } from "./log.js";
 
-export interface OpenJetStreamLogOptions {
-  readonly name: string;
+export interface OpenJetStreamLogOptions extends JetStreamApiOptions {
   readonly reader: LogReader;
   readonly transport: Transport;
-  readonly connection: JetStreamConnection;
-  readonly replicas: number;
+  readonly replicas: number | undefined;
+  readonly streamBytesMax: number | undefined;
   readonly silenceMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** Until a request that failed is made again, milliseconds. */
 const RETRY_MS = 250;
 /** What may pass is told after so many attempts: about ten seconds. */
 const FAILURES_BORNE = 25;
+/** So many consumers that fail at one position are replaced at once; later ones after a growing pause. */
+const PROMPT_RETRIES = 8;
+const PAUSE_MAX_MS = 2_000;
 /** After so many looks, about two seconds, a stream that seems to be shorter is. */
 const SHORTENED_BORNE = 5;
 /** The consumer says so often at least that it is there, milliseconds: servers allow no less than 100. */
@@ -41,15 +44,23 @@ const NOTHING = new Uint8Array(0);
 export class OpenJetStreamLog implements OpenLog {
   readonly #options: OpenJetStreamLogOptions;
   readonly #api: JetStreamApi;
-  readonly #stream: string;
+  readonly #copies = new StreamCopies();
   readonly #heartbeatMs: number;
   readonly #connectionListener: Subscription;
   readonly #acks: { unsubscribe(): void };
   readonly #ackInbox: string;
   /** Where records go; empty until the stream is known. */
   #subject = "";
+  #replicas = 1;
+  #bytesMax = Infinity;
   #reading = new JetStreamReader(null, Infinity);
-  #consumer: { unsubscribe(): void } | null = null;
+  #deliveries: { unsubscribe(): void } | null = null;
+  #consumer: Consumer | null = null;
+  /** The position after which the consumer did not deliver; null while it does. */
+  #failedAt: number | null = null;
+  /** Where a reader that begins again starts: after a hole that every copy has, or null for the first record. */
+  #start: number | null = null;
+  #truncation: Truncation | null = null;
   #heardMs = 0;
   /** The sequence after which a record was written whose acknowledgement is under way; null for none. */
   #writtenAfter: number | null = null;
@@ -63,8 +74,6 @@ export class OpenJetStreamLog implements OpenLog {
   #failures = 0;
   /** How often the stream has seemed to be shorter than what was read of it. */
   #shortened = 0;
-  /** How often the record after the last one was missing. */
-  #gaps = 0;
   /** Why the server took no record lately; empty while it does. */
   #refusal = "";
   #isOpening = false;
@@ -75,16 +84,19 @@ export class OpenJetStreamLog implements OpenLog {
 
   constructor(options: OpenJetStreamLogOptions) {
     this.#options = options;
-    const { name, transport, connection, silenceMs, clock } = options;
-    this.#api = new JetStreamApi(connection, name, () => clock.wallNow());
-    this.#stream = streamOfLog(transport, name);
+    const { transport, connection, silenceMs } = options;
+    this.#api = new JetStreamApi(options);
     this.#heartbeatMs = Math.min(HEARTBEAT_MAX_MS, Math.ceil(silenceMs / 3));
-    this.#ackInbox = this.#newInbox();
+    this.#ackInbox = this.#api.newInbox();
     this.#acks = connection.subscribe(this.#ackInbox, {
       callback: (error, message) => (error === null ? this.#acknowledged(message) : this.#refused(error)),
     });
     this.#connectionListener = transport.onConnection((isConnected) => isConnected && this.#follow());
     this.#follow();
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax;
   }
 
   append(record: Uint8Array): void {
@@ -97,17 +109,15 @@ export class OpenJetStreamLog implements OpenLog {
     connection.publish(this.#subject, record, { reply: this.#ackInbox }); // JS2
   }
 
-  truncate(sequence: number): void {
-    // If that fails, the next snapshot makes up for it.
-    this.#truncate(sequence).catch(() => {});
+  truncate(before: number): void {
+    const { last } = this.#reading;
+    this.#truncation?.cancel();
+    if (last !== null) this.#truncation = new Truncation(this.#api, { subject: this.#subject, before, last });
   }
 
-  /** A stream that was restored since it was read may have nothing but what would be removed. */
-  async #truncate(sequence: number): Promise<void> {
-    const { last } = this.#reading;
-    const subject = this.#subject;
-    const isSame = last !== null && (await this.#api.timeOf(this.#stream, last.sequence)) === last.time;
-    if (isSame) await this.#api.purge(this.#stream, subject, sequence);
+  incomplete(): void {
+    this.#resetReason = "the copy that was read lacks its beginning";
+    this.#replaceConsumer(BEGINNING);
   }
 
   check(): void {
@@ -124,13 +134,14 @@ export class OpenJetStreamLog implements OpenLog {
     this.#stopTimer();
     this.#connectionListener.unsubscribe();
     this.#acks.unsubscribe();
-    this.#consumer?.unsubscribe();
+    this.#truncation?.cancel();
+    this.#dropConsumer();
   }
 
-  #newInbox(): string {
-    const { connection, random } = this.#options;
-    const prefix = propertyOf(propertyOf(connection, "options"), "inboxPrefix");
-    return `${typeof prefix === "string" ? prefix : "_INBOX"}.${randomId(random, 22)}`;
+  #dropConsumer(): void {
+    this.#deliveries?.unsubscribe();
+    if (this.#consumer !== null) this.#api.discard(this.#consumer);
+    this.#consumer = null;
   }
 
   /** The user may not hear answers. */
@@ -145,7 +156,9 @@ export class OpenJetStreamLog implements OpenLog {
     // Without a stream the server answers with nothing.
     const answer = parse(data);
     this.#tellRefusal(propertyOf(propertyOf(answer, "error"), "description"));
-    if (Number(propertyOf(answer, "seq") ?? 0) <= after) this.#follow(); // JS2
+    const sequence = Number(propertyOf(answer, "seq") ?? 0);
+    if (sequence <= after) this.#follow(); // JS2
+    else this.#reading.expect(sequence);
   }
 
   /** Each reason once, until a record is taken again. */
@@ -153,7 +166,7 @@ export class OpenJetStreamLog implements OpenLog {
     const before = this.#refusal;
     this.#refusal = typeof reason === "string" ? reason : "";
     if (this.#refusal === "" || this.#refusal === before) return;
-    const error = new Error(`${this.#refusal}; look at the limits of ${this.#stream}, and at the server's storage`);
+    const error = new Error(`${this.#refusal}; check the limits of ${this.#api.stream}, and the server's storage`);
     surface(error, `the log ${this.#options.name} waits for JetStream to take its records`);
   }
 
@@ -172,12 +185,14 @@ export class OpenJetStreamLog implements OpenLog {
   #opened(): void {
     this.#isOpening = false;
     this.#failures = this.#shortened = 0;
-    if (this.#isAskedAgain) this.#follow();
+    if (this.#failedAt !== null) this.#judgeCopy(this.#failedAt);
+    else if (this.#isAskedAgain) this.#follow();
     else this.#watch();
   }
 
   #notOpened(error: Error): void {
     this.#isOpening = false;
+    this.#failedAt = null;
     if (this.#isClosed) return;
     const lasting = error instanceof PassingFailure ? this.#lasting(error) : error;
     if (this.#options.connection.isClosed()) this.#options.reader.failed(new TransportClosedError(error));
@@ -185,28 +200,41 @@ export class OpenJetStreamLog implements OpenLog {
     this.#wakeIn(RETRY_MS * (1 + this.#options.random()), () => this.#follow());
   }
 
-  /** What is wrong, once that has gone on for long enough. */
-  #lasting({ lasting }: PassingFailure): Error | null {
-    return ++this.#failures > FAILURES_BORNE ? lasting : null;
+  /** Returns the error to report once a failure has persisted. One that may still pass becomes a warning instead. */
+  #lasting(failure: PassingFailure): Error | null {
+    if (++this.#failures <= FAILURES_BORNE) return null;
+    if (failure.lasting === null && this.#failures === FAILURES_BORNE + 1) {
+      surface(failure, `the log ${this.#options.name} waits for JetStream`);
+    }
+    return failure.lasting;
   }
 
   async #open(): Promise<void> {
-    const { replicas, random, name, transport } = this.#options;
+    const { replicas, streamBytesMax: bytesMax, random, name, transport } = this.#options;
     const subject = `${logSubject(transport, name)}.${randomId(random, 12)}`;
-    const state = await this.#api.open({ stream: this.#stream, subject, replicas });
+    const state = await this.#api.open({ subject, replicas, bytesMax });
     if (this.#isClosed) return;
     this.#begin(state);
-    const deliverTo = this.#newInbox();
-    this.#listen(deliverTo);
-    const from = this.#reading.last?.sequence ?? Math.max(1, state.first);
-    await this.#api.consume({ stream: this.#stream, deliverTo, from, heartbeatMs: this.#heartbeatMs });
-    if (!state.isEmpty || this.#isClosed) return;
+    await this.#consume();
+    // Of several copies, the leader's may be the only one that has lost all its records.
+    if (!state.isEmpty || this.#isClosed || (state.last > 0 && state.replicas > 1)) return;
     if (state.last > 0 && this.#reading.last === null) this.#options.reader.shortened?.();
     this.#caughtUp(state.ageMs);
   }
 
+  async #consume(): Promise<void> {
+    this.#dropConsumer();
+    this.#failedAt = null;
+    const deliverTo = this.#api.newInbox();
+    this.#listen(deliverTo);
+    const from = this.#reading.last?.sequence ?? this.#start;
+    const plan = { deliverTo, from, heartbeatMs: this.#heartbeatMs, replicas: this.#replicas };
+    this.#consumer = await this.#api.consume(plan);
+    if (this.#isClosed) this.#dropConsumer();
+  }
+
   /** Decides whether what was read is still what the stream has. */
-  #begin({ subject, first, last }: StreamState): void {
+  #begin({ subject, first, last, replicas, bytesMax }: StreamState): void {
     const { last: read } = this.#reading;
     if (subject === this.#subject && read !== null && last < read.sequence) this.#waitForRest();
     const isSame = subject === this.#subject || this.#subject === "";
@@ -214,6 +242,8 @@ export class OpenJetStreamLog implements OpenLog {
     if (read !== null && (!isSame || last < read.sequence)) this.#tellLoss();
     if (!isSame || !hasIt) this.#findStrange();
     this.#subject = subject;
+    this.#replicas = replicas;
+    this.#bytesMax = bytesMax;
     this.#writtenAfter = null;
     if (this.#resetReason === null) this.#reading = new JetStreamReader(read, last);
     else this.#beginAnew(this.#resetReason, last);
@@ -222,33 +252,34 @@ export class OpenJetStreamLog implements OpenLog {
   /** A server that has just taken over a stream may tell less than it has. */
   #waitForRest(): void {
     if (++this.#shortened > SHORTENED_BORNE) return;
-    this.#consumer?.unsubscribe();
+    this.#deliveries?.unsubscribe();
     throw new PassingFailure("the stream is shorter than what was read of it");
   }
 
   #tellLoss(): void {
-    const what = `its stream ${this.#stream} was made anew, restored from a backup, or not on disk when power failed`;
-    const lost = new Error(`${what}; it goes on from what is left, so check what was decided last`);
+    const what = `its stream ${this.#api.stream} was recreated, restored from a backup, or not on disk when power failed`;
+    const lost = new Error(`${what}; the log continues from what is left, so check what was decided last`);
     surface(lost, `the log ${this.#options.name} has lost records`);
   }
 
   #findStrange(): void {
     this.#isStrange = true;
+    this.#start = null;
     this.#resetReason = "the stream was made anew, restored, or shortened before it was read";
   }
 
   #beginAnew(reason: string, last: number): void {
     this.#resetReason = null;
     this.#isCaughtUp = false;
+    this.#truncation?.cancel();
     this.#reading = new JetStreamReader(null, last);
     this.#options.reader.reset(reason); // L8
   }
 
   #listen(inbox: string): void {
-    this.#consumer?.unsubscribe();
     const reading = this.#reading;
     this.#heardMs = this.#options.clock.now();
-    this.#consumer = this.#options.connection.subscribe(inbox, {
+    this.#deliveries = this.#options.connection.subscribe(inbox, {
       callback: (error, message) => {
         if (error === null && reading === this.#reading && !this.#isClosed) this.#take(message);
       },
@@ -259,21 +290,53 @@ export class OpenJetStreamLog implements OpenLog {
     this.#heardMs = this.#options.clock.now();
     const isFirst = this.#reading.last === null;
     const found = this.#reading.take(message);
-    if (found === "gap" || found === "strange" || found === "replaced") return this.#misses(found);
+    if (found === "strange" || found === "replaced") return this.#differs(found);
+    if (found === "gap" || found === "stalled") return this.#replaceConsumer();
     if (found === "known") return this.#lookForEnd();
     if ("answerTo" in found) return this.#answer(found.answerTo);
-    this.#gaps = 0;
+    this.#truncation?.read(found);
     if (isFirst && found.sequence > 1) this.#options.reader.shortened?.();
     this.#options.reader.record(found.bytes, found.sequence);
     this.#lookForEnd();
   }
 
-  #misses(found: "gap" | "strange" | "replaced"): void {
+  /** The consumer did not begin with the record that was read last. */
+  #differs(found: "strange" | "replaced"): void {
+    // One of several copies may lack that record.
+    if (found === "strange" && this.#replicas > 1) return this.#replaceConsumer();
     if (found === "replaced") this.#tellLoss();
-    if (found !== "gap") this.#findStrange();
-    this.#consumer?.unsubscribe();
-    if (++this.#gaps > FAILURES_BORNE) this.#options.reader.failed(new LogDamagedError(this.#options.name));
-    else this.#follow();
+    this.#findStrange();
+    this.#deliveries?.unsubscribe();
+    this.#follow();
+  }
+
+  #replaceConsumer(position = this.#reading.last?.sequence ?? BEGINNING): void {
+    this.#deliveries?.unsubscribe();
+    // Records can arrive before the answer that names the consumer's server.
+    if (this.#isOpening) this.#failedAt = position;
+    else this.#judgeCopy(position);
+  }
+
+  /** Counts a failure against the consumer's copy, and tries another consumer. */
+  #judgeCopy(position: number): void {
+    const { name, reader } = this.#options;
+    this.#failedAt = null;
+    const { failures, servers } = this.#copies.failed(this.#consumer?.server ?? "", position);
+    const where = `from ${this.#describe(servers)}`;
+    this.#dropConsumer();
+    if (servers.length >= this.#replicas) {
+      // The log is still whole if a snapshot follows the hole.
+      this.#start = position === BEGINNING ? null : position + 1;
+      this.#resetReason = "every copy lacks a record";
+      if (position === BEGINNING) reader.failed(new LogDamagedError(name, where)); // JS5
+    } else if (failures === FAILURES_BORNE) {
+      const error = new Error(
+        `records are missing ${where}; start the other servers that store it, and delete nothing`,
+      );
+      surface(error, `the log ${name} waits for a complete copy`);
+    }
+    if (failures <= PROMPT_RETRIES) this.#follow();
+    else this.#wakeIn(Math.min(PAUSE_MAX_MS, 50 * (failures - PROMPT_RETRIES)), () => this.#follow());
   }
 
   #answer(subject: string): void {
@@ -281,7 +344,20 @@ export class OpenJetStreamLog implements OpenLog {
   }
 
   #lookForEnd(): void {
-    if (this.#reading.isAtEnd) this.#caughtUp(Infinity);
+    if (!this.#reading.isAtEnd) return;
+    this.#caughtUp(Infinity);
+    if (!this.#copies.isEmpty && this.#resetReason === null) this.#reportCopies(this.#copies.recovered());
+  }
+
+  #reportCopies(damaged: readonly string[]): void {
+    if (damaged.length === 0) return;
+    const what = `records are missing from ${this.#describe(damaged)}, but another copy or a snapshot has their content`;
+    const error = new Error(`${what}; see "A damaged replica" in docs/operations/nats.md`);
+    surface(error, `the log ${this.#options.name} has a damaged replica`);
+  }
+
+  #describe(servers: readonly string[]): string {
+    return `the stream ${this.#api.stream}${this.#replicas > 1 ? ` on ${servers.join(", ")}` : ""}`;
   }
 
   #caughtUp(ageMs: number): void {

@@ -16,6 +16,12 @@ const PART_BYTES_MAX = 65_536;
 /** Records that take so many bytes are worth a snapshot, however few they are. */
 const WORTHWHILE_BYTES = 16_777_216;
 
+/** A log holds up to three snapshots and the records between them; those between two may take this share of a size limit. */
+const SHARE_OF_LIMIT = 1 / 8;
+
+/** About what a backend stores with each record, such as its subject and checksum. */
+const STORED_OVERHEAD_BYTES = 128;
+
 interface Complete {
   /** Of its first part. */
   readonly sequence: number;
@@ -30,21 +36,25 @@ interface Begun extends Complete {
 /** What a reader knows of the snapshots in its log. */
 export class SnapshotHistory {
   readonly #every: number;
+  readonly #bytesMax: () => number;
   #latest: Complete = { sequence: 0, bytes: 0 };
   #begun: Begun | null = null;
   /** What was written since the latest one began, without its own parts. */
   #records = 0;
   #bytes = 0;
 
-  /** `every`: records from one to the next, at least. */
-  constructor(every: number) {
+  /** `every`: records from one to the next, at least. `bytesMax` returns the log's size limit. */
+  constructor(every: number, bytesMax: () => number = () => Infinity) {
     this.#every = every;
+    this.#bytesMax = bytesMax;
   }
 
   /** Writing snapshots takes at most as much as writing what they replace. */
   get isDue(): boolean {
     const isMuch = this.#records >= this.#every || this.#bytes >= WORTHWHILE_BYTES;
-    return this.#begun === null && isMuch && this.#bytes >= this.#latest.bytes;
+    const storedBytes = this.#bytes + this.#records * STORED_OVERHEAD_BYTES;
+    const isFilling = storedBytes >= Math.max(this.#bytesMax() * SHARE_OF_LIMIT, this.#latest.bytes);
+    return this.#begun === null && (isFilling || (isMuch && this.#bytes >= this.#latest.bytes));
   }
 
   /** A record that counts. Returns the sequence before which nothing is needed any more, or null. */

@@ -1,0 +1,50 @@
+/**
+ * Tracks which servers' copies of a stream lack records. JetStream places each consumer on a random replica and does not
+ * repair a damaged one, so the reader creates consumers until one delivers. Call `failed` after each consumer that did not,
+ * and `recovered` when the reader has reached the end.
+ *
+ * JS5. A log counts as damaged only when every copy has failed twice at the same position. One failure can be a message
+ *      lost in transit, or a race with a truncation. While a copy is out of reach, the reader waits for it.
+ */
+
+/** The position of a copy that lacks the beginning of the log. */
+export const BEGINNING = 0;
+
+const FAILURES_TO_CONFIRM = 2;
+
+export interface Verdict {
+  /** Failures at this position, on all servers. */
+  readonly failures: number;
+  /** The servers that are confirmed to lack the record after this position. */
+  readonly servers: readonly string[];
+}
+
+export class StreamCopies {
+  /** Failures by position, then by server. */
+  readonly #failures = new Map<number, Map<string, number>>();
+
+  /** Records that this server did not deliver the record after `position`. */
+  failed(server: string, position: number): Verdict {
+    const counts = this.#failures.get(position) ?? new Map<string, number>();
+    this.#failures.set(position, counts.set(server, (counts.get(server) ?? 0) + 1));
+    const failures = [...counts.values()].reduce((sum, count) => sum + count);
+    return { failures, servers: serversWith(counts, FAILURES_TO_CONFIRM) };
+  }
+
+  /** Forgets all failures, and returns the servers whose copy is damaged. */
+  recovered(): readonly string[] {
+    const damaged = [...this.#failures].flatMap(([position, counts]) =>
+      serversWith(counts, position === BEGINNING ? 1 : FAILURES_TO_CONFIRM),
+    );
+    this.#failures.clear();
+    return [...new Set(damaged)];
+  }
+
+  get isEmpty(): boolean {
+    return this.#failures.size === 0;
+  }
+}
+
+function serversWith(counts: ReadonlyMap<string, number>, failuresMin: number): readonly string[] {
+  return [...counts.keys()].filter((server) => (counts.get(server) ?? 0) >= failuresMin).toSorted();
+}

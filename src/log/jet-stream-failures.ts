@@ -1,0 +1,83 @@
+/** Classifies JetStream's errors: which are temporary, and what an operator can do about each. */
+import { LogUnavailableError } from "../errors.js";
+import { codeOf, propertyOf } from "../mishaps.js";
+
+export interface ApiError {
+  readonly code: number;
+  readonly err_code: number;
+  readonly description: string;
+}
+
+/** A request failed, and may succeed later without an operator. */
+export class PassingFailure extends Error {
+  /** The error to report if the failure persists; null to keep waiting. */
+  readonly lasting: LogUnavailableError | null;
+
+  constructor(message: string, lasting: LogUnavailableError | null = null) {
+    super(message);
+    this.lasting = lasting;
+  }
+}
+
+export const NAME_IN_USE = 10_058;
+export const NO_SUCH_STREAM = 10_059;
+/** The account has limits per number of replicas, and none for this number. */
+export const NO_SUCH_TIER = 10_120;
+/** For the account, and for the server. */
+export const NOT_ENABLED: ReadonlySet<number> = new Set([10_039, 10_076]);
+/** A cluster that has just started reports this, too. */
+const TOO_FEW_SERVERS = 10_005;
+
+export const ENABLE_JETSTREAM = "start nats-server with -js, or with jetstream in its configuration";
+const MORE_STORAGE = "give JetStream or the account more storage, or lower streamBytesMax of jetStreamLog()";
+
+const REMEDIES: Readonly<Record<number, string>> = {
+  10_002: MORE_STORAGE,
+  10_005: "give the cluster more servers with JetStream, or ask for fewer replicas",
+  10_023: MORE_STORAGE,
+  10_026: "raise max_consumers of the account or stream: each process that reads the log needs one consumer",
+  10_027: "raise max_streams of the account: each log needs one stream",
+  10_039: "enable JetStream for this account",
+  10_047: MORE_STORAGE,
+  10_065: "another stream has subjects that overlap with this log's; narrow the subjects of that stream",
+  10_074: "several replicas need a cluster: ask for one, or start more servers",
+  10_076: ENABLE_JETSTREAM,
+  10_077: "the stream has reached a limit; raise that limit",
+  10_113: "give the stream a size with the option streamBytesMax of jetStreamLog()",
+  10_120: "set the option replicas of jetStreamLog() to a number that the account offers",
+  10_122: "lower the option streamBytesMax of jetStreamLog()",
+};
+
+/** What a healthy cluster answers while it elects a leader or restarts a server. */
+const PASSING: ReadonlySet<number> = new Set([10_008, 10_009, 10_118]);
+
+/** Why a consumer may be rejected for a while: no server to place it on, too many consumers, or a recreated stream. */
+const PASSING_FOR_CONSUMERS: ReadonlySet<number> = new Set([10_012, 10_023, 10_026, NO_SUCH_STREAM]);
+
+export function failureOf(log: string, { err_code: code, description }: ApiError): Error {
+  if (PASSING.has(code)) return new PassingFailure(description);
+  const error = new LogUnavailableError(log, description, remedyOf(code));
+  return code === TOO_FEW_SERVERS ? new PassingFailure(description, error) : error;
+}
+
+export function consumerFailureOf(log: string, error: ApiError): Error {
+  if (!PASSING_FOR_CONSUMERS.has(error.err_code)) return failureOf(log, error);
+  return new PassingFailure(`${error.description}; ${remedyOf(error.err_code)}`);
+}
+
+function remedyOf(code: number): string {
+  return REMEDIES[code] ?? "see the server's log";
+}
+
+/** Finds a permission error. Version 3 of the client has it as the cause, version 2 as a code. */
+export function permissionErrorIn(error: unknown): unknown {
+  return [error, propertyOf(error, "cause")].find(
+    (each) => propertyOf(each, "name") === "PermissionViolationError" || codeOf(each) === "PERMISSIONS_VIOLATION",
+  );
+}
+
+/** Version 3 of the client has it as the cause, under either name; version 2 as a code. */
+export function isNoResponders(error: unknown): boolean {
+  const name = propertyOf(propertyOf(error, "cause"), "name");
+  return name === "NoResponders" || name === "NoRespondersError" || codeOf(error) === "503";
+}
