@@ -7,31 +7,22 @@ import { promisify } from "node:util";
 import { nkeys } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { openTransport } from "../../src/cli/connection.js";
-import { doctor, toText } from "../../src/cli/doctor/command.js";
-import type { Finding } from "../../src/cli/doctor/finding.js";
+import { toText } from "../../src/cli/doctor/command.js";
 import { openLine } from "../../src/cli/doctor/line.js";
 import { checkClock, checkNode, checkSecurity } from "../../src/cli/doctor/servers.js";
 import { createNode, memberPath } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { tasks } from "../../src/services.js";
-import { installed, onPath } from "../support/debian-package.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { requiredProgram } from "../support/required-programs.js";
+import { examined } from "./doctor-kit.js";
 import { startServe } from "./run-serve.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 const folder = mkdtempSync(join(tmpdir(), "fractal-tree-doctor-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
-
-/** The exit code, and a line for each finding. */
-async function examined(env: Record<string, string>, ...args: readonly string[]): Promise<string> {
-  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
-  const printed = vi.spyOn(console, "log").mockReturnValue();
-  const code = await doctor(["--tree", "shop", "--json", "--timeout-ms", String(PATIENCE_MS), ...args]);
-  const { findings } = JSON.parse(String(printed.mock.lastCall)) as { findings: Finding[] };
-  return [`exit ${code}`, ...findings.map((finding) => Object.values(finding).join(" "))].join("\n");
-}
 
 describe("the server of the guide", () => {
   const guide = readFileSync(join(ROOT, "docs/operations/credentials.md"), "utf8");
@@ -51,7 +42,7 @@ describe("the server of the guide", () => {
   });
 
   beforeAll(async () => {
-    if (onPath("openssl") === undefined) await installed("openssl", () => onPath("openssl"), "install OpenSSL 3");
+    await requiredProgram("openssl");
     mkdirSync(join(folder, "node_modules"));
     symlinkSync(ROOT, join(folder, "node_modules/fractal-tree"));
     writeFileSync(join(folder, "users.mjs"), users);

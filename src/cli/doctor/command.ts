@@ -1,7 +1,9 @@
-/** `fractal-tree doctor`: checks what a tree depends on, and says what to mend. */
+/** `fractal-tree doctor`: checks what a tree depends on, and says what to fix. */
+import { redactSecrets } from "../../text-input.js";
+import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
 import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, natsOptionsOf } from "../connection.js";
-import { present, visitedDatabase } from "../environment.js";
+import { environment, present, visitedDatabase } from "../environment.js";
 import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { type Examination, examine } from "./examination.js";
@@ -11,16 +13,18 @@ const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor U
 
 const HELP = `${USAGE}
 
-Checks versions, limits and security of the servers, the root's log, the clock, this user's permissions, the tree and its
-services, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing. The server logs each probe of a
-permission as a "Publish Violation", and delivers none.
+Checks the servers' versions, limits and security, the root's log and its durability, the clock, this user's permissions,
+the tree, dead tasks and stuck workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing. The
+server logs each probe of a permission as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
-  --node PATH          they are those of this node instead; the tree is then not looked at. As for natsPermissions():
+  --node PATH          they are those of this node instead; the tree is then not checked. As for natsPermissions():
   --subtree, --members, --pool ID, --log NAME, --raft-member NAME
   --tree-id ID         the nodes' option treeId, if they have one
-  --monitor URL        a server's monitoring port: for its clock, connections and slow consumers
+  --monitor URL        a server's monitoring port: for its clock, connections, slow consumers and disk syncs
+  --js-domain NAME     NATS_JS_DOMAIN. The log's JetStream domain, as for jetStreamLog()
+  --js-api-prefix P    NATS_JS_API_PREFIX. Or its API prefix
   --timeout-ms N       for each check. Default: 5000
   --json               one line of JSON: { ok, findings: [{ check, status, found, cure }] }
 
@@ -36,6 +40,8 @@ const OPTIONS = {
   ...CLIENT_OPTIONS,
   node: TEXT,
   monitor: TEXT,
+  "js-domain": TEXT,
+  "js-api-prefix": TEXT,
   "timeout-ms": TEXT,
   json: FLAG,
   help: { ...FLAG, short: "h" },
@@ -51,13 +57,24 @@ export async function doctor(args: readonly string[]): Promise<number> {
     return 0;
   }
   const findings: Finding[] = [];
-  for await (const finding of examine(planOf(flags))) {
+  for await (const raw of examine(planOf(flags))) {
+    const finding = redacted(raw);
     findings.push(finding);
     if (flags.json !== true) console.log(toText(finding));
   }
   const ok = findings.every(({ status }) => status !== "fail");
   if (flags.json === true) console.log(toJson({ ok, findings }));
   return ok ? 0 : 1;
+}
+
+function redacted({ found, cure, ...finding }: Finding): Finding {
+  return { ...finding, found: redactSecrets(found), ...(cure !== undefined && { cure: redactSecrets(cure) }) };
+}
+
+function jetStreamOf(flags: Flags): JetStreamAddress {
+  const given = present({ domain: flags["js-domain"], apiPrefix: flags["js-api-prefix"] });
+  if (Object.keys(given).length > 0) return given;
+  return present({ domain: environment("NATS_JS_DOMAIN"), apiPrefix: environment("NATS_JS_API_PREFIX") });
 }
 
 function planOf(flags: Flags): Examination {
@@ -70,6 +87,7 @@ function planOf(flags: Flags): Examination {
   return {
     nats,
     root: identity.root,
+    apiPrefix: apiPrefixOf(jetStreamOf(flags)),
     monitor,
     timeoutMs,
     postgres: visitedDatabase(),
@@ -89,7 +107,15 @@ function userOf(
   const names = { tree: nats.tree, ...present({ namespace: nats.namespace }) };
   if (node === undefined)
     return { who: `the client ${name}`, client: { name, treeId }, needed: clientPermissions({ ...names, root, name }) };
-  const more = present({ subtree, members, pools, logs, raftMember, inboxPrefix: nats.inboxPrefix });
+  const more = present({
+    subtree,
+    members,
+    pools,
+    logs,
+    raftMember,
+    inboxPrefix: nats.inboxPrefix,
+    ...jetStreamOf(flags),
+  });
   return { who: `the node ${node}`, client: null, needed: natsPermissions(node, { ...names, ...more }) };
 }
 

@@ -1,20 +1,24 @@
 /** All checks in their order. One that throws is a finding, and the others go on. */
 import type { ServerInfo } from "@nats-io/transport-node";
 import { textOf } from "../../mishaps.js";
-import { streamOfLog } from "../../protocol/subjects.js";
 import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
 import type { NatsPermissions } from "../../transport/nats-permissions.js";
+import { addressesOf } from "../../transport/server-list.js";
 import type { PostgresStateOptions } from "../../workflows.js";
 import type { Finding } from "./finding.js";
 import { openLine } from "./line.js";
+import { checkMonitor, type Varz } from "./monitor.js";
 import { checkPermissions } from "./permissions.js";
-import { checkCluster, checkMonitor, checkNode, checkServer } from "./servers.js";
+import { checkPostgres } from "./postgres.js";
+import { checkCluster, checkNode, checkServer } from "./servers.js";
 import { StreamChecks } from "./stream.js";
-import { checkPostgres, checkTree } from "./tree.js";
+import { checkTree } from "./tree.js";
 
 export interface Examination {
   readonly nats: NatsOptions;
   readonly root: string;
+  /** The prefix of JetStream's API subjects. */
+  readonly apiPrefix: string;
   /** Whose credentials these are, and what they need. */
   readonly who: string;
   readonly needed: NatsPermissions;
@@ -28,16 +32,20 @@ export interface Examination {
 const CURES = {
   server: "check the address, the credentials and the certificates: see docs/operations/troubleshooting.md",
   monitor: "give the address of the server's http_port",
+  permissions: "change the server's configuration as this error says",
   tree: "start the root, and check --tree, --namespace, --root and --tree-id",
   postgres:
-    "check FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA; the first start of an orchestrator makes the tables",
+    "check FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA; the first start of an orchestrator creates the tables",
 };
+
+const SSL_CURE = "check sslmode and sslrootcert in FRACTAL_TREE_POSTGRES_URL, and the server's SSL settings";
 
 export async function* examine(plan: Examination): AsyncIterable<Finding> {
   const { nats, monitor, postgres, timeoutMs } = plan;
   const infos: ServerInfo[] = [];
+  let varz: Varz | undefined;
   yield checkNode();
-  for (const server of [nats.servers].flat()) {
+  for (const server of addressesOf(nats.servers)) {
     yield* await attempt("server", async () => {
       // Credentials in the first address count for all.
       await using line = await openLine({ ...nats, ...credentials(nats), servers: server });
@@ -46,29 +54,28 @@ export async function* examine(plan: Examination): AsyncIterable<Finding> {
     });
   }
   if (infos.length > 1) yield checkCluster(infos);
-  if (monitor !== undefined) yield* await attempt("monitor", () => checkMonitor(monitor, timeoutMs));
-  if (infos.length > 0) yield* examineTree(plan);
-  if (postgres !== undefined) yield* await attempt("postgres", () => checkPostgres(postgres));
+  if (monitor !== undefined) {
+    yield* await attempt("monitor", async () => {
+      const checked = await checkMonitor(monitor, timeoutMs);
+      varz = checked.varz;
+      return checked.findings;
+    });
+  }
+  if (infos.length > 0) yield* examineTree(plan, varz);
+  if (postgres !== undefined) yield* await attempt("postgres", () => checkPostgres(postgres, timeoutMs));
 }
 
-async function* examineTree({
-  nats,
-  root,
-  who,
-  needed,
-  client,
-  monitor,
-  timeoutMs,
-}: Examination): AsyncIterable<Finding> {
+async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIterable<Finding> {
+  const { nats, root, apiPrefix, who, needed, client, monitor, timeoutMs } = plan;
   await using line = await openLine(nats);
-  const { connection, transport } = line;
-  const stream = new StreamChecks(connection, streamOfLog(transport, root), timeoutMs);
-  yield await stream.log();
+  const { transport } = line;
+  const stream = new StreamChecks(line, { log: root, apiPrefix, timeoutMs });
+  yield* await stream.log(varz);
   yield* await stream.storage();
   if (monitor === undefined) yield await stream.clock();
-  const permissions = await checkPermissions(nats, who, needed);
-  yield permissions;
-  if (client !== null && permissions.status === "ok")
+  const permissions = await attempt("permissions", () => checkPermissions(nats, who, needed));
+  yield* permissions;
+  if (client !== null && permissions.every(({ status }) => status !== "fail"))
     yield* await attempt("tree", () => checkTree({ root, ...client, transport }, timeoutMs));
 }
 
@@ -79,6 +86,8 @@ async function attempt(
   try {
     return [await run()].flat();
   } catch (error) {
-    return [{ check, status: "fail", found: textOf(error), cure: CURES[check] }];
+    const found = textOf(error);
+    const isSsl = check === "postgres" && /\b(?:SSL|TLS)\b/.test(found);
+    return [{ check, status: "fail", found, cure: isSsl ? SSL_CURE : CURES[check] }];
   }
 }

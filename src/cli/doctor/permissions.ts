@@ -5,9 +5,10 @@
  * So a probe with such a reply is judged, and never delivered.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { PermissionDeniedError } from "../../errors.js";
 import type { NatsOptions } from "../../transport/connect-nats.js";
+import type { NatsStatusLike } from "../../transport/nats-connection.js";
 import type { NatsPermissions } from "../../transport/nats-permissions.js";
+import { refusalIn } from "../../transport/refusals.js";
 import { type Finding, judged } from "./finding.js";
 import { openLine } from "./line.js";
 
@@ -15,26 +16,47 @@ const RESERVED_REPLY = "_R_.doctor";
 /** Neither a frame nor JSON, should some server deliver it: an empty request would purge a stream. */
 const PROBE = "fractal-tree doctor";
 
+/** Subjects that a process can lack: permissions that were written for an earlier release keep working on most servers. */
+const OPTIONAL = /\.CONSUMER\.DELETE\.|\$JS\.FC\.\*\.\*\.|\.STREAM\.MSG\.GET\./;
+
 export async function checkPermissions(nats: NatsOptions, who: string, needed: NatsPermissions): Promise<Finding> {
   const refused = await refusedOf(nats, needed);
   const count = needed.publish.allow.length + needed.subscribe.allow.length;
   const found = `${count - refused.length} of the ${count} subjects of ${who} are allowed`;
-  return judged("permissions", found, [refused.length > 0, "fail", `allow this user to ${refused.join(", ")}`]);
+  const cure = `allow this user to ${refused.join(", ")}`;
+  return judged(
+    "permissions",
+    found,
+    [refused.some((each) => !OPTIONAL.test(each)), "fail", cure],
+    [refused.length > 0, "warn", `${cure}: see "Permissions" in docs/operations/nats.md`],
+  );
 }
 
 async function refusedOf(nats: NatsOptions, needed: NatsPermissions): Promise<readonly string[]> {
   const refusals = new Set<string>();
-  const onError = (error: Error): void => {
-    if (error instanceof PermissionDeniedError) refusals.add(`${error.operation} ${error.subject}`);
-  };
-  await using line = await openLine({ ...nats, onError });
+  await using line = await openLine(nats);
+  void collectRefusals(line.connection.status(), refusals);
   for (const subject of needed.publish.allow) line.connection.publish(oneOf(subject), PROBE, { reply: RESERVED_REPLY });
   for (const subject of needed.subscribe.allow) line.connection.subscribe(oneOf(subject), { callback: () => {} });
   await line.connection.flush();
   await nextTurn(); // the client hands on refusals by promises
-  return (["publish", "subscribe"] as const).flatMap((operation) =>
-    needed[operation].allow.map((subject) => `${operation} ${subject}`).filter((each) => refusals.has(oneOf(each))),
+  if (line.transport.rejection !== null) throw line.transport.rejection;
+  const asked = (["publish", "subscribe"] as const).flatMap((operation) =>
+    needed[operation].allow.map((subject) => `${operation} ${subject}`),
   );
+  // A leaf node maps JetStream's subjects to a domain before it checks them, so a refusal may match no probe.
+  const isMapped = (refusal: string): boolean => refusal.startsWith("publish $JS.");
+  return [...refusals].flatMap(
+    (refusal) => asked.find((each) => oneOf(each) === refusal) ?? [refusal].filter(isMapped),
+  );
+}
+
+/** Ends when the connection closes. */
+async function collectRefusals(statuses: AsyncIterable<NatsStatusLike>, refusals: Set<string>): Promise<void> {
+  for await (const status of statuses) {
+    const refusal = refusalIn(status);
+    if (refusal !== null) refusals.add(`${refusal.operation} ${refusal.subject}`);
+  }
 }
 
 /** A subject that only the pattern, or a wider one, allows. */

@@ -23,13 +23,13 @@ export async function checkServer(connection: NatsConnection): Promise<readonly 
       [
         roundTripMs > ROUND_TRIP_MAX_MS,
         "warn",
-        "each call and each decision pays this several times: use a nearer server",
+        "each call and decision takes several round trips: use a nearer server",
       ],
     ),
     judged("payload", `${address}: messages of up to ${formatBytes(info.max_payload)}`, [
       info.max_payload < PAYLOAD_MIN_BYTES,
       "warn",
-      "set max_payload: 1MB in the server's configuration; the default limits of the services count on it",
+      "set max_payload: 1MB in the server's configuration; the default limits of the services assume it",
     ]),
     checkSecurity(address, info),
   ];
@@ -54,7 +54,7 @@ export function checkCluster(infos: readonly ServerInfo[]): Finding {
     [
       clusters > 1,
       "fail",
-      "name servers of one cluster only: without routes between them, nodes do not hear each other",
+      "name servers of one cluster only: without routes between them, nodes cannot reach each other",
     ],
     [distinct((info) => info.max_payload) > 1, "warn", "give all servers the same max_payload"],
     [distinct((info) => info.version) > 1, "warn", "bring all servers to one version"],
@@ -76,27 +76,4 @@ export function checkClock({ serverMs, fromMs, untilMs }: ClockReading): Finding
   const cure =
     "run NTP on both: roots without a log take their epoch from the clock, and delays of tasks and workflows count by it";
   return judged("clock", `this machine is ${found} the server`, [skewMs > SKEW_MAX_MS, "warn", cure]);
-}
-
-/** By the server's monitoring port. */
-export async function checkMonitor(url: string, timeoutMs: number): Promise<readonly Finding[]> {
-  const fromMs = Date.now();
-  const response = await fetch(new URL("/varz", url), { signal: AbortSignal.timeout(timeoutMs) });
-  const varz = (await response.json()) as { now: string } & Record<
-    "connections" | "max_connections" | "slow_consumers",
-    number
-  >;
-  return [
-    checkClock({ serverMs: Date.parse(varz.now), fromMs, untilMs: Date.now() }),
-    judged(
-      "limits",
-      `${varz.connections} of ${varz.max_connections} connections, ${varz.slow_consumers} slow consumers`,
-      [varz.max_connections > 0 && varz.connections > 0.8 * varz.max_connections, "warn", "raise max_connections"],
-      [
-        varz.slow_consumers > 0,
-        "warn",
-        "the server has cut off processes that did not read: look for node.stalled in their logs",
-      ],
-    ),
-  ];
 }

@@ -1,16 +1,24 @@
 /** Checks of JetStream and of the stream that holds the root's log. They only read. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { textOf } from "../../mishaps.js";
+import { assertStreamOfLog, type StreamConfig } from "../../log/jet-stream-config.js";
+import { isNoResponders } from "../../log/jet-stream-failures.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import { type Names, streamOfLog } from "../../protocol/subjects.js";
+import { DEFAULT_API_PREFIX } from "../../transport/jet-stream-prefix.js";
 import { formatBytes } from "../format.js";
 import { type Finding, judged } from "./finding.js";
+import type { Line } from "./line.js";
+import { checkDurability, type Varz } from "./monitor.js";
 import { checkClock } from "./servers.js";
 
 interface StreamInfo {
   readonly error?: { readonly description: string };
   /** The server's time, from version 2.10 on. */
   readonly ts?: string;
-  readonly config: Readonly<Record<"num_replicas" | "max_msgs" | "max_bytes" | "max_age", number>>;
+  readonly config: StreamConfig &
+    Readonly<Record<"max_msgs" | "max_msgs_per_subject" | "max_age", number>> &
+    Readonly<Record<"retention" | "discard" | "storage", string>> & { readonly persist_mode?: string };
   readonly state: { readonly bytes: number; readonly last_seq: number; readonly last_ts: string };
   readonly cluster?: { readonly leader?: string; readonly replicas?: readonly Replica[] };
 }
@@ -24,11 +32,24 @@ interface Replica {
   readonly active: number;
 }
 
-interface AccountInfo {
+interface Usage {
   readonly storage: number;
   readonly limits: { readonly max_storage: number };
 }
 
+/** A hosted account has its limits in tiers, one for each number of replicas. */
+interface AccountInfo extends Usage {
+  readonly tiers?: Readonly<Record<string, Usage>>;
+}
+
+export interface StreamChecksOptions {
+  readonly log: string;
+  readonly apiPrefix: string;
+  readonly timeoutMs: number;
+}
+
+/** The share of a size limit from which a warning is given. */
+const NEARLY_FULL = 0.8;
 const POLL_MS = 100;
 /** Replicas answer their leader each second. */
 const SILENT_NS = 3e9;
@@ -36,37 +57,41 @@ const NO_MAJORITY = "start the servers that are down: JetStream needs a majority
 
 export class StreamChecks {
   readonly #connection: NatsConnection;
+  readonly #names: Names;
+  readonly #options: StreamChecksOptions;
   readonly #stream: string;
-  readonly #timeoutMs: number;
 
-  constructor(connection: NatsConnection, stream: string, timeoutMs: number) {
+  constructor({ connection, transport }: Line, options: StreamChecksOptions) {
     this.#connection = connection;
-    this.#stream = stream;
-    this.#timeoutMs = timeoutMs;
+    this.#names = transport;
+    this.#options = options;
+    this.#stream = streamOfLog(transport, options.log);
   }
 
-  async log(): Promise<Finding> {
-    if (this.#connection.info?.jetstream !== true)
-      return {
-        check: "log",
-        status: "warn",
-        found: "the server has no JetStream",
-        cure: "start it with -js, unless the root uses Raft or no log",
-      };
+  /** `varz` is that of the server given by --monitor. */
+  async log(varz: Varz | undefined): Promise<readonly Finding[]> {
     try {
-      return this.#judge(await this.#info());
+      const info = await this.#info();
+      assertStreamOfLog(info.config, this.#names, this.#options.log);
+      const { num_replicas: replicas, persist_mode: mode } = info.config;
+      const copies = { replicas, server: info.cluster?.leader, isAsync: mode === "async" };
+      return [this.#judge(info), checkDurability(copies, varz)];
     } catch (error) {
-      return this.#unread(textOf(error));
+      return [this.#unread(error)];
     }
   }
 
-  /** Nothing for a user who may not ask, and for an account without a limit. */
+  /** Returns nothing for a user who may not ask, and for an account without a limit. */
   async storage(): Promise<readonly Finding[]> {
     const account = await this.#ask<AccountInfo>("INFO").catch(() => null);
-    if (account === null || account.limits.max_storage <= 0) return [];
-    const [used, max] = [account.storage, account.limits.max_storage];
-    const cure = "raise max_file of the account: a full log decides nothing";
-    return [judged("storage", `${formatBytes(used)} of ${formatBytes(max)} used`, [used > 0.8 * max, "warn", cure])];
+    if (account === null) return [];
+    const cure = "raise the account's storage limit (max_file): a full log accepts no decisions";
+    return Object.entries({ "the account": account, ...account.tiers })
+      .filter(([, { limits }]) => limits.max_storage > 0)
+      .map(([name, { storage, limits }]) => {
+        const found = `${name}: ${formatBytes(storage)} of ${formatBytes(limits.max_storage)} used`;
+        return judged("storage", found, [storage > NEARLY_FULL * limits.max_storage, "warn", cure]);
+      });
   }
 
   async clock(): Promise<Finding> {
@@ -75,7 +100,7 @@ export class StreamChecks {
       (await this.#readClock().catch(() => null)) ?? {
         check: "clock",
         status: "skip",
-        found: "the server has not told its time",
+        found: "the server has not reported its time",
         cure,
       }
     );
@@ -83,7 +108,7 @@ export class StreamChecks {
 
   /** Version 2.9 tells only the times of records, so the holder's next one is awaited. */
   async #readClock(): Promise<Finding | null> {
-    const deadlineMs = Date.now() + this.#timeoutMs;
+    const deadlineMs = Date.now() + this.#options.timeoutMs;
     for (let before = { askedMs: 0, sequence: Infinity }; Date.now() < deadlineMs; await sleep(POLL_MS)) {
       const askedMs = Date.now();
       const { ts, state } = await this.#info();
@@ -95,7 +120,20 @@ export class StreamChecks {
     return null;
   }
 
-  #unread(why: string): Finding {
+  #unread(error: unknown): Finding {
+    const why = textOf(error);
+    if (codeOf(error).startsWith("LOG_")) {
+      return { check: "log", status: "fail", found: why, cure: "do not delete the stream: it holds other data" };
+    }
+    const isLocal = this.#options.apiPrefix === DEFAULT_API_PREFIX;
+    if (isNoResponders(error) && !isLocal) {
+      const cure = "check the domain's name, its servers, and the leaf node's link to them";
+      return { check: "log", status: "fail", found: `no server answers at ${this.#options.apiPrefix}`, cure };
+    }
+    if (isLocal && this.#connection.info?.jetstream !== true && !why.includes("stream not found")) {
+      const cure = "start it with -js, unless the root uses Raft or no log; behind a leaf node, give --js-domain";
+      return { check: "log", status: "warn", found: "the server has no JetStream", cure };
+    }
     const found = `${this.#stream}: ${why}`;
     if (this.#connection.info?.cluster !== undefined && /timeout|unavailable|offline/.test(why))
       return { check: "log", status: "warn", found, cure: NO_MAJORITY };
@@ -106,13 +144,19 @@ export class StreamChecks {
   #judge({ config, state, cluster }: StreamInfo): Finding {
     const offline = (cluster?.replicas ?? []).filter(isAway).map(({ name }) => name);
     const isStuck = config.num_replicas > 1 && (!cluster?.leader || offline.length >= config.num_replicas / 2);
-    const isLimited = Math.max(config.max_msgs, config.max_bytes, config.max_age) > 0;
+    const isLimited = Math.max(config.max_msgs, config.max_msgs_per_subject, config.max_age) > 0;
+    const hasSize = config.max_bytes > 0;
     const isExposed = this.#connection.info?.cluster !== undefined && config.num_replicas < 3;
+    const size = `${formatBytes(state.bytes)}${hasSize ? ` of ${formatBytes(config.max_bytes)}` : ""}`;
     return judged(
       "log",
-      `${this.#stream}: ${formatBytes(state.bytes)}, replicas: ${config.num_replicas}`,
-      [isLimited, "fail", "remove the stream's limits of age, bytes and messages: the log shortens itself"],
+      `${this.#stream}: ${size}, replicas: ${config.num_replicas}`,
+      [isLimited, "fail", "remove the stream's limits on age and messages: the log truncates itself"],
+      [hasSize && config.discard !== "new", "fail", "set the stream's discard policy to new: it drops needed records"],
+      [config.retention !== "limits", "fail", "the stream drops records that were read: its retention must be limits"],
       [isStuck, "fail", NO_MAJORITY],
+      [config.storage !== "file", "warn", "the stream is in memory, and is lost when its servers stop"],
+      [hasSize && state.bytes > NEARLY_FULL * config.max_bytes, "warn", "raise max_bytes: a full log accepts nothing"],
       [offline.length > 0, "warn", `bring ${offline.join(" and ")} back: the log needs a majority of its replicas`],
       [isExposed, "warn", `it does not survive the loss of a server: nats stream edit ${this.#stream} --replicas 3`],
     );
@@ -123,7 +167,8 @@ export class StreamChecks {
   }
 
   async #ask<Answer>(what: string): Promise<Answer> {
-    const message = await this.#connection.request(`$JS.API.${what}`, "", { timeout: this.#timeoutMs });
+    const { apiPrefix, timeoutMs } = this.#options;
+    const message = await this.#connection.request(`${apiPrefix}.${what}`, "", { timeout: timeoutMs });
     const answer = message.json<Answer & Pick<StreamInfo, "error">>();
     if (answer.error !== undefined) throw new Error(answer.error.description);
     return answer;

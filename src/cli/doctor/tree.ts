@@ -1,9 +1,12 @@
-/** Checks of the tree that runs, as a client sees it, and of its database. */
+/** Checks of the tree that runs, as a client sees it. */
+import { withDeadline } from "../../async/deadline.js";
 import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { tasks } from "../../services/tasks/tasks.js";
-import { postgresState, type PostgresStateOptions } from "../../workflows/state/postgres-state.js";
+import { realClock } from "../../time/real-clock.js";
+import { storeState } from "../../workflows/state/store-state.js";
 import { type Finding, judged } from "./finding.js";
+import { checkRuns } from "./runs.js";
 
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
@@ -14,8 +17,8 @@ export async function checkTree(options: ClientOptions, timeoutMs: number): Prom
   const rows = await client.tree(options.root, { timeoutMs });
   const unwell = rows.filter(({ state }) => state !== "SYNCHRONIZED");
   const found = `${rows.length - unwell.length} of ${rows.length} nodes are SYNCHRONIZED`;
-  const cure = `look after ${unwell.slice(-NAMED_MAX).map(troubleOf).join("; ")}`;
-  return [judged("tree", found, [unwell.length > 0, "warn", cure]), await checkBoard(client, timeoutMs)];
+  const cure = `check ${unwell.slice(-NAMED_MAX).map(troubleOf).join("; ")}`;
+  return [judged("tree", found, [unwell.length > 0, "warn", cure]), ...(await checkServices(client, timeoutMs))];
 }
 
 function troubleOf({ path, state, problem, reasons }: TreeRow): string {
@@ -23,34 +26,37 @@ function troubleOf({ path, state, problem, reasons }: TreeRow): string {
   return `${path} (${problem === "" ? state : problem})`;
 }
 
-async function checkBoard(client: Endpoint, timeoutMs: number): Promise<Finding> {
-  // The question is repeated for as long as the client lives.
-  const timer = setTimeout(() => void client.stop(), timeoutMs);
+async function checkServices(client: Endpoint, timeoutMs: number): Promise<readonly Finding[]> {
+  const within = <Value>(ask: () => Promise<Value>): Promise<Value> =>
+    withDeadline({ timeoutMs }, { clock: realClock, what: "an answer of the services" }, ask);
+  let queue: readonly Finding[];
   try {
-    const { workers, unrunnable, longestWaitMs, tasks: counts } = await tasks(client).stats();
-    return judged(
-      "services",
-      `the host answers; ${workers} workers; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead`,
-      [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
-      [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
-    );
+    queue = await within(() => checkTasks(client));
   } catch (error) {
-    if (codeOf(error) === "NOT_HOSTED") return judged("services", "the root hosts none");
-    if (codeOf(error) === "FORBIDDEN")
-      return { check: "services", status: "skip", found: textOf(error), cure: "give another name by --as" };
-    return {
-      check: "services",
-      status: "fail",
-      found: `no answer within ${timeoutMs} ms`,
-      cure: "see that a majority of the log's servers or members runs",
-    };
-  } finally {
-    clearTimeout(timer);
+    return [unanswered("services", error)];
   }
+  const runs = within(() => checkRuns(storeState(client), "the store"));
+  return [...queue, await runs.catch((error: unknown) => unanswered("runs", error))];
 }
 
-export async function checkPostgres(options: PostgresStateOptions): Promise<Finding> {
-  await using state = postgresState(options);
-  await state.initialize();
-  return judged("postgres", "it answers, and the tables of workflows are up to date");
+async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
+  const { workers, unrunnable, longestWaitMs, tasks: counts } = await tasks(client).stats();
+  const services = judged(
+    "services",
+    `the host answers; ${workers} workers; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead`,
+    [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
+    [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
+  );
+  if (counts.dead === 0) return [services];
+  const dead = await tasks(client).list({ state: "dead", limit: NAMED_MAX });
+  const named = dead.map(({ id, type }) => `${id} (${type})`).join(", ");
+  const cure = `see why with "fractal-tree explain task ID", fix the cause, then redrive them: ${named}`;
+  return [services, { check: "tasks", status: "warn", found: `${counts.dead} dead tasks will not run again`, cure }];
+}
+
+function unanswered(check: string, error: unknown): Finding {
+  const found = textOf(error);
+  if (codeOf(error) === "NOT_HOSTED") return judged(check, "the root does not host this service");
+  if (codeOf(error) === "FORBIDDEN") return { check, status: "skip", found, cure: "give another name with --as" };
+  return { check, status: "fail", found, cure: "check that a majority of the log's servers or members runs" };
 }
