@@ -1,65 +1,63 @@
 /** Follows docs/getting-started.md as a reader would: saves its files, runs its commands and compares their output. */
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { codeBlocksIn } from "../../docs/site/code-blocks.js";
+import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { signalChild, startNatsServer } from "../support/nats-server.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 const BLOCKS = codeBlocksIn(readFileSync(join(ROOT, "docs/getting-started.md"), "utf8"));
 
-interface Running {
-  /** Presses Ctrl-C and expects a clean exit. */
-  interrupt(): Promise<void>;
+type Launch = (command: string) => Program;
+
+interface Program {
+  readonly child: ChildProcess;
+  /** What the tutorial shows below the command. */
+  readonly expected: string;
+  readonly output: () => string;
+  readonly closed: Promise<unknown[]>;
 }
 
-/** Runs the tutorial's `console` blocks, in their order. */
-class Reader {
-  readonly remaining = BLOCKS.filter(({ language }) => language === "console");
-  readonly #folder: string;
-  readonly #natsUrl: string;
+/** Saves the tutorial's files inside the package, so that they can import it by its name. */
+function saveFiles(): string {
+  mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
+  const folder = mkdtempSync(join(ROOT, ".vitest-cache/tutorial-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const { file, code } of BLOCKS) if (file !== null) writeFileSync(join(folder, file), code);
+  return folder;
+}
 
-  constructor(natsUrl: string) {
-    this.#natsUrl = natsUrl;
-    // Inside the package, so that the files can import it by its name.
-    mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
-    this.#folder = mkdtempSync(join(ROOT, ".vitest-cache/tutorial-"));
-    onTestFinished(() => rmSync(this.#folder, { recursive: true }));
-    for (const { file, code } of BLOCKS) if (file !== null) writeFileSync(join(this.#folder, file), code);
-  }
-
-  /** Runs a program to its end. `normalize` removes what may differ between runs. */
-  async run(command: string, normalize = (output: string): unknown => output): Promise<void> {
-    const { expected, output, closed } = this.#spawn(command);
-    const [code] = await closed;
-    expect({ code, output: normalize(output()) }).toEqual({ code: 0, output: normalize(expected) });
-  }
-
-  /** Starts a program that keeps running, and waits for its output. */
-  async start(command: string): Promise<Running> {
-    const { child, expected, output, closed } = this.#spawn(command);
-    await expect.poll(output).toBe(expected);
-    return {
-      interrupt: async () => {
-        child.kill("SIGINT");
-        const [code] = await closed;
-        expect({ code, output: output() }).toEqual({ code: 0, output: expected });
-      },
-    };
-  }
-
-  #spawn(command: string) {
-    const [prompt, ...lines] = this.remaining.shift()?.code.split("\n") ?? [];
-    expect(prompt).toBe(`$ npx tsx ${command}`);
-    const env = { ...process.env, NATS_URL: this.#natsUrl };
-    const child = spawn(process.execPath, ["--import", "tsx", ...command.split(" ")], { cwd: this.#folder, env });
+/** Each launch consumes the next of the tutorial's `console` blocks, which must show the same command. */
+function launcher(cwd: string, natsUrl: string, remaining: CodeBlock[]): Launch {
+  const env = { ...process.env, NATS_URL: natsUrl };
+  return (command) => {
+    const [prompt, ...lines] = remaining.shift()?.code.split("\n") ?? [];
+    if (prompt !== `$ npx tsx ${command}`) throw new Error(`expected the tutorial to run ${command}, got ${prompt}`);
+    const child = spawn(process.execPath, ["--import", "tsx", ...command.split(" ")], { cwd, env });
     onTestFinished(() => signalChild(child, "SIGKILL", true));
     let output = "";
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
     return { child, expected: lines.join("\n"), output: () => output, closed: once(child, "close") };
-  }
+  };
+}
+
+/** Expects a clean exit with the tutorial's output. `normalize` removes what may differ between runs. */
+async function finished(program: Program, normalize = (output: string): unknown => output): Promise<void> {
+  const [code] = await program.closed;
+  expect({ code, output: normalize(program.output()) }).toEqual({ code: 0, output: normalize(program.expected) });
+}
+
+/** Waits for the output of a program that keeps running. */
+async function ready(program: Program): Promise<Program> {
+  await expect.poll(program.output).toBe(program.expected);
+  return program;
+}
+
+async function pressCtrlC(program: Program): Promise<void> {
+  program.child.kill("SIGINT");
+  await finished(program);
 }
 
 /** Either replica may get the first call. */
@@ -67,22 +65,23 @@ const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/
 
 test("the tutorial's programs print what it shows", async () => {
   await using server = await startNatsServer({ jetstream: true });
-  const reader = new Reader(server.url);
-  await reader.run("one-process.ts");
-  await reader.run("supervisor.ts");
+  const remaining = BLOCKS.filter(({ language }) => language === "console");
+  const launch = launcher(saveFiles(), server.url, remaining);
+  await finished(launch("one-process.ts"));
+  await finished(launch("supervisor.ts"));
 
-  const firstRoot = await reader.start("root.ts");
-  const blue = await reader.start("replica.ts blue");
-  const green = await reader.start("replica.ts green");
-  await reader.run("order.ts", inAnyOrder);
-  await blue.interrupt();
-  await reader.run("order.ts");
+  const firstRoot = await ready(launch("root.ts"));
+  const blue = await ready(launch("replica.ts blue"));
+  const green = await ready(launch("replica.ts green"));
+  await finished(launch("order.ts"), inAnyOrder);
+  await pressCtrlC(blue);
+  await finished(launch("order.ts"));
 
-  await reader.run("enqueue.ts");
-  await firstRoot.interrupt();
-  const secondRoot = await reader.start("root.ts");
-  const worker = await reader.start("worker.ts");
+  await finished(launch("enqueue.ts"));
+  await pressCtrlC(firstRoot);
+  const secondRoot = await ready(launch("root.ts"));
+  const worker = await ready(launch("worker.ts"));
 
-  for (const each of [worker, green, secondRoot]) await each.interrupt();
-  expect(reader.remaining).toEqual([]);
+  for (const each of [worker, green, secondRoot]) await pressCtrlC(each);
+  expect(remaining).toEqual([]);
 });
