@@ -40,7 +40,7 @@ export function openGroup(
   return register(desk, id, streams ?? []) ?? { id, isNew: true, settings };
 }
 
-/** The id names the group's folder in the target. Tokens alone repeat in another tree, and after a log in memory restarts. */
+/** The id names the group's folder in the target. A token alone would not do: another tree may issue the same one. */
 function newGroupId(desk: Desk, nonce: string | undefined): string {
   if (nonce === undefined) return String(desk.facts.token());
   if (desk.get("origin", "id") === undefined) desk.set("origin", "id", nonce);

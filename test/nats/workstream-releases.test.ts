@@ -1,0 +1,50 @@
+/** Workstreams while processes of the previous release and of this one share a tree and a target. */
+import { expect, it, onTestFinished } from "vitest";
+import type { RunningWorkstream } from "../../src/services.js";
+import { loadRelease } from "../compat/releases.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { filesIn, folderWith } from "../workstreams/kit.js";
+
+/** A root of one release, and a node of the other. */
+async function mixedTree(rootRelease: string, nodeRelease: string) {
+  const server = await startNatsServer();
+  onTestFinished(() => server[Symbol.asyncDispose]() as Promise<void>);
+  const start = async (release: string, path: string) => {
+    const api = await loadRelease(release);
+    const transport = await api.connectNats({ servers: server.url, tree: "shop" });
+    const node = api.createNode({ path, transport, ...(path === "shop" && api.hosting(api.memoryLog())) });
+    onTestFinished(() => node.stop().then(() => transport.close()));
+    await node.start();
+    return api.workstreams(node);
+  };
+  return { root: await start(rootRelease, "shop"), node: await start(nodeRelease, "shop.a") };
+}
+
+const append = async ({ id, readFile, writeFile }: RunningWorkstream) =>
+  writeFile("logs/x", (await readFile("logs/x")) + id);
+
+it.each([
+  ["current", "previous"],
+  ["previous", "current"],
+])("a group of a %s root passes files to and from a %s worker", async (rootRelease, nodeRelease) => {
+  const [{ root, node }, target] = [await mixedTree(rootRelease, nodeRelease), await folderWith({ "logs/x": "" })];
+  await Promise.all([root.work({ a: append, c: append }), node.work({ b: append, d: append })]);
+  const streams = ["a", "b", "c", "d"].map((id, place, ids) => ({ id, dependencies: ids.slice(0, place).slice(-1) }));
+  for (const [name, opener] of Object.entries({ root, node }))
+    await (await opener.open(name, { target, streams })).converge();
+  expect(await filesIn(target)).toEqual({ "logs/x": "abcdabcd" });
+});
+
+it("a worker of the previous release gets no stream of a group with patterns", async () => {
+  const [{ root, node }, target] = [await mixedTree("current", "previous"), await folderWith()];
+  await node.work({ a: () => "previous" });
+  const group = await root.open("g", { target, ignore: ["*.log"], streams: [{ id: "a" }] });
+  await expect.poll(async () => (await group.status()).streams[0]?.explanation).toContain("workstreamPatterns");
+  await root.work({ a: () => "current" });
+  expect(await group.converge()).toEqual({ a: "current" });
+});
+
+it("retryMerge says that it needs a newer root", async () => {
+  const { node } = await mixedTree("previous", "current");
+  await expect((await node.open("g")).retryMerge()).rejects.toThrow("needs a newer root");
+});
