@@ -66,8 +66,9 @@ export class Root {
   get health(): Node["health"] & { readonly role: "leader" | "standby" } {
     if (this.#leading !== null && !this.#isSure) return { live: true, ready: false, why: UNSURE, role: "leader" };
     if (this.#leading !== null) return { ...this.#leading.health, live: true, role: "leader" };
-    const ready = this.#parts.transport.connected;
-    return { live: true, ready, why: ready ? "" : "NATS cannot be reached", role: "standby" };
+    const { connected, rejection } = this.#parts.transport;
+    const why = rejection?.message ?? (connected ? "" : "NATS cannot be reached");
+    return { live: true, ready: why === "", why, role: "standby" };
   }
 
   /** Until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
