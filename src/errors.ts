@@ -8,6 +8,7 @@ import type { Refusal } from "../machines/state/log-machine.js";
 import type { StoredError } from "../machines/state/stored-error.js";
 import type { TaskEnd } from "../machines/tasks/requests.js";
 import type { GraphFault } from "../machines/workflows/graph.js";
+import type { StepError } from "../machines/workflows/retry.js";
 import type { WorkflowState } from "../machines/workflows/views.js";
 import type { GroupStatus } from "../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
@@ -716,14 +717,32 @@ export class ExecutionError extends OrchestrationError {
   readonly status: WorkflowState["status"];
   /** The ids of the steps that failed it. */
   readonly failed: readonly string[];
+  /** The name of the run's workflow. */
+  readonly workflow: string | undefined;
+  /** The error of the first step that failed the run. */
+  readonly failure: StepError | undefined;
+  /** How the undoing of its completed steps ended, if any were undone. */
+  readonly undo: WorkflowState["undo"];
 
-  constructor({ id, status, failed, steps }: Pick<WorkflowState, "id" | "status" | "failed" | "steps">) {
+  constructor({
+    id,
+    status,
+    failed,
+    steps,
+    name,
+    undo,
+  }: Pick<WorkflowState, "id" | "status" | "failed" | "steps"> & Partial<Pick<WorkflowState, "name" | "undo">>) {
     const [first = ""] = failed;
     const where = `step ${first}${failed.length > 1 ? ` and ${failed.length - 1} more` : ""}`;
+    const what =
+      status === "failed" ? `run ${id} failed at ${where}: ${steps[first]?.error?.message}` : `run ${id} was ${status}`;
     super(
       "WORKFLOW_FAILED",
-      status === "failed" ? `run ${id} failed at ${where}: ${steps[first]?.error?.message}` : `run ${id} was ${status}`,
+      undo === "failed" ? `${what}; step ${failed.at(-1)} failed too, so call retryUndo()` : what,
     );
+    this.workflow = name;
+    this.failure = steps[first]?.error;
+    this.undo = undo;
     this.runId = id;
     this.status = status;
     this.failed = failed;

@@ -115,6 +115,7 @@ export type {
   FanOutOptions,
   PathCallOptions,
   RequestOptions,
+  CallRetryOptions,
   RetryOptions,
 } from "./node/options/calls.js";
 export type {

@@ -3,7 +3,7 @@ export { barriers } from "./services/barriers/barriers.js";
 export { elections } from "./services/elections/elections.js";
 export { readGuarded, writeGuarded } from "./services/guards/file.js";
 export { guardRequests, TOKEN_HEADER } from "./services/guards/http.js";
-export { GUARD_TABLE, guardTransaction } from "./services/guards/postgres.js";
+export { GUARD_TABLE, guardTable, guardTransaction } from "./services/guards/postgres.js";
 export { hosting } from "./services/host/hosting.js";
 export { hostStatus } from "./services/client/host-status.js";
 export { locks } from "./services/locks/locks.js";
@@ -12,13 +12,14 @@ export { replicas } from "./services/replicas/replicas.js";
 export { schedules } from "./services/schedules/schedules.js";
 export { singleton } from "./services/elections/singleton.js";
 export { stores } from "./services/store/store.js";
+export { task, taskFailureOf } from "./services/tasks/task-definition.js";
 export { tasks } from "./services/tasks/tasks.js";
 export { parseTemplate } from "./services/workstreams/template.js";
 export { workstreams } from "./services/workstreams/workstreams.js";
 export type { ArriveOptions, Barrier, Barriers, Passage } from "./services/barriers/barriers.js";
 export type { Elections, Leadership, NodeElectOptions } from "./services/elections/elections.js";
 export type { GuardRequestsOptions, RequestLike, ResponseLike } from "./services/guards/http.js";
-export type { SqlClient } from "./services/guards/postgres.js";
+export type { GuardTableOptions, SqlClient } from "./services/guards/postgres.js";
 export type { HostStatus } from "./services/host/host-contract.js";
 export type { Hosting } from "./services/host/hosting.js";
 export type { HostingOptions } from "./services/host/hosting-options.js";
@@ -61,10 +62,20 @@ export type {
   StoreTransaction,
   StoreWatchOptions,
 } from "./services/store/store.js";
-export type { ClaimedTask, RunningTask } from "./services/tasks/claimed-task.js";
+export type {
+  DeclaredFailure,
+  DeclaredTask,
+  DeclaredTaskOptions,
+  TaskDefaults,
+  TaskDefinition,
+} from "./services/tasks/task-definition.js";
+export type { CancelTaskOptions, TaskActionOptions, TaskDetails } from "./services/tasks/task-api.js";
+export type { TaskRateLimit, TaskRetry } from "./services/tasks/task-policies.js";
+export type { StoredError } from "../machines/state/stored-error.js";
+export type { ClaimedTask, FailTaskOptions, RunningTask } from "./services/tasks/claimed-task.js";
 export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
-export type { ListOptions, TaskListOptions } from "./services/tasks/task-lists.js";
+export type { ListOptions, TaskListOptions, TaskSelection } from "./services/tasks/task-lists.js";
 export type { TrailOptions } from "./services/tasks/task-trail.js";
 export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
 export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";
@@ -87,6 +98,8 @@ export type {
 } from "../machines/store/requests.js";
 export type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../machines/tasks/fitting.js";
 export type {
+  ClaimStats,
+  PausedType,
   TaskDescription,
   TaskFailure,
   TaskQueue,
@@ -95,9 +108,10 @@ export type {
   TrailEntry,
   WorkerDescription,
 } from "../machines/tasks/descriptions.js";
-export type { TaskLimit, TasksOptions } from "../machines/tasks/requests.js";
+export type { Debounce, Replace, TaskLimit, TasksOptions } from "../machines/tasks/requests.js";
 export type { TaskState } from "../machines/tasks/task.js";
 export type { Convergence, WorkstreamGroup } from "./services/workstreams/group.js";
+export type { CancelGroupOptions, RetryMergeOptions } from "./services/workstreams/group-api.js";
 export type { GroupOptions, WorkstreamOptions } from "./services/workstreams/group-options.js";
 export type {
   FileLock,

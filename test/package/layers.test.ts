@@ -38,6 +38,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "services/replicas",
     "services/tasks",
     "services/schedules",
+    "postgres",
   ],
   "services/schedules": ["services/tasks"],
   "services/locks": ["services/client"],

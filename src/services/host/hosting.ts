@@ -9,6 +9,7 @@ import { createWorkstreams } from "../../../machines/workstreams/workstreams.js"
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
+import { processOfLog } from "../../log/memory-log.js";
 import { endRequested, type Term } from "../../log/term.js";
 import { codeOf } from "../../mishaps.js";
 import { callable, delay, known, list, record, withMethods } from "../../option-checks.js";
@@ -55,7 +56,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
-  const machines = machinesOf(options);
+  const machines = machinesOf(options, processOfLog(on));
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
@@ -87,23 +88,17 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
 }
 
 /** Their clients know the types of their requests. @throws InvalidOptionError */
-function machinesOf({
-  locks,
-  barriers,
-  elections,
-  store,
-  tasks,
-  workstreams,
-  schedules,
-  machines = [],
-}: HostingOptions): readonly Machine[] {
+function machinesOf(
+  { locks, barriers, elections, store, tasks, workstreams, schedules, machines = [] }: HostingOptions,
+  logProcess: string | undefined,
+): readonly Machine[] {
   const own = [
     createLocks(locks),
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
     createTasks(tasks),
-    createWorkstreams(workstreams),
+    createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
   ];
   const all = [...own, ...list("machines", machines)] as readonly unknown[] as readonly Machine[];
