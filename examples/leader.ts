@@ -1,7 +1,7 @@
 /**
  * Teaches: from three replicas to a leader in five minutes. Start a server, and this program in three terminals:
  *
- *   nats-server -js
+ *   nats-server -js --store_dir ./nats-data
  *   npm run build && npx tsx examples/leader.ts
  *
  * Then end the one that leads, by Ctrl-C or by kill -9, and look at the others.
