@@ -3,14 +3,15 @@
  * repair a damaged one, so the reader creates consumers until one delivers. Call `failed` after each consumer that did not,
  * and `recovered` when the reader has reached the end.
  *
- * JS5. A log counts as damaged only when every copy has failed twice at the same position. One failure can be a message
+ * JS5. A log counts as damaged only when every copy has failed repeatedly at the same position. One failure can be a message
  *      lost in transit, or a race with a truncation. While a copy is out of reach, the reader waits for it.
  */
 
 /** The position of a copy that lacks the beginning of the log. */
 export const BEGINNING = 0;
 
-const FAILURES_TO_CONFIRM = 2;
+/** A single copy gets more attempts, because no other copy confirms its failure. */
+const FAILURES_TO_CONFIRM = { single: 5, replicated: 2 };
 
 export interface Verdict {
   /** Failures at this position, on all servers. */
@@ -20,6 +21,8 @@ export interface Verdict {
 }
 
 export class StreamCopies {
+  /** How many copies the stream has. */
+  replicas = 1;
   /** Failures by position, then by server. */
   readonly #failures = new Map<number, Map<string, number>>();
 
@@ -28,16 +31,20 @@ export class StreamCopies {
     const counts = this.#failures.get(position) ?? new Map<string, number>();
     this.#failures.set(position, counts.set(server, (counts.get(server) ?? 0) + 1));
     const failures = [...counts.values()].reduce((sum, count) => sum + count);
-    return { failures, servers: serversWith(counts, FAILURES_TO_CONFIRM) };
+    return { failures, servers: serversWith(counts, this.#failuresToConfirm) };
   }
 
   /** Forgets all failures, and returns the servers whose copy is damaged. */
   recovered(): readonly string[] {
     const damaged = [...this.#failures].flatMap(([position, counts]) =>
-      serversWith(counts, position === BEGINNING ? 1 : FAILURES_TO_CONFIRM),
+      serversWith(counts, position === BEGINNING && this.replicas > 1 ? 1 : this.#failuresToConfirm),
     );
     this.#failures.clear();
     return [...new Set(damaged)];
+  }
+
+  get #failuresToConfirm(): number {
+    return FAILURES_TO_CONFIRM[this.replicas === 1 ? "single" : "replicated"];
   }
 
   get isEmpty(): boolean {

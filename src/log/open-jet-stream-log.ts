@@ -51,7 +51,6 @@ export class OpenJetStreamLog implements OpenLog {
   readonly #ackInbox: string;
   /** Where records go; empty until the stream is known. */
   #subject = "";
-  #replicas = 1;
   #bytesMax = Infinity;
   #reading = new JetStreamReader(null, Infinity);
   #deliveries: { unsubscribe(): void } | null = null;
@@ -228,7 +227,7 @@ export class OpenJetStreamLog implements OpenLog {
     const deliverTo = this.#api.newInbox();
     this.#listen(deliverTo);
     const from = this.#reading.last?.sequence ?? this.#start;
-    const plan = { deliverTo, from, heartbeatMs: this.#heartbeatMs, replicas: this.#replicas };
+    const plan = { deliverTo, from, heartbeatMs: this.#heartbeatMs, replicas: this.#copies.replicas };
     this.#consumer = await this.#api.consume(plan);
     if (this.#isClosed) this.#dropConsumer();
   }
@@ -242,7 +241,7 @@ export class OpenJetStreamLog implements OpenLog {
     if (read !== null && (!isSame || last < read.sequence)) this.#tellLoss();
     if (!isSame || !hasIt) this.#findStrange();
     this.#subject = subject;
-    this.#replicas = replicas;
+    this.#copies.replicas = replicas;
     this.#bytesMax = bytesMax;
     this.#writtenAfter = null;
     if (this.#resetReason === null) this.#reading = new JetStreamReader(read, last);
@@ -303,7 +302,7 @@ export class OpenJetStreamLog implements OpenLog {
   /** The consumer did not begin with the record that was read last. */
   #differs(found: "strange" | "replaced"): void {
     // One of several copies may lack that record.
-    if (found === "strange" && this.#replicas > 1) return this.#replaceConsumer();
+    if (found === "strange" && this.#copies.replicas > 1) return this.#replaceConsumer();
     if (found === "replaced") this.#tellLoss();
     this.#findStrange();
     this.#deliveries?.unsubscribe();
@@ -324,7 +323,7 @@ export class OpenJetStreamLog implements OpenLog {
     const { failures, servers } = this.#copies.failed(this.#consumer?.server ?? "", position);
     const where = `from ${this.#describe(servers)}`;
     this.#dropConsumer();
-    if (servers.length >= this.#replicas) {
+    if (servers.length >= this.#copies.replicas) {
       // The log is still whole if a snapshot follows the hole.
       this.#start = position === BEGINNING ? null : position + 1;
       this.#resetReason = "every copy lacks a record";
@@ -357,7 +356,7 @@ export class OpenJetStreamLog implements OpenLog {
   }
 
   #describe(servers: readonly string[]): string {
-    return `the stream ${this.#api.stream}${this.#replicas > 1 ? ` on ${servers.join(", ")}` : ""}`;
+    return `the stream ${this.#api.stream}${this.#copies.replicas > 1 ? ` on ${servers.join(", ")}` : ""}`;
   }
 
   #caughtUp(ageMs: number): void {

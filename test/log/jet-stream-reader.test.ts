@@ -18,6 +18,15 @@ it("waits for its last record where a replica that lags begins earlier", () => {
   expect(reader.take(record(6))).toMatchObject({ sequence: 6 });
 });
 
+it("reports a consumer that sends only heartbeats while the stream has more records", () => {
+  const heartbeat: ConsumerMessage = { subject: "log", data, headers: { code: 100, get: () => "" } };
+  const reader = afterFifth();
+  reader.take(record(5));
+  expect([reader.take(heartbeat), reader.take(heartbeat)]).toEqual([{ answerTo: "" }, { answerTo: "" }]);
+  reader.expect(6);
+  expect([reader.take(heartbeat), reader.take(heartbeat)]).toEqual([{ answerTo: "" }, "stalled"]);
+});
+
 it.each([
   ["replaced", record(5, "501")],
   ["strange", record(6)],
