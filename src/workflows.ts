@@ -8,6 +8,8 @@ export {
   OrchestrationError,
   StateManagerError,
 } from "./errors.js";
+export { payload, workflow } from "./workflows/declarations/builder.js";
+export { stepType } from "./workflows/declarations/step-type.js";
 export { diamond, parallel, sequential } from "./workflows/definition/patterns.js";
 export { serveSteps, stepsContract, workSteps } from "./workflows/execution/agents.js";
 export { HandoffProtocol } from "./workflows/handoff/protocol.js";
@@ -40,7 +42,18 @@ export type { RerunDifference } from "../machines/workflows/rewind.js";
 export type { TriggerRule } from "../machines/workflows/trigger-rules.js";
 export type { RunExplanation, StepExplanation, StepState, WorkflowState } from "../machines/workflows/views.js";
 export type { FirstSignal } from "../machines/workflows/waits.js";
-export type { ChangeOptions, RerunOptions, Workflows } from "./workflows/api.js";
+export type { Workflows } from "./workflows/api.js";
+export type { ChangeOptions, RerunOptions } from "./workflows/change-options.js";
+export type {
+  DeclaredWorkflow,
+  Payload,
+  UndoableBuilder,
+  WorkflowBuilder,
+  WorkflowTypes,
+} from "./workflows/declarations/builder-types.js";
+export type { StepType, TypedExecutor } from "./workflows/declarations/step-type.js";
+export type { References, Template, TypedReference } from "./workflows/declarations/typed-references.js";
+export type { TypedRuns, TypedRunState } from "./workflows/declarations/run-types.js";
 export type { StepsLike } from "./workflows/definition/patterns.js";
 export type { Executors } from "./workflows/execution/agents.js";
 export type { Executor, StepContext } from "./workflows/execution/executor.js";

@@ -14,7 +14,7 @@ import { namesIn } from "./references.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
-import { unfinishedUndo } from "./undo.js";
+import { unfinishedUndo, withUndoTokens } from "./undo.js";
 
 export interface Rerun {
   readonly plan: Plan;
@@ -68,7 +68,13 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
     .filter(({ id, record }) => hasEnded(record) && !reset.has(id))
     .map(({ id }) => id);
   const dropped = [...next.strays.values()].filter((record) => record.status !== "cancelled" && hasBegun(record));
-  run.rewrite(plan, [...records, ...cleared, ...dropped.map(anew), ...cancelledAmong(run, compared.changed)]);
+  run.rewrite(plan, [
+    ...withUndoTokens(run),
+    ...records,
+    ...cleared,
+    ...dropped.map(anew),
+    ...cancelledAmong(run, compared.changed),
+  ]);
   run.turn("run.reopened");
   return { version: run.summary.version, ...compared, reset: [...reset], kept };
 }

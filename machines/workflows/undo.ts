@@ -26,12 +26,9 @@ function isUndoable({ record }: Step): boolean {
 /** Adds the undo steps. Returns false if the run has them already, or has nothing to undo. */
 export function beginUndo(run: Run): boolean {
   if (run.steps.undos.length > 0) return false; // WU1
-  const records = undoableSteps(run).map(({ id }, undoOrder): StepRecord => ({
-    id: id + UNDO_SUFFIX,
-    status: "pending",
-    undoes: id,
-    undoOrder,
-  }));
+  const records = undoableSteps(run).map(({ id, record }, undoOrder): StepRecord => {
+    return { id: id + UNDO_SUFFIX, status: "pending", undoes: id, undoOrder, firstToken: record.undoToken }; // WU3
+  });
   if (records.length === 0) return false;
   run.rewrite(run.plan, records);
   run.note({ type: "undo.started" });
@@ -60,6 +57,13 @@ export function reopenUndo(run: Run): void {
   );
   run.rewrite(run.plan, records);
   run.turn(run.status === "cancelled" ? "run.undoing" : "run.reopened");
+}
+
+/** Returns the records of the steps whose undo was skipped, with the key of that undo, for a re-run that keeps them. */
+export function withUndoTokens({ steps }: Run): readonly StepRecord[] {
+  return steps.undos.flatMap(({ undone, record: { status, firstToken } }) =>
+    undone !== null && status === "skipped" ? [{ ...undone.record, undoToken: firstToken }] : [],
+  );
 }
 
 /** Returns why the declared steps of a run cannot be changed while its undo is unfinished, or null. */

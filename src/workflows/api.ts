@@ -1,86 +1,88 @@
-/** What users do with workflows. */
+/** The public interface of workflows. */
 import type { CancelOptions, PauseOptions, SignalOptions, StepUpdate } from "../../machines/workflows/control.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../machines/workflows/definition.js";
-import type { Attribution, RunChange, RunSummary, Values } from "../../machines/workflows/records.js";
+import type { RunChange, RunSummary } from "../../machines/workflows/records.js";
 import type { RerunDifference } from "../../machines/workflows/rewind.js";
 import type { RunExplanation, WorkflowState } from "../../machines/workflows/views.js";
 import type { WaitOptions } from "../async/deadline.js";
+import type { Given } from "../node/options/operation.js";
+import type { ChangeOptions, RerunOptions } from "./change-options.js";
+import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
+import type { TypedRuns } from "./declarations/run-types.js";
+import type { StepType, TypedExecutor } from "./declarations/step-type.js";
 import type { Executor } from "./execution/executor.js";
 import type { RunOptions } from "./orchestration/options.js";
-import type { Retention, RunQuery, UserWrite } from "./state/state-manager.js";
-
-/** What every change of a run takes. `timeoutMs` and `signal` end the wait: the change may still be written. */
-export interface ChangeOptions extends Attribution, WaitOptions {
-  /** Refused unless the run is at this version. @default any */
-  readonly expectedVersion?: number;
-  /** Your own, in the same transaction: if one fails, the call rejects with its error and has done nothing. @default [] */
-  readonly writes?: readonly UserWrite[];
-}
-
-export interface RerunOptions extends ChangeOptions {
-  /** Steps that run again, besides those that are changed. @default those that failed the run */
-  readonly from?: string | readonly string[];
-  /** All that depends on them runs again, too. @default true */
-  readonly downstream?: boolean;
-  /** Replace those of the same names. Steps that name one by `variable()` count as changed. */
-  readonly variables?: Values;
-  /** Another `input` for some steps, by their ids. */
-  readonly inputs?: Values;
-  /** Another definition. Steps with the same id and definition keep what they have. */
-  readonly workflow?: Workflow;
-  /** Only tells what it would do. @default false */
-  readonly dryRun?: boolean;
-}
+import type { Retention, RunQuery } from "./state/state-manager.js";
 
 /**
- * What has resolved is written. Any process with the same state may do any of this to any run.
+ * Defines, starts, reads and controls runs. Any process with the same state can make any call on any run, and a change
+ * is stored when its call resolves. `timeoutMs` and `signal` end the wait, not the run or the change.
  *
- * All of it throws InvalidOptionError and UnsupportedPayloadError for bad input, StateManagerError, and OrchestrationError: `WORKFLOW_NOT_FOUND`,
- * or `WORKFLOW_REFUSED` for what the run's state does not allow.
+ * Every call can throw `InvalidOptionError` or `UnsupportedPayloadError` for bad input, `StateManagerError` for an
+ * outage, and `OrchestrationError` with the code `WORKFLOW_NOT_FOUND`, or `WORKFLOW_REFUSED` if the run's state does not
+ * allow the call.
  */
 export interface Workflows extends AsyncDisposable {
-  /** Runs the steps of this type in this process from now on, also those that were unrunnable. It replaces the one before. */
+  /** Registers the executor of a declared step type, which gives the executor its types and schemas. */
+  register<Input, Output, Taken, Returned>(
+    type: StepType<Input, Output, Taken, Returned>,
+    executor: TypedExecutor<Given<Taken>, Given<Returned>>,
+  ): void;
+  /** Registers the executor for steps of this type in this process, in place of an earlier one. Unrunnable steps of the type continue. */
   register(type: string, executor: Executor): void;
-  /** Keeps a definition under its name. The same one again gets the version that it has, another one the next. @throws DependencyError */
+  /**
+   * Stores a definition under its name, and returns its version. A known definition keeps its version, and a changed one
+   * gets the next. A name means the highest version that a running process has defined.
+   *
+   * @throws DependencyError
+   */
   define(
-    definition: WorkflowDefinition & { readonly name: string },
+    definition: (WorkflowDefinition & { readonly name: string }) | DeclaredWorkflow,
     options?: WaitOptions,
   ): Promise<Required<WorkflowName>>;
-  /** Validates a workflow and the options of a run as `create` does, but writes nothing. Returns the workflow as plain JSON. */
-  check(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<Workflow>;
+  /**
+   * Returns the typed calls for the runs of a declared workflow. They start the definition that this process declared,
+   * with the version that `define` gave it here, if it was called.
+   */
+  of<Types extends WorkflowTypes>(workflow: DeclaredWorkflow<Types>): TypedRuns<Types>;
+  /** Validates a workflow and the options of a run as `create` does, but stores nothing. Returns the workflow as plain JSON. */
+  check(workflow: Workflow | DeclaredWorkflow, options?: RunOptions & WaitOptions): Promise<Workflow>;
   /** Creates a run that waits for `execute` or `resume`, and returns its id. @throws DependencyError */
   create(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
-  /** Starts a run that was created, and waits as `result` does. */
+  /** Starts a run that `create` made, and waits for it as `result` does. */
   execute(id: string, options?: WaitOptions): Promise<WorkflowState>;
-  /** Creates a run that goes on in the background, and returns its id. @throws DependencyError */
+  /** Starts a run in the background, and returns its id. @throws DependencyError */
   start(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
-  /** `start` and `result` in one. */
-  run(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<WorkflowState>;
+  /** Starts a run, and waits for it as `result` does. */
+  run(workflow: Workflow, options?: Omit<RunOptions, "transaction"> & WaitOptions): Promise<WorkflowState>;
   /**
-   * Waits until a run has completed, wherever it runs. `timeoutMs` and `signal` end the wait, not the run.
+   * Waits until a run has ended, in whichever process it runs, and returns its state. Undo steps end first.
    *
    * @throws ExecutionError if it failed or was cancelled; WaitTimeoutError, the signal's reason
    */
   result(id: string, options?: WaitOptions): Promise<WorkflowState>;
-  /** A run with all its steps, now or at an earlier version (whose `owner` is not kept). */
+  /** Returns a run with all its steps, now or at an earlier version. An earlier version has no `owner`. */
   get(id: string, options?: { readonly version?: number } & WaitOptions): Promise<WorkflowState>;
-  /** Why a run does not go on, step by step. @default at most 100 steps */
+  /** Explains why a run failed or what it waits for, step by step. @default at most 100 steps */
   explain(id: string, options?: { readonly limit?: number } & WaitOptions): Promise<RunExplanation>;
-  /** What each version has changed, and who did what. @default from version 1, at most 1_000 */
+  /** Returns what each version of a run changed, and who did it. @default from version 1, at most 1_000 */
   history(
     id: string,
     options?: { readonly from?: number; readonly limit?: number } & WaitOptions,
   ): Promise<readonly RunChange[]>;
-  /** The latest first. */
+  /** Lists the runs that match a query, newest first. */
   list(query?: RunQuery, options?: WaitOptions): Promise<readonly RunSummary[]>;
-  /** Nothing begins any more in the run, a branch or a step. What runs goes on, and so do timeouts. */
+  /** Stops steps from starting in a run, a branch or one step. Running attempts and timeouts continue. */
   pause(id: string, options?: PauseOptions & ChangeOptions): Promise<void>;
-  /** Takes back the `pause` with the same `step` or `branch`; starts a run that was only created. */
+  /** Ends the `pause` with the same `step` or `branch`. Also starts a run that `create` made. */
   resume(id: string, options?: PauseOptions & ChangeOptions): Promise<void>;
-  /** Calls off a run or a branch, for good: no retry, re-run or rollback brings it back. */
+  /**
+   * Cancels a run or a branch; no retry, re-run or rollback brings it back. Clean-up steps still run, and a cancelled run
+   * undoes its completed steps.
+   */
   cancel(id: string, options?: CancelOptions & ChangeOptions): Promise<void>;
   /**
-   * Completes the step that waits for this signal, now or when it is its turn. A second one is refused.
+   * Completes the step that waits for this signal, now or as soon as it waits. A second signal for that step is rejected.
    *
    * @example
    * ```ts
@@ -89,7 +91,10 @@ export interface Workflows extends AsyncDisposable {
    * ```
    */
   signal(id: string, name: string, value?: unknown, options?: SignalOptions & ChangeOptions): Promise<void>;
-  /** Settles a step that has not ended, whose attempt is aborted, or one that has failed: then what did not run for that does. */
+  /**
+   * Sets the outcome of a step by hand. If the step is running, its attempt is aborted. If it had failed, the steps that
+   * its failure stopped can run.
+   */
   updateStep(id: string, stepId: string, update: StepUpdate & ChangeOptions): Promise<void>;
   /**
    * Starts the failed undo step of a run again, with the same idempotency key, and then the undo steps after it.
@@ -108,12 +113,15 @@ export interface Workflows extends AsyncDisposable {
    * ```
    */
   rerun(id: string, options?: RerunOptions): Promise<RerunDifference>;
-  /** Makes a new version with the steps, definition and variables of an earlier one, paused. It undoes nothing that steps have done. */
+  /** Makes a new, paused version with the steps, definition and variables of an earlier one. It reverses no effects. */
   rollback(id: string, version: number, options?: ChangeOptions): Promise<void>;
-  /** Deletes a run that has ended or never started, with its history and its children. False if it was not there. */
+  /** Deletes a run that has ended or never started, with its history and its children. Returns false if there is no such run. */
   delete(id: string, options?: WaitOptions): Promise<boolean>;
-  /** Deletes now what is beyond a retention, and returns how many runs. @default the orchestrator's */
+  /** Deletes the runs that are beyond a retention now, and returns their number. @default the orchestrator's retention */
   prune(retention?: Retention, options?: WaitOptions): Promise<number>;
-  /** Lets attempts finish for `drainMs` and leaves its runs to others. The end of its node does that, too. Idempotent. */
+  /**
+   * Lets running attempts finish for `drainMs`, by default the node's `shutdownTimeoutMs`, and leaves the runs to other
+   * orchestrators. Stopping the node does the same. Idempotent.
+   */
   close(options?: WaitOptions): Promise<void>;
 }

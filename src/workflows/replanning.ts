@@ -5,7 +5,7 @@ import { namesIn } from "../../machines/workflows/references.js";
 import { rerun, type RerunDifference } from "../../machines/workflows/rewind.js";
 import type { Run } from "../../machines/workflows/run.js";
 import { known } from "../option-checks.js";
-import type { RerunOptions } from "./api.js";
+import type { RerunOptions } from "./change-options.js";
 import { resolve } from "./definition/catalog.js";
 import { checkVariables, checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson } from "./definition/json.js";

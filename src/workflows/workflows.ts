@@ -24,16 +24,22 @@ import {
   OrchestrationError,
   WrongStateError,
 } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
 import type { Endpoint } from "../node/node.js";
 import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
-import type { ChangeOptions, RerunOptions, Workflows } from "./api.js";
+import type { Workflows } from "./api.js";
+import type { ChangeOptions, RerunOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
-import { define } from "./definition/catalog.js";
+import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
+import { isDeclaredWorkflow } from "./declarations/builder.js";
+import type { TypedRuns } from "./declarations/run-types.js";
+import { typedRuns, variablesOf } from "./declarations/typed-runs.js";
 import { checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson, checkName } from "./definition/json.js";
 import { readStepError } from "./definition/step-error.js";
+import type { Executors } from "./execution/agents.js";
 import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
@@ -86,6 +92,8 @@ class WorkflowsOfNode implements Workflows {
   readonly #node: Endpoint;
   readonly #orchestrator: Orchestrator;
   readonly #state: StateManager;
+  /** The definitions of declared workflows, with the versions that `define` gave them. */
+  readonly #defined = new WeakMap<DeclaredWorkflow, WorkflowDefinition>();
   #created = 0;
 
   constructor(node: Endpoint, options: WorkflowsOptions, number: number) {
@@ -99,17 +107,33 @@ class WorkflowsOfNode implements Workflows {
     return !this.#orchestrator.signal.aborted;
   }
 
-  register(type: string, executor: Executor): void {
-    this.#orchestrator.register(checkName("type", type), callable("executor", executor));
+  register(type: string | { implement(executor: Executor): Executors }, executor: Executor): void {
+    const isDeclared = typeof propertyOf(type, "implement") === "function" && typeof type !== "string";
+    const executors = isDeclared ? Object.entries(type.implement(executor)) : [[type as string, executor] as const];
+    for (const [name, each] of executors)
+      this.#orchestrator.register(checkName("type", name), callable("executor", each));
   }
 
-  async define(definition: WorkflowDefinition, wait: WaitOptions = {}): Promise<Required<WorkflowName>> {
+  of<Types extends WorkflowTypes>(workflow: DeclaredWorkflow<Types>): TypedRuns<Types> {
+    if (!isDeclaredWorkflow(workflow))
+      throw new InvalidOptionError("workflow", workflow, "a declaration that ends in returns() or build()");
+    return typedRuns(this, workflow, () => this.#defined.get(workflow) ?? workflow.definition);
+  }
+
+  async define(given: WorkflowDefinition | DeclaredWorkflow, wait: WaitOptions = {}): Promise<Required<WorkflowName>> {
     CHECKS.wait("options", wait);
-    return this.#writing(wait, "the definition", () => define(this.#state, definition));
+    const definition = isDeclaredWorkflow(given) ? given.definition : given;
+    const defined = await this.#writing(wait, "the definition", () => this.#orchestrator.define(definition));
+    if (isDeclaredWorkflow(given)) this.#defined.set(given, { ...definition, version: defined.version });
+    return defined;
   }
 
-  async check(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<Workflow> {
+  async check(workflow: Workflow | DeclaredWorkflow, options: RunOptions & WaitOptions = {}): Promise<Workflow> {
     CHECKS.create("options", options);
+    if (isDeclaredWorkflow(workflow)) {
+      const variables = await variablesOf(workflow, options.variables);
+      return this.check(this.#defined.get(workflow) ?? workflow.definition, { ...options, variables });
+    }
     const checked = checkWorkflow(workflow);
     const wish = { ...options, id: "check", workflow: checked, parent: null, isStarted: false };
     await this.#reading(options, "the definition", () => creation(this.#orchestrator, wish));
@@ -126,7 +150,7 @@ class WorkflowsOfNode implements Workflows {
     return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: true }));
   }
 
-  async run(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<WorkflowState> {
+  async run(workflow: Workflow, options: Omit<RunOptions, "transaction"> & WaitOptions = {}): Promise<WorkflowState> {
     CHECKS.run("options", options);
     options.signal?.throwIfAborted();
     const { id = this.#newId() } = options;
@@ -288,11 +312,17 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #create(workflow: Workflow, options: RunOptions & { readonly isStarted: boolean }): Promise<string> {
+    if (isDeclaredWorkflow(workflow))
+      throw new InvalidOptionError(
+        "workflow",
+        workflow,
+        "a definition or a name; start a declared workflow with of(workflow).start(input)",
+      );
     const { id = this.#newId() } = options;
     const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
     const create = async (meta: Meta | null): Promise<void> => {
       const traced = meta === null ? wish : { ...wish, context: { ...wish.context, ...headersIn(meta) } };
-      await this.#orchestrator.write(id, await creation(this.#orchestrator, traced));
+      await this.#orchestrator.create(traced);
     };
     await (instrumentsOf(this.#node)?.around(runActivity(this.#node.path, wish), create) ?? create(null));
     return id;

@@ -1,12 +1,21 @@
-/** Handoff messages are checked by whoever makes one and by whoever reads one. */
+/** Creates, validates and parses handoff messages. Both the sender and the reader validate a message. */
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import type { Ajv2020, ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 import { HandoffValidationError, UnsupportedPayloadError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { known, record } from "../../option-checks.js";
+import { isBytes } from "../../realms.js";
+import { parseJsonText, quoteInput } from "../../text-input.js";
 import { copyJson } from "../definition/json.js";
-import { HANDOFF_SCHEMA, type HandoffContext, type HandoffMessage } from "./schema.js";
+import {
+  HANDOFF_SCHEMA,
+  type HandoffContext,
+  type HandoffMessage,
+  type HandoffProgress,
+  type PreviousResult,
+} from "./schema.js";
+import { impossibleTime, type Issue, misplacedFields, warnOf } from "./warnings.js";
 
 /** `handoffId` is a new UUID by default, `timestamp` the present time. */
 export interface HandoffOptions extends Partial<
@@ -42,7 +51,12 @@ export const HandoffProtocol = {
   /** Returns a copy of it, with its type. */
   validate,
   serialize: (message: HandoffMessage): string => JSON.stringify(validate(message)),
+  /** Parses JSON given as a string, or as UTF-8 or UTF-16 bytes. A byte order mark and trailing commas are accepted. */
   deserialize,
+  /** Returns a copy of the message with one more entry in `context.previousResults`. Its `status` defaults to `"completed"`. */
+  addResult,
+  /** Returns a copy of the message with this progress. A count that is left out keeps its value. */
+  updateProgress,
 } as const;
 
 function create(options: HandoffOptions): HandoffMessage {
@@ -67,12 +81,43 @@ let validator: ValidateFunction<HandoffMessage> | undefined;
 function validate(message: unknown): HandoffMessage {
   const copied = refusing(() => copyJson("message", message));
   validator ??= compile();
-  if (validator(copied)) return copied;
-  throw new HandoffValidationError((validator.errors ?? []).map(toIssue));
+  const misplaced = misplacedFields(copied);
+  if (!validator(copied)) throw new HandoffValidationError([...(validator.errors ?? []).map(toIssue), ...misplaced]);
+  warnOf([...misplaced, ...impossibleTime(copied.timestamp)]);
+  return copied;
 }
 
-function deserialize(json: string): HandoffMessage {
-  return validate(refusing((): unknown => JSON.parse(json)));
+function deserialize(json: string | Uint8Array): HandoffMessage {
+  if (typeof json !== "string" && !isBytes(json))
+    throw new HandoffValidationError([
+      { field: "message", rule: "must be JSON as a string or as bytes; pass an object to validate()" },
+    ]);
+  const parsed = parseJsonText(json);
+  if ("problem" in parsed)
+    throw new HandoffValidationError([{ field: "message", rule: `must be JSON: ${parsed.problem}` }]);
+  warnOf(parsed.warnings.map((rule) => ({ field: "message:", rule })));
+  return validate(parsed.value);
+}
+
+function addResult(
+  message: HandoffMessage,
+  result: Omit<PreviousResult, "status"> & { readonly status?: string },
+): HandoffMessage {
+  const { context, ...rest } = validate(message);
+  const { status = "completed" } = record("result", result);
+  const previousResults = [...(context.previousResults ?? []), { ...result, status }];
+  return validate({ ...rest, context: { ...context, previousResults } });
+}
+
+function updateProgress(message: HandoffMessage, progress: Partial<HandoffProgress>): HandoffMessage {
+  known("progress", record("progress", progress), ["completedSteps", "totalSteps"]);
+  const valid = validate(message);
+  const { completedSteps = valid.progress?.completedSteps ?? 0, totalSteps = valid.progress?.totalSteps } = progress;
+  if (totalSteps !== undefined && completedSteps > totalSteps) {
+    const rule = `must be at most totalSteps (${totalSteps}), got ${completedSteps}`;
+    throw new HandoffValidationError([{ field: "message.progress.completedSteps", rule }]);
+  }
+  return validate({ ...valid, progress: { ...valid.progress, completedSteps, totalSteps } });
 }
 
 /** Whoever runs local steps alone never loads ajv. */
@@ -100,9 +145,10 @@ function refusing(read: () => unknown): unknown {
   }
 }
 
-function toIssue({ instancePath, message = "is wrong", data }: ErrorObject) {
+function toIssue({ instancePath, message = "is wrong", data }: ErrorObject): Issue {
   const field = `message${instancePath.replaceAll("/", ".")}`;
-  if (instancePath === "/version")
-    return { field, rule: `must be 1.x.y, which this process reads, got ${JSON.stringify(data)}` };
-  return { field, rule: instancePath === "/timestamp" ? "must be a time such as 2030-01-31T12:00:00Z" : message };
+  const got = (): string => `got ${typeof data === "string" ? quoteInput(data) : `a value of type ${typeof data}`}`;
+  if (instancePath === "/version") return { field, rule: `must be 1.x.y, which this process reads, ${got()}` };
+  if (instancePath === "/timestamp") return { field, rule: `(${got()}) must be a time such as 2030-01-31T12:00:00Z` };
+  return { field, rule: message };
 }

@@ -1,0 +1,28 @@
+/** The options of the calls that change a run. */
+import type { Workflow } from "../../machines/workflows/definition.js";
+import type { Attribution, Values } from "../../machines/workflows/records.js";
+import type { WaitOptions } from "../async/deadline.js";
+import type { UserWrite } from "./state/state-manager.js";
+
+/** What every change of a run takes. `timeoutMs` and `signal` end the wait: the change may still be written. */
+export interface ChangeOptions extends Attribution, WaitOptions {
+  /** Refused unless the run is at this version. @default any */
+  readonly expectedVersion?: number;
+  /** Your own, in the same transaction: if one fails, the call rejects with its error and has done nothing. @default [] */
+  readonly writes?: readonly UserWrite[];
+}
+
+export interface RerunOptions extends ChangeOptions {
+  /** Steps that run again, besides those that are changed. @default those that failed the run */
+  readonly from?: string | readonly string[];
+  /** All that depends on them runs again, too. @default true */
+  readonly downstream?: boolean;
+  /** Replace those of the same names. Steps that name one by `variable()` count as changed. */
+  readonly variables?: Values;
+  /** Another `input` for some steps, by their ids. */
+  readonly inputs?: Values;
+  /** Another definition. Steps with the same id and definition keep what they have. */
+  readonly workflow?: Workflow;
+  /** Only tells what it would do. @default false */
+  readonly dryRun?: boolean;
+}

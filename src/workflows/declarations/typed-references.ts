@@ -1,0 +1,82 @@
+/** The types by which the compiler checks `variable()`, `resultOf()` and `item()` in a declared workflow. */
+import type { Reference } from "../../../machines/workflows/references.js";
+
+declare const VALUE: unique symbol;
+
+/** A reference to a value of this type. At run time it is a plain `Reference`. */
+export interface TypedReference<Value> extends Reference {
+  readonly [VALUE]: Value;
+}
+
+/** A value of this type in which any part may be a reference to a value of that part's type. */
+export type Template<Value> = unknown extends Value
+  ? unknown
+  : TypedReference<Value> | (Value extends object ? { readonly [Key in keyof Value]: Template<Value[Key]> } : Value);
+
+/** A reference to something that is missing is filled in with null. */
+type Filled<Value> = Value extends void ? null : Value;
+
+type KeyOf<Value> = Value extends readonly unknown[]
+  ? number
+  : Value extends object
+    ? keyof Value & (string | number)
+    : never;
+
+type Part<Value, Key> = Value extends readonly (infer Element)[]
+  ? Filled<Element>
+  : Value extends object
+    ? Key extends keyof Value
+      ? Filled<Value[Key]>
+      : null
+    : null;
+
+/** The type at a path into a value. */
+type At<Value, Path> = Path extends readonly [infer Key, ...infer Rest] ? At<Part<Value, Key>, Rest> : Value;
+
+/** Makes a reference from a path of up to five keys into `Root`. A key that does not exist does not compile. */
+export interface Select<Root> {
+  <A extends KeyOf<Root>>(a: A): TypedReference<At<Root, [A]>>;
+  <A extends KeyOf<Root>, B extends KeyOf<At<Root, [A]>>>(a: A, b: B): TypedReference<At<Root, [A, B]>>;
+  <A extends KeyOf<Root>, B extends KeyOf<At<Root, [A]>>, C extends KeyOf<At<Root, [A, B]>>>(
+    a: A,
+    b: B,
+    c: C,
+  ): TypedReference<At<Root, [A, B, C]>>;
+  <
+    A extends KeyOf<Root>,
+    B extends KeyOf<At<Root, [A]>>,
+    C extends KeyOf<At<Root, [A, B]>>,
+    D extends KeyOf<At<Root, [A, B, C]>>,
+  >(
+    a: A,
+    b: B,
+    c: C,
+    d: D,
+  ): TypedReference<At<Root, [A, B, C, D]>>;
+  <
+    A extends KeyOf<Root>,
+    B extends KeyOf<At<Root, [A]>>,
+    C extends KeyOf<At<Root, [A, B]>>,
+    D extends KeyOf<At<Root, [A, B, C]>>,
+    E extends KeyOf<At<Root, [A, B, C, D]>>,
+  >(
+    a: A,
+    b: B,
+    c: C,
+    d: D,
+    e: E,
+  ): TypedReference<At<Root, [A, B, C, D, E]>>;
+}
+
+/** As `Select`; without a key it refers to the whole value. */
+export interface SelectWhole<Root> extends Select<Root> {
+  (): TypedReference<Filled<Root>>;
+}
+
+/** What the fields of a declared step can refer to. */
+export interface References<Variables, Results> {
+  /** A field of the run's input, or a part of one. */
+  readonly variable: Select<Variables>;
+  /** The result of an earlier step, or a part of it. That step becomes a dependency. */
+  readonly resultOf: Select<Results>;
+}

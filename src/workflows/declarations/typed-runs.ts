@@ -1,0 +1,73 @@
+/** The runs of one declared workflow: the calls of `Workflows`, with its types and schemas. */
+import type { StepUpdate } from "../../../machines/workflows/control.js";
+import type { WorkflowDefinition } from "../../../machines/workflows/definition.js";
+import type { Values } from "../../../machines/workflows/records.js";
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import type { WorkflowState } from "../../../machines/workflows/views.js";
+import type { WaitOptions } from "../../async/deadline.js";
+import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
+import type { Failure } from "../../node/options/failures.js";
+import { record } from "../../option-checks.js";
+import type { Workflows } from "../api.js";
+import type { ChangeOptions, RerunOptions } from "../change-options.js";
+import type { RunOptions } from "../orchestration/options.js";
+import type { DeclaredWorkflow, WorkflowTypes } from "./builder-types.js";
+import type { TypedRuns } from "./run-types.js";
+import { validate, validateArgument } from "./validation.js";
+
+/** `definitionOf` gives the definition to start, with its version once `define` has assigned one. */
+export function typedRuns<Types extends WorkflowTypes>(
+  flows: Workflows,
+  declared: DeclaredWorkflow<Types>,
+  definitionOf: () => WorkflowDefinition,
+): TypedRuns<Types> {
+  const { name } = declared.definition;
+  const withInput = async <Options extends object>(input: unknown, options: Options): Promise<Options & RunOptions> => {
+    const given = propertyOf(record("options", options), "variables");
+    if (given !== undefined)
+      throw new InvalidOptionError("variables", given, "left out: the input gives the variables");
+    return { ...options, variables: await variablesOf(declared, input) };
+  };
+  const own = (state: WorkflowState): WorkflowState => {
+    if (state.name === name) return state;
+    throw new OrchestrationError(
+      "WORKFLOW_REFUSED",
+      `run ${state.id} belongs to the workflow ${state.name}, not ${name}`,
+    );
+  };
+  const withOutput = async (state: WorkflowState): Promise<object> => {
+    const invalid = (issues: string): Error =>
+      new OrchestrationError("WORKFLOW_REFUSED", `run ${state.id} has completed, but its output is invalid: ${issues}`);
+    const output = own(state).definition.output === undefined ? undefined : state.output;
+    return { ...state, output: await validate(declared.output, output, invalid) };
+  };
+  const runs: Record<keyof TypedRuns<Types>, unknown> = {
+    create: async (input: unknown, options = {}) => flows.create(definitionOf(), await withInput(input, options)),
+    start: async (input: unknown, options = {}) => flows.start(definitionOf(), await withInput(input, options)),
+    run: async (input: unknown, options = {}) =>
+      withOutput(await flows.run(definitionOf(), await withInput(input, options))),
+    result: async (id: string, options?: WaitOptions) => withOutput(await flows.result(id, options)),
+    get: async (id: string, options?: WaitOptions) => own(await flows.get(id, options)),
+    signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) =>
+      flows.signal(id, signal, await validateArgument("value", declared.signals.get(signal) ?? null, value), options),
+    updateStep: (id: string, stepId: string, update: StepUpdate) => flows.updateStep(id, stepId, update),
+    rerun: (id: string, options?: RerunOptions) => flows.rerun(id, options),
+    failureOf: (error: unknown) => failureOf(name, error),
+  };
+  return runs as TypedRuns<Types>;
+}
+
+/** Returns the variables of a run with this input. @throws InvalidOptionError */
+export async function variablesOf({ input: schema }: DeclaredWorkflow, input: unknown): Promise<Values> {
+  const variables = await validateArgument("input", schema, input);
+  return variables === undefined ? {} : record("input", variables as Values);
+}
+
+function failureOf(name: string, error: unknown): Failure | undefined {
+  if (codeOf(error) !== "WORKFLOW_FAILED" || propertyOf(error, "workflow") !== name) return undefined;
+  let failure = propertyOf(error, "failure") as StoredError | undefined;
+  while (failure?.code === "CHILD_FAILED" && failure.cause !== undefined) failure = failure.cause;
+  if (failure?.code === undefined) return undefined;
+  return { code: failure.code, details: failure.details, retryable: propertyOf(failure, "isFinal") !== true };
+}

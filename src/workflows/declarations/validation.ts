@@ -1,0 +1,38 @@
+/** Applies the optional Standard Schemas of a declaration. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { InvalidOptionError } from "../../errors.js";
+import { assertSchema } from "../../node/options/commands.js";
+import { describeIssues } from "../../node/options/schema-issues.js";
+import { propertyOf } from "../../mishaps.js";
+
+export interface Schemas {
+  readonly input: StandardSchemaV1 | null;
+  readonly output: StandardSchemaV1 | null;
+}
+
+/** Returns the schemas of what `operation()` returned. @throws InvalidOptionError for anything else */
+export function schemasOf(signature: Schemas): Schemas {
+  if (propertyOf(signature, "input") === undefined || propertyOf(signature, "output") === undefined)
+    throw new InvalidOptionError("operation", signature, "what operation() returns");
+  const { input, output } = signature;
+  if (input !== null) assertSchema("operation.input", input);
+  if (output !== null) assertSchema("operation.output", output);
+  return { input, output };
+}
+
+/** Returns the value as the schema transforms it, or throws the error that `invalid` makes of the issues. */
+export async function validate(
+  schema: StandardSchemaV1 | null,
+  value: unknown,
+  invalid: (issues: string) => Error,
+): Promise<unknown> {
+  if (schema === null) return value;
+  const result = await schema["~standard"].validate(value);
+  if (result.issues !== undefined) throw invalid(describeIssues(result.issues));
+  return result.value;
+}
+
+/** Validates an argument of a call. @throws InvalidOptionError */
+export function validateArgument(option: string, schema: StandardSchemaV1 | null, value: unknown): Promise<unknown> {
+  return validate(schema, value, (issues) => new InvalidOptionError(option, value, `valid by its schema (${issues})`));
+}
