@@ -32,7 +32,7 @@ const wish = fc.record({
 
 export const happening = fc.oneof(
   {
-    weight: 4,
+    weight: 6,
     arbitrary: fc.record({
       what: fc.constant("register" as const),
       worker,
@@ -42,7 +42,7 @@ export const happening = fc.oneof(
     }),
   },
   { weight: 8, arbitrary: fc.record({ what: fc.constant("create" as const), wish }) },
-  { weight: 10, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
+  { weight: 14, arbitrary: fc.record({ what: fc.constant("complete" as const), which }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constant("fail" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("overdue" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("release" as const), which }) },

@@ -1,0 +1,49 @@
+/** How long dead tasks are kept, and delays of a year. */
+import { expect, it } from "vitest";
+import type { TasksOptions } from "../../../machines/tasks/requests.js";
+import { TaskBoard } from "./kit.js";
+
+const DAY_MS = 86_400_000;
+
+function withDead(options: TasksOptions, ...ids: readonly string[]): TaskBoard {
+  const board = new TaskBoard(options);
+  board.register("a");
+  for (const id of ids) {
+    board.create(id, { idempotencyKey: `key ${id}` });
+    board.fail("a", board.given("a")[0]?.token ?? 0, true);
+  }
+  return board;
+}
+
+it.for<readonly [TasksOptions, number]>([
+  [{}, 7 * DAY_MS],
+  [{ endedMs: 400 * DAY_MS }, 400 * DAY_MS],
+  [{ deadMs: 1_000 }, 1_000],
+])("with %j a dead task is kept for %i ms, and then leaves nothing", ([options, keptMs]) => {
+  const board = withDead(options, "x");
+  board.pass(keptMs - 1);
+  expect(board.see("x")).toBe("dead");
+  board.pass(1);
+  expect(board.tables.names.filter((name) => /^(dead|tasks|ends|keys|failures)/.test(name))).toEqual([]);
+});
+
+it("deadMax evicts the oldest dead tasks", () => {
+  const board = withDead({ endedMax: 1, deadMax: 2 }, "1", "2", "3", "4");
+  expect(["1", "2", "3", "4"].map((id) => board.view.has(id))).toEqual([false, true, true, true]);
+});
+
+it("an id that an older root has reused hides the archived task", () => {
+  const board = withDead({ endedMax: 1 }, "x", "y");
+  board.tables.apply({ table: "tasks", key: "x", value: ["t", { delayMs: DAY_MS }, null, "boss", board.nowMs, null] });
+  expect(board.describe("x")).toMatchObject({ state: "delayed", failures: [] });
+  expect(board.ask("", { type: "task.stats" })).toMatchObject({ stats: { tasks: { dead: 1, delayed: 1 } } });
+});
+
+it("a task is due after a year, and not before", () => {
+  const board = withDead({});
+  board.create("x", { runAtMs: board.nowMs + 365 * DAY_MS });
+  board.pass(365 * DAY_MS - 1);
+  expect(board.see("x")).toBe("delayed");
+  board.pass(1);
+  expect(board.see("x")).toBe("running a");
+});
