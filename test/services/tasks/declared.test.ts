@@ -27,7 +27,11 @@ test.for(ENGINES)("$name: a declaration types input, result and errors, and supp
   const { id, result } = await world.settle(board.create(charge, { cents: 5 }, { retry: { jitter: 0.5 } }));
   expectTypeOf(result).resolves.toEqualTypeOf<{ receipt: string }>();
   expect((await world.settle(board.result(charge, id))).receipt).toBe("r5");
-  expect(await world.settle(board.get(charge, id))).toMatchObject({ attemptsMax: 5, input: { cents: 5 }, result: { receipt: "r5" } });
+  expect(await world.settle(board.get(charge, id))).toMatchObject({
+    attemptsMax: 5,
+    input: { cents: 5 },
+    result: { receipt: "r5" },
+  });
   expect([await world.settle(board.get(ping, id)), await world.settle(board.get("unknown"))]).toEqual([null, null]);
   const error = await world.failure((await world.settle(board.push("shop.a", charge, { cents: 500 }))).result);
   const failure = taskFailureOf(charge, error);
@@ -42,7 +46,10 @@ test("schemas reject input at the creator, and fail a task for good at the worke
   const run = async (input: string) => (await board.create(double, input)).result;
   expect(await world.settle(run("21"))).toBe(42);
   expect(await world.failure(run(21 as never))).toMatchObject({ code: "INVALID_OPTION", option: "input" });
-  const final = (code: string) => ({ message: expect.stringContaining("attempt 1 failed") as string, failure: { code } });
+  const final = (code: string) => ({
+    message: expect.stringContaining("attempt 1 failed") as string,
+    failure: { code },
+  });
   expect(await world.failure(run("99"))).toMatchObject(final("INVALID_RESULT"));
   const untyped = await world.settle(board.create({ type: "double", input: 21 }));
   expect(await world.failure(untyped.result)).toMatchObject(final("INVALID_INPUT"));

@@ -96,7 +96,10 @@ test("a failure without a delay can be claimed at once, and the trail has durati
   const claim = await world.settle(one!.claim("x"));
   expect(await world.settle(other!.claim("x"))).toBeNull();
   await world.run(2_000);
-  expect(await world.settle(Promise.all([claim?.fail("no"), one!.claim("x")]))).toMatchObject([undefined, { attempt: 2 }]);
+  expect(await world.settle(Promise.all([claim?.fail("no"), one!.claim("x")]))).toMatchObject([
+    undefined,
+    { attempt: 2 },
+  ]);
   const read = async () => {
     const entries = [];
     for await (const entry of tasks(shop).trail({ what: "task." })) entries.push(entry);
@@ -114,7 +117,10 @@ test.for(ENGINES)("$name: only the task that kills its process dies, also beside
     const client = world.client();
     const poison = () => sleep(client.clock, 500).then(() => (world.kill(client), void start(), forever()));
     const healthy = () => sleep(client.clock, 3_000);
-    await Promise.all([tasks(client).work({ poison, resize: healthy }, { slots: 4 }), tasks(client).work({ mail: healthy })]);
+    await Promise.all([
+      tasks(client).work({ poison, resize: healthy }, { slots: 4 }),
+      tasks(client).work({ mail: healthy }),
+    ]);
   };
   const types = ["resize", "poison", "resize", "mail"];
   const created = await world.settle(Promise.all(types.map((type) => tasks(shop).create({ type }))));
@@ -151,7 +157,10 @@ test("undefined in a returned list becomes null, and a huge value names the root
   const run = async (type: string, input?: unknown) => (await tasks(shop).create({ type, input })).result;
   expect(await world.settle(run("list"))).toEqual({ sent: [null, 1] });
   expect(String(await world.failure(run("huge")))).toContain("attempt 1 failed: result is larger than 100000 bytes");
-  expect(await world.failure(run("list", huge))).toMatchObject({ reason: "TOO_LARGE", details: { valueBytesMax: 100_000 } });
+  expect(await world.failure(run("list", huge))).toMatchObject({
+    reason: "TOO_LARGE",
+    details: { valueBytesMax: 100_000 },
+  });
 });
 
 test("every call ends with its timeoutMs while there is no root", async () => {
@@ -166,7 +175,9 @@ test("every call ends with its timeoutMs while there is no root", async () => {
     ...(["explain", "get", "owner", "values", "redrive", "result", "worker"] as const).map((name) =>
       (board[name] as (id: string, options: object) => Promise<unknown>)("x", wait),
     ),
-    ...(["list", "queues", "blockers", "workers", "paused", "stats", "redriveMany"] as const).map((name) => board[name](wait)),
+    ...(["list", "queues", "blockers", "workers", "paused", "stats", "redriveMany"] as const).map((name) =>
+      board[name](wait),
+    ),
     ...(["cancel", "pause", "resume"] as const).flatMap((name) => [board[name]("x", wait), board[name]("x", {}, wait)]),
     board.create({ type: "t" }, wait),
     board.push("w", { type: "t" }, wait),

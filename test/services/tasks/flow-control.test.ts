@@ -143,7 +143,11 @@ test.for(ENGINES)("$name: runAt takes a date in the past, soon, or a year ahead"
   await world.settle(tasks(a).work({ now: () => shop.clock.wallNow() }));
   const nowMs = shop.clock.wallNow();
   const create = (runAt: Date | number) => world.settle(tasks(shop).create<number>({ type: "now", runAt }));
-  const [far, soon, past] = [await create(nowMs + 365 * DAY_MS), await create(new Date(nowMs + 9_000)), await create(0)];
+  const [far, soon, past] = [
+    await create(nowMs + 365 * DAY_MS),
+    await create(new Date(nowMs + 9_000)),
+    await create(0),
+  ];
   expect(await world.settle(past.result)).toBeLessThan(nowMs + 9_000);
   expect(await world.settle(soon.result)).toBeGreaterThanOrEqual(nowMs + 9_000);
   const { state, dueMs } = await world.settle(tasks(shop).explain(far.id));
@@ -164,7 +168,8 @@ test.for(ENGINES)("$name: bulk operations reach every match once, beyond one rec
   const board = tasks(shop);
   const count = 300;
   const id = (index: number): string => String(index).padEnd(200, "-");
-  const create = (_: unknown, index: number) => board.create({ type: "mail", id: id(index), retry: { maxAttempts: 1 } });
+  const create = (_: unknown, index: number) =>
+    board.create({ type: "mail", id: id(index), retry: { maxAttempts: 1 } });
   let runs = 0;
   const mail = () => Promise.reject(new Error(`failure ${(runs += 1)}`));
   const worker = await world.settle(tasks(a).work({ mail }, { slots: 100 }));

@@ -6,7 +6,11 @@ import { hosting, tasks } from "../../../src/services.js";
 const LEASE_MS = 1_500;
 
 test.for(["completed", "dead"])("an attempt that ends late as %s counts, and the worker goes on", async (state) => {
-  await using shop = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog(), { leaseMs: LEASE_MS }) });
+  await using shop = createNode({
+    path: "shop",
+    transport: memoryTransport(),
+    ...hosting(memoryLog(), { leaseMs: LEASE_MS }),
+  });
   await shop.start();
   let calls = 0;
   const encode = (): void => {
@@ -14,7 +18,9 @@ test.for(["completed", "dead"])("an attempt that ends late as %s counts, and the
     if (state === "dead") throw new Error("bad file");
   };
   await tasks(shop).work({ encode });
-  const created = await Promise.all([1, 2].map(() => tasks(shop).create({ type: "encode", retry: { maxAttempts: 1 } })));
+  const created = await Promise.all(
+    [1, 2].map(() => tasks(shop).create({ type: "encode", retry: { maxAttempts: 1 } })),
+  );
   await Promise.allSettled(created.map(({ result }) => result));
   const ends = await Promise.all(created.map(({ id }) => tasks(shop).explain(id)));
   expect([calls, ends]).toMatchObject([2, created.map(() => ({ state, interruptions: 0 }))]);

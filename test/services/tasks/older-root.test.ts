@@ -11,7 +11,8 @@ function isOpenAfter(request: TaskRequest): boolean {
   const { tables, facts } = new TaskBoard();
   const current = new MachineSteps(createTasks());
   for (const change of current.begin("log", tables, facts).changes ?? []) tables.apply(change);
-  for (const change of current.decide(tables, { request, lease: "a", caller: "a" }, facts).changes ?? []) tables.apply(change);
+  for (const change of current.decide(tables, { request, lease: "a", caller: "a" }, facts).changes ?? [])
+    tables.apply(change);
   expect(current.begin("log", tables, facts).changes).toEqual([]);
   try {
     new MachineSteps({ ...createTasks(), latestVersion: 2 }).begin("log", tables, facts);

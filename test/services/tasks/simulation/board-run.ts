@@ -12,6 +12,7 @@ import { Candidates } from "../../simulation/candidates.js";
 import { Harm, type Place } from "../../simulation/harm.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 import { BoardUsers } from "./board-users.js";
+import { ENDED_MAX } from "./flow-users.js";
 
 interface Size {
   readonly roots: readonly string[];
@@ -33,6 +34,8 @@ const SMALL: Size = { roots: ["shop"], leaves: ["shop.l0", "shop.l1"], faultsMs:
 /** From the end of the faults until every task has ended. */
 const REST_MS = 90_000;
 
+function ignore(): void {}
+
 export class BoardRun implements Stage {
   readonly random: Random;
   readonly journal: string[] = [];
@@ -41,7 +44,7 @@ export class BoardRun implements Stage {
   readonly #size: Size;
   readonly #clock = new SimulatedClock();
   readonly #truth = new Truth(this);
-  readonly #candidates = new Candidates(this, this.#truth, { leaseMs: 2_000 });
+  readonly #candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks: { endedMax: ENDED_MAX } });
   readonly #network: SimulatedNetwork;
   readonly #server: SimulatedServer;
   readonly #users: BoardUsers;
@@ -108,9 +111,15 @@ export class BoardRun implements Stage {
       // Of two at a path the older one may have come last, and stayed.
       for (const [path, { host }] of this.#leaves) if (!host.isAlive) harm.replace(path);
       const faults = await this.#faults();
-      if (faults.length === 0) return;
+      if (faults.length === 0) return await this.#flood();
       if (this.nowMs > untilMs) this.breaks(faults.join("\n"));
     }
+  }
+
+  async #flood(): Promise<void> {
+    let isOver = false;
+    void this.#users.flood(this.#leaves.get("shop.l0") as Leaf).then(() => (isOver = true));
+    await this.#pass(REST_MS, () => isOver);
   }
 
   async #faults(): Promise<readonly string[]> {
@@ -139,7 +148,8 @@ export class BoardRun implements Stage {
 
   #join({ path, host }: Place): void {
     const { name, clock, random, transport } = host;
-    const node = createNode({ path, clock, random, transport });
+    const logger = { debug: ignore, info: ignore, warn: ignore, error: (fields: object) => this.#users.logged(fields) };
+    const node = createNode({ path, clock, random, transport, logger });
     const leaf: Leaf = {
       name,
       node,

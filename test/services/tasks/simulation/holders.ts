@@ -6,11 +6,19 @@ import type { Leaf, Stage } from "../../simulation/stage.js";
 
 export const SLOTS = 2;
 
+/** By which a process's clock may run fast. */
+export const CLOCK_RATE_MAX = 1.01;
+/** Below the time after which isolation ends. */
+const ALONE_MS = 25_000;
+
 interface Holder {
   readonly leaf: Leaf;
   readonly lease: UsedLease | null;
   readonly task: RunningTask;
   readonly options: TaskOptions;
+  readonly startedMs: number;
+  /** Its process has died twice while it ran. */
+  readonly isSuspect: boolean;
 }
 
 /** Null when its node ends. */
@@ -28,6 +36,8 @@ export function isSure({ leaf, lease }: Pick<Holder, "leaf" | "lease">): boolean
 export class Holders {
   readonly #stage: Stage;
   readonly #all = new Set<Holder>();
+  /** When the handlers under the rate limit started. */
+  readonly #starts: number[] = [];
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -45,6 +55,16 @@ export class Holders {
     if (keyed > (options.limit?.max ?? Infinity)) stage.breaks(`${keyed} run with the key ${options.limit?.key}`);
     const used = sure.reduce((sum, each) => sum + (each.leaf === leaf ? (each.options.cost ?? 1) : 0), 0);
     if (used > SLOTS) stage.breaks(`${leaf.name} uses ${used} of ${SLOTS} slots`);
+    const beside = sure.filter((each) => each.leaf === leaf && stage.nowMs - each.startedMs < ALONE_MS);
+    const suspect = beside.length > 1 ? beside.find((each) => each.isSuspect && !each.task.signal.aborted) : undefined;
+    if (suspect !== undefined) stage.breaks(`${suspect.task.id} has killed two processes, and does not run alone`);
+    if (options.rateLimit !== undefined) this.#checkRate(holder.startedMs, options.rateLimit);
     return () => this.#all.delete(holder);
+  }
+
+  #checkRate(startedMs: number, { max, perMs }: Required<TaskOptions>["rateLimit"]): void {
+    this.#starts.push(startedMs);
+    const count = this.#starts.filter((atMs) => Math.abs(startedMs - atMs) < perMs / CLOCK_RATE_MAX).length;
+    if (count > max) this.#stage.breaks(`${count} handlers have started within ${perMs} ms`);
   }
 }

@@ -1,0 +1,104 @@
+/** Users of pause, debounce, replace, retries without a delay and bulk operations, and what must be true of them in the end. */
+import { tasks, type TrailEntry } from "../../../../src/services.js";
+import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
+
+/** The root's `endedMax`: above what the users of one run end. */
+export const ENDED_MAX = 400;
+
+export class FlowUsers {
+  readonly #stage: Stage;
+  /** By debounce key, the latest input that the root has confirmed, and the latest that a handler got. */
+  readonly #confirmed = new Map<string, number>();
+  readonly #indexed = new Map<string, number>();
+  #edits = 0;
+  #isFlooding: boolean;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#isFlooding = stage.random() < 0.1;
+  }
+
+  work(leaf: Leaf): Promise<unknown> {
+    return tasks(leaf.node).work({
+      index: ({ input }) => {
+        const [key, edit] = input as [string, number];
+        this.#indexed.set(key, Math.max(edit, this.#indexed.get(key) ?? 0));
+        return leaf.pause(300);
+      },
+    });
+  }
+
+  act(leaf: Leaf): Promise<unknown> {
+    const acts = [this.#pause, this.#debounce, this.#replace, this.#retryAtOnce] as const;
+    return pick(this.#stage.random, ...acts)(leaf);
+  }
+
+  readonly #pause = async (leaf: Leaf): Promise<void> => {
+    await tasks(leaf.node).pause("job");
+    await leaf.pause(this.#stage.random() * 800);
+    await tasks(leaf.node).resume("job");
+  };
+
+  readonly #debounce = async (leaf: Leaf): Promise<void> => {
+    for (let round = 0; round < 2; round += 1) {
+      const edit = (this.#edits += 1);
+      const debounce = { key: leaf.name, delayMs: 200 };
+      await tasks(leaf.node).create({ type: "index", input: [leaf.name, edit], debounce });
+      this.#confirmed.set(leaf.name, edit);
+      await leaf.pause(this.#stage.random() * 500);
+    }
+  };
+
+  readonly #replace = async (leaf: Leaf): Promise<void> => {
+    await tasks(leaf.node).create({ type: "draft", replace: { key: "one" } });
+  };
+
+  readonly #retryAtOnce = async (leaf: Leaf): Promise<void> => {
+    const board = tasks(leaf.node);
+    await using worker = await board.work({}, { id: `${leaf.name} probe`, types: ["probe"] });
+    const { id } = await board.create({ type: "probe", retry: { initialDelayMs: 0 } });
+    const first = await worker.claim(id);
+    if (first === null) return;
+    const [, second] = await Promise.all([first.fail("no"), worker.claim(id)]);
+    if (second === null && !first.signal.aborted) this.#stage.breaks(`${id} has failed, and cannot be claimed at once`);
+    await second?.complete();
+  };
+
+  /** A process may have died between its pause and its resume. */
+  async settle({ node }: Leaf): Promise<void> {
+    await tasks(node).resume("job");
+  }
+
+  async faults({ node }: Leaf): Promise<readonly string[]> {
+    const lost = [...this.#confirmed].filter(([key, edit]) => (this.#indexed.get(key) ?? 0) < edit);
+    const drafts = await tasks(node).list({ type: "draft", state: "waiting" });
+    return [
+      ...lost.map(([key, edit]) => `edit ${edit} of ${key} was accepted, and never ran`),
+      ...(drafts.length > 1 ? [`${drafts.length} tasks with one replace key wait`] : []),
+    ];
+  }
+
+  /** The last act of some runs: so many tasks end that all others are evicted, except the dead. */
+  async flood({ node }: Leaf): Promise<void> {
+    if (!this.#isFlooding) return;
+    this.#isFlooding = false;
+    const board = tasks(node);
+    const { dead } = (await board.stats()).tasks;
+    const id = (index: number): string => String(index).padEnd(150, "-");
+    await Promise.all(Array.from({ length: ENDED_MAX }, (_, index) => board.create({ type: "spam", id: id(index) })));
+    await board.cancelMany({ type: "spam" });
+    const left = await board.list({ type: "spam", state: "waiting" });
+    if (left.length > 0) this.#stage.breaks(`a bulk cancellation has left ${left.length} tasks`);
+    const kept = (await board.stats()).tasks.dead;
+    if (kept < dead) this.#stage.breaks(`${dead - kept} dead tasks were evicted by others`);
+  }
+}
+
+/** By the root's own record, no job is claimed while its type is paused. Job workers have their node's path as id. */
+export function claimsDuringPauses(trail: readonly TrailEntry[]): readonly string[] {
+  let isPaused = false;
+  return trail.flatMap(({ what, task, worker = "" }) => {
+    if (what.startsWith("type.")) isPaused = what === "type.paused";
+    return isPaused && what === "task.claimed" && /^shop\.l\d$/.test(worker) ? [`${task} was claimed in a pause`] : [];
+  });
+}
