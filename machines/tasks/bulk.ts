@@ -8,7 +8,7 @@ import { matches, matching } from "./filters.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
 
 export function sweep(board: Board, request: RequestOf<"task.sweep">): TaskOutcome {
-  const { action, filter, rest } = request;
+  const { action, filter, rest, limit } = request;
   const untilMs = rest?.untilMs ?? board.nowMs;
   const isOpen = (id: string): boolean =>
     action === "cancel"
@@ -18,7 +18,7 @@ export function sweep(board: Board, request: RequestOf<"task.sweep">): TaskOutco
   const ids = Array.from(matching(board, filter, action === "cancel")).filter(isOpen);
   let [left, count] = [Math.min(ids.length, rest?.count ?? Infinity), 0];
   for (const id of ids) {
-    if (left === 0 || (count > 0 && board.isFull)) break;
+    if (left === 0 || count === limit || (count > 0 && board.isFull)) break;
     // An earlier one may have taken it along, as a blocked task does its helpers.
     if (board.has(id) && matches(board, id, filter) && isOpen(id)) {
       const outcome = action === "cancel" ? cancelTask(board, id, request) : redriveTask(board, id);

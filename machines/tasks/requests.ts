@@ -174,6 +174,8 @@ export type TaskRequest =
       readonly action: "redrive" | "cancel";
       readonly filter: TaskFilter;
       readonly rest: SweepRest | null;
+      /** At most this many in one decision. */
+      readonly limit: number;
     } & Signed)
   | ({ readonly type: "type.pause"; readonly taskType: string } & Signed)
   | { readonly type: "type.resume"; readonly taskType: string; readonly by?: string }

@@ -63,6 +63,8 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
     name: "tasks",
     version: 2,
     latestVersion: FLOW_CONTROL_VERSION,
+    // A bulk operation or a resume is one small request, and a log's records may be smaller than TK7 assumes.
+    maySpanRecords: true,
     // Version 1 had other rows: only a board that was never used is the same.
     canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
     decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {

@@ -30,8 +30,6 @@ export class Crew {
   /** By token: a notice may overtake the answer that has the claim. */
   readonly #revocations = new Map<number, string>();
   readonly #overdue = new Set<number>();
-  /** Workers that finish their tasks when the node stops. */
-  #finishing: WeakSet<CrewMember> | null = null;
   #watched: BoardLine | null = null;
 
   constructor(board: RemoteBoard, followed: FollowedTasks) {
@@ -81,15 +79,6 @@ export class Crew {
 
   recalled(type: string): void {
     for (const claim of Array.from(this.claims.values())) if (claim.type === type) claim.recall();
-  }
-
-  /** One hook for all workers, so that they share its time. Added last, it runs before the node gives up its lease. */
-  finishOnStop(member: CrewMember): void {
-    const isFirst = this.#finishing === null;
-    const finishing = (this.#finishing ??= new WeakSet()).add(member);
-    const finish = () =>
-      Promise.all([...this.members.values()].filter((each) => finishing.has(each)).map((each) => each.close()));
-    if (isFirst) this.board.node.onStop("task workers", finish);
   }
 
   #watch(line: BoardLine, signal: AbortSignal): void {

@@ -3,6 +3,7 @@ import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
 import { oneOf, positiveInteger } from "../../option-checks.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { AnswerTo } from "./board-line.js";
@@ -77,18 +78,27 @@ export async function collect<Item>(
   });
 }
 
+/** More than one decision holds. */
+const SWEEP_LIMIT = 1_024;
+
 /** Repeats a bulk request until the root has handled every match. */
 export async function sweep(
   board: RemoteBoard,
-  request: Omit<RequestOf<"task.sweep">, "type" | "rest">,
+  request: Omit<RequestOf<"task.sweep">, "type" | "rest" | "limit">,
   until: AbortSignal | undefined,
 ): Promise<{ readonly count: number }> {
   let count = 0;
   let rest: SweepRest | null = null;
-  do {
-    const answer: AnswerTo<"task.swept"> = await board.insist({ type: "task.sweep", ...request, rest }, until);
-    count += answer.count;
-    rest = answer.rest;
-  } while (rest !== null);
-  return { count };
+  for (let limit = SWEEP_LIMIT; ;) {
+    try {
+      const answer: AnswerTo<"task.swept"> = await board.insist({ type: "task.sweep", ...request, rest, limit }, until);
+      count += answer.count;
+      rest = answer.rest;
+      if (rest === null) return { count };
+    } catch (error) {
+      // The decision did not fit into a record of a log with small ones, and was not taken.
+      if (propertyOf(error, "handlerCode") !== "ft.PAYLOAD_TOO_LARGE" || limit === 1) throw error;
+      limit /= 4;
+    }
+  }
 }

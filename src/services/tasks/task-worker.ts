@@ -8,6 +8,7 @@ import type { Capabilities } from "../../../machines/tasks/fitting.js";
 import type { Assignment, WorkerWish } from "../../../machines/tasks/requests.js";
 import { WrongStateError } from "../../errors.js";
 import { codeOf, surface } from "../../mishaps.js";
+import { onDrain } from "../../node/core/background-work.js";
 import { known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
@@ -77,6 +78,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   #unkeep = (): void => {};
   #pause: Timer | null = null;
   #end: { readonly reason: Error; readonly done: Promise<void> } | null = null;
+  #undrain = (): void => {};
   #idle = (): void => {};
 
   constructor(crew: Crew, wish: WorkerWish, handlers: Readonly<Record<string, TaskHandler>>) {
@@ -99,6 +101,11 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
         void this.close();
         throw error;
       });
+  }
+
+  /** Has an orderly stop of the node wait for the running handlers, before it aborts their signals. */
+  finishOnStop(): void {
+    if (this.#end === null) this.#undrain = onDrain(this.#crew.board.node, () => this.close());
   }
 
   async update(
@@ -287,6 +294,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     this.#waiters.clear();
     await this.#line?.propose({ type: "worker.unregister", worker: this.id }).catch(unlessOver);
     if (this.running > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
+    this.#undrain();
     this.#unkeep();
   }
 }

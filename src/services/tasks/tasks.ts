@@ -94,7 +94,7 @@ class TasksOfNode implements Tasks {
     try {
       const worker = new WorkerOfNode(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
       await this.#board.within(wait, (until) => worker.begin(until));
-      if (options.finishOnStop === true) this.#crew.finishOnStop(worker);
+      if (options.finishOnStop === true) worker.finishOnStop();
       return worker;
     } catch (error) {
       throw await this.#board.namingLimit(error);

@@ -2,8 +2,7 @@
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { HandlerError, operation } from "../../../src/index.js";
-import { tasks } from "../../../src/services.js";
-import { task, taskFailureOf } from "../../../src/services/tasks/task-definition.js";
+import { task, taskFailureOf, tasks } from "../../../src/services.js";
 import { ENGINES } from "../engines.js";
 import { hostedTree } from "../kit.js";
 
