@@ -1,4 +1,5 @@
 /** What a node does when its transport is cut off from the server, or is back. */
+import type { Subscription } from "../transport/transport.js";
 import type { Children } from "./children/children.js";
 import type { ClientDesk } from "./clients/client-desk.js";
 import type { Coordinator } from "./coordination/coordinator.js";
@@ -22,7 +23,18 @@ export interface ConnectionPort {
   needIncidents(): Incidents;
 }
 
-export function connectionChanged(node: ConnectionPort, connected: boolean): void {
+/** Subscribes the node to its transport's connection changes and to its server's errors. */
+export function followTransport(node: ConnectionPort): Subscription {
+  const { log, path, options } = node.core;
+  const changes = options.transport.onConnection(connectionChanged.bind(null, node));
+  if (options.transport.onRejection === undefined) return changes;
+  const rejections = options.transport.onRejection(({ code, reason, message }) => {
+    log.error({ event: "transport.rejected", path, code, reason }, message);
+  });
+  return { unsubscribe: () => [changes, rejections].forEach((each) => each.unsubscribe()) };
+}
+
+function connectionChanged(node: ConnectionPort, connected: boolean): void {
   const { core } = node;
   core.disconnectedAtMs = connected ? null : (core.disconnectedAtMs ?? core.now());
   tell(node, connected);

@@ -26,7 +26,7 @@ export function healthOf(node: ObstaclesPort & { readonly work: { readonly isDra
   const { core, coordinator, uplink, work } = node;
   if (core.isOver) return { live: false, ready: false, why: "it has ended" };
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
-  const ready = coordinator.isAvailable && core.options.transport.connected && uplink?.isOpen !== false;
+  const ready = coordinator.isAvailable && core.outage === "" && uplink?.isOpen !== false;
   return { live: true, ready, why: ready ? "" : obstaclesOf(node) };
 }
 

@@ -20,7 +20,7 @@ import { RivalRoots } from "./children/rival-roots.js";
 import { Rivalry } from "./children/rivalry.js";
 import { storedEpoch } from "./children/root-epoch.js";
 import { ClientDesk } from "./clients/client-desk.js";
-import { connectionChanged } from "./connection.js";
+import { followTransport } from "./connection.js";
 import { Coordinator, type CoordinatorPort } from "./coordination/coordinator.js";
 import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
@@ -196,7 +196,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.phase = "running";
     transport.locals?.add(this.core.boot);
     this.core.ownedBy(this);
-    this.#connection = transport.onConnection(connectionChanged.bind(null, this));
+    this.#connection = followTransport(this);
     if (!this.core.isClient) this.children.listen();
     this.clients?.links.listen();
     this.uplink?.listen();

@@ -34,5 +34,7 @@ describe.each([
 });
 
 it("retries", () => {
-  expect(documented("options/calls.ts", "CommandOptions", "retry")).toBe(written(RETRY_DEFAULTS));
+  const { attemptsMax: maxAttempts, baseMs: initialDelayMs, maxMs: maxDelayMs } = RETRY_DEFAULTS;
+  const defaults = { maxAttempts, initialDelayMs, maxDelayMs };
+  expect(documented("options/calls.ts", "CommandOptions", "retry")).toBe(written(defaults));
 });

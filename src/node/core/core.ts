@@ -201,6 +201,8 @@ export class NodeCore {
 
   /** That nothing gets through, for people who wait for it; empty while the transport is connected. */
   get outage(): string {
+    const { rejection } = this.options.transport;
+    if (rejection) return rejection.message;
     if (this.options.transport.connected) return "";
     const since = this.disconnectedAtMs;
     const forMs = since === null ? "" : ` for ${Math.round(this.now() - since)} ms`;
