@@ -1,6 +1,7 @@
 /** What the runtime is tested with, for users' tests too: virtual time, seeded randomness, a network full of faults. */
 export { seededRandom } from "./world/prng.js";
 export { SimulatedClock } from "./world/simulated-clock.js";
+export { SkippingClock } from "./skipping-clock.js";
 export { SimulatedNetwork } from "./world/simulated-network.js";
 export { shrink } from "./simulation/shrink.js";
 export { SimulatedWorld } from "./world/simulated-world.js";

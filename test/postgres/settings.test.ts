@@ -3,6 +3,7 @@ import { inspect } from "node:util";
 import { Pool, type PoolConfig } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, memoryTransport } from "../../src/index.js";
+import { codeOf } from "../../src/mishaps.js";
 import { toStateError } from "../../src/postgres/errors.js";
 import { guardTable, guardTransaction } from "../../src/services/guards/postgres.js";
 import { parallel, postgresState, type PostgresStateOptions, sequential, workflows } from "../../src/workflows.js";
@@ -168,5 +169,29 @@ describe("the guard", () => {
     await guardTransaction(admin, "stock", 1);
     await admin.query("alter table fractal_tree_tokens add format smallint default 2");
     await expect(guardTransaction(admin, "stock", 2)).rejects.toThrow("update fractal-tree");
+  });
+});
+
+describe("a run in the caller's transaction", () => {
+  it.each(["commit", "rollback"])("shares the fate of the caller's row at a %s, with a pool of one connection", async (end) => {
+    const [pool, schema] = [poolWith({ max: 1 }), `caller_${end}`];
+    const { flows } = orchestrator({ pool, schema });
+    await flows.define({ name: "order", steps: sequential("a", "b") });
+    await pool.query(`create table ${schema}.orders (id text)`);
+    const transaction = await pool.connect();
+    await transaction.query(`begin; insert into ${schema}.orders values ('1')`);
+    const writes = [{ text: `insert into ${schema}.orders values ('2')` }];
+    for (const _ of ["first", "repeated"]) await flows.start("order", { id: "1", transaction, writes });
+    expect((await admin.query(`select from ${schema}.workflow_states`)).rowCount).toBe(0);
+    await transaction.query(end);
+    transaction.release();
+    const outcome = await flows.result("1").then(({ status }) => status, codeOf);
+    const { rowCount } = await admin.query(`select from ${schema}.orders`);
+    expect([outcome, rowCount]).toEqual(end === "commit" ? ["completed", 2] : ["WORKFLOW_NOT_FOUND", 0]);
+  });
+
+  it("rejects a pool, which would commit each statement by itself", async () => {
+    const { flows } = orchestrator({ pool: admin, schema: "caller_pool" });
+    await expect(flows.start(parallel("a"), { transaction: admin })).rejects.toThrow("not a pool");
   });
 });

@@ -21,6 +21,7 @@ import { forever } from "../node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
+import { testScheduling } from "../workflows/conformance/scheduling.js";
 import type { OpenBackend } from "../workflows/conformance/stage.js";
 import { work } from "../workflows/kit.js";
 import { runGuides } from "./guides.js";
@@ -79,6 +80,9 @@ describe("the port", () => {
 });
 describe("runs", () => {
   testRuns(open);
+});
+describe("scheduling", () => {
+  testScheduling(open);
 });
 
 it("the commands that only visit a database use the schema that is named, and make no tables", async () => {
@@ -192,8 +196,8 @@ it("has each step's effect once, at whichever statement the orchestrator is kill
   }
 });
 
-it("the guides print what they say", async () => {
-  const { printed, promised } = await runGuides(["guides/workflows.md", "guides/handoff.md"], {
+it("the operations guide prints what it says", async () => {
+  const { printed, promised } = await runGuides(["operations/workflows.md"], {
     DATABASE_URL: connectionString,
   });
   expect(printed).toEqual({ stdout: promised, stderr: "" });

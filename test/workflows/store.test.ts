@@ -4,6 +4,7 @@ import { stores } from "../../src/services.js";
 import { storeState } from "../../src/workflows.js";
 import { testPort } from "./conformance/port.js";
 import { testRuns } from "./conformance/runs.js";
+import { testScheduling } from "./conformance/scheduling.js";
 import { type OpenBackend, openStage } from "./conformance/stage.js";
 
 const open: OpenBackend = async (root) => ({
@@ -21,6 +22,9 @@ describe("the port", () => {
 });
 describe("runs", () => {
   testRuns(open);
+});
+describe("scheduling", () => {
+  testScheduling(open);
 });
 
 it("leaves no key of a deleted run, or of an orchestrator that has closed", async () => {

@@ -3,6 +3,7 @@
  *
  * Handlers are async functions, so between two instants the clock lets all promise reactions run before time moves on.
  */
+import { duration } from "../../option-checks.js";
 import type { Clock, Timer } from "../../time/clock.js";
 
 interface Entry {
@@ -27,7 +28,7 @@ export interface RunOptions {
 const REAL_TURN_EVERY = 64;
 
 export class SimulatedClock implements Clock {
-  readonly #wallStartMs: number;
+  #wallStartMs: number;
   #heap: Entry[] = [];
   #nowMs = 0;
   #order = 0;
@@ -74,6 +75,16 @@ export class SimulatedClock implements Clock {
 
   defer(callback: () => void): void {
     this.setTimeout(callback, 0);
+  }
+
+  /**
+   * Moves the date forward without running any timer or heartbeat. The sleeps, retries and deadlines of workflows follow
+   * the date, so `skip(86_400_000)` and then `advance(1_000)` ends a day's sleep at the cost of one virtual second.
+   *
+   * @throws InvalidOptionError
+   */
+  skip(ms: number): void {
+    this.#wallStartMs += duration("ms", ms, 0);
   }
 
   /** Lets `ms` of virtual time pass. */

@@ -1,6 +1,6 @@
 /** A tree in real time whose nodes are orchestrators on one state, of either kind. */
 import { expect, onTestFinished } from "vitest";
-import { createNode, memoryLog, memoryTransport, type Node } from "../../../src/index.js";
+import { createNode, memoryLog, memoryTransport, type Node, type NodeOptions } from "../../../src/index.js";
 import { hosting } from "../../../src/services.js";
 import {
   type StateManager,
@@ -22,14 +22,14 @@ export interface Backend {
 
 export type OpenBackend = (root: Node) => Promise<Backend>;
 
-export async function openStage(open: OpenBackend, options: WorkflowsOptions = {}) {
+export async function openStage(open: OpenBackend, options: WorkflowsOptions = {}, shared: Pick<NodeOptions, "clock" | "logger"> = {}) {
   const transport = memoryTransport();
-  const root = createNode({ path: "shop", transport, ...hosting(memoryLog()) });
+  const root = createNode({ path: "shop", transport, ...shared, ...hosting(memoryLog(shared.clock && { clock: shared.clock })) });
   await root.start();
   const backend = await open(root);
   onTestFinished(() => root.shutdownTree());
   const join = async (id: string): Promise<Node> => {
-    const node = createNode({ path: `shop.${id}`, transport });
+    const node = createNode({ path: `shop.${id}`, transport, ...shared });
     await node.start();
     await node.until("SYNCHRONIZED");
     return node;
