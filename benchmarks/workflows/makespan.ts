@@ -1,11 +1,9 @@
-/** How long real DAGs take, against a bound that holds for every schedule. */
-import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+/** How long two fixed DAGs take, against a bound that holds for every schedule. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { seededRandom } from "fractal-tree/testing";
 import type { Workflows } from "fractal-tree/workflows";
 import type { Reading } from "../bench.js";
 
-const ROOT = process.env["BENCH_ROOT"] ?? "";
 const SLOTS = 10;
 
 interface Job {
@@ -14,39 +12,40 @@ interface Job {
   readonly estimateMs: number;
 }
 
-/** As if each file was compiled after those that it imports, at 50 bytes a millisecond. */
-function imports(): readonly Job[] {
-  const files = ["machines", "src"].flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)),
-  );
-  return files
-    .filter((id) => id.endsWith(".ts"))
-    .map((id) => {
-      const text = readFileSync(join(ROOT, id), "utf8");
-      const dependencies = Array.from(text.matchAll(/^(?:import|export|\}).* from "(\..+)\.js";$/gm), ([, path]) =>
-        join(dirname(id), `${path}.ts`),
-      );
-      return { id, dependencies, estimateMs: Math.ceil(text.length / 50) };
-    });
+interface Shape {
+  readonly seed: number;
+  readonly jobs: number;
+  /** A job depends on up to so many earlier ones. */
+  readonly dependenciesMax: number;
+  /** Higher values make the first jobs the dependencies of more others, and the DAG shallower. */
+  readonly skew: number;
+  readonly durationMs: (random: number, dependencies: number) => number;
 }
 
-/** As if each package was built after its dependencies, in 80 ms and 20 more for each. */
-function packages(): readonly Job[] {
-  const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
-    packages: Record<string, { dependencies?: object }>;
-  };
-  return Object.entries(lock.packages).map(([path, { dependencies: named = {} }]) => {
-    const dependencies = Object.keys(named).flatMap(
-      (name) => [`${path}/node_modules/${name}`, `node_modules/${name}`].find((each) => each in lock.packages) ?? [],
-    );
-    return { id: path || ".", dependencies, estimateMs: 80 + 20 * dependencies.length };
+/** Like the files of a compiler run: many dependencies, and durations with a long tail. */
+const IMPORTS: Shape = {
+  seed: 1,
+  jobs: 400,
+  dependenciesMax: 10,
+  skew: 2,
+  durationMs: (random) => 10 + 300 * random ** 3,
+};
+/** Like the packages of a lock file: few dependencies, and similar durations. */
+const PACKAGES: Shape = { seed: 2, jobs: 300, dependenciesMax: 3, skew: 1, durationMs: (_, count) => 80 + 20 * count };
+
+function dagOf({ seed, jobs, dependenciesMax, skew, durationMs }: Shape): readonly Job[] {
+  const random = seededRandom(seed);
+  return Array.from({ length: jobs }, (_, index) => {
+    const length = Math.min(index, Math.floor(random() * (dependenciesMax + 1)));
+    const dependencies = [...new Set(Array.from({ length }, () => `job${Math.floor(random() ** skew * index)}`))];
+    return { id: `job${index}`, dependencies, estimateMs: Math.ceil(durationMs(random(), dependencies.length)) };
   });
 }
 
 export async function makespans(flows: Workflows): Promise<readonly Reading[]> {
   return [
-    { case: "makespan of the imports", unit: "×", value: await makespan(flows, imports()) },
-    { case: "makespan of the packages", unit: "×", value: await makespan(flows, packages()) },
+    { case: "makespan of the imports", unit: "×", value: await makespan(flows, dagOf(IMPORTS)) },
+    { case: "makespan of the packages", unit: "×", value: await makespan(flows, dagOf(PACKAGES)) },
   ];
 }
 

@@ -5,6 +5,7 @@ import { postgresState, sequential, workflows } from "fractal-tree/workflows";
 import type { Reading } from "../bench.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
+import { idleCost } from "./idle.js";
 import { barePuts, bareUpdates, crowd, fanOut, updates } from "./loads.js";
 import { makespans } from "./makespan.js";
 
@@ -60,5 +61,6 @@ if (variant === "pg-boss" || variant === "DBOS") {
   const run = await (variant === "DBOS" ? openDbos : openPgBoss)(connectionString);
   await rates(run, IN_FLIGHT);
   answerParent(() => rates(run, operations ?? 200));
-} else answerParent(await ours());
+} else if (variant === "idle PostgreSQL") answerParent(await idleCost(connectionString, operations ?? 100_000));
+else answerParent(await ours());
 reportToParent({});

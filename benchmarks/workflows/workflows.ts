@@ -21,7 +21,11 @@ export const workflows: Bench = {
   baseline: null,
   goals: {
     "PostgreSQL, diamonds": ON_POSTGRES,
-    "PostgreSQL, chains": ON_POSTGRES,
+    "PostgreSQL, chains": [
+      atLeast(2_000),
+      { of: "ratio", is: ">=", limit: 2.5, against: "pg-boss" },
+      { of: "ratio", is: ">=", limit: 7, against: "DBOS" },
+    ],
     "store, diamonds": atLeast(20_000),
     "store, chains": { ...atLeast(20_000), floor: "store, bare puts of 3 KB" },
     "PostgreSQL, state update, p95": { ...atMost(5), floor: "PostgreSQL, bare select and update, p95" },
@@ -33,13 +37,16 @@ export const workflows: Bench = {
     "PostgreSQL, heap per 100 steps": atMost(0.2),
     "PostgreSQL, makespan of the imports": atMost(1.05),
     "PostgreSQL, makespan of the packages": atMost(1.05),
+    "idle PostgreSQL, CPU with sleeping runs": atMost(2),
+    "idle PostgreSQL, queries with sleeping runs": atMost(2),
   },
   chart: ["diamonds", "chains"],
   notes: [
     "Runs have ten steps that do nothing, as 1 → 8 → 1 or in a row; 100 are in flight, and their creation counts. PostgreSQL has its default settings, fsync included.",
     "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",
     "The fan-out is a mapped step with maxParallel 16 unless the row says otherwise: wider ends sooner, and holds the event loop longer at a time; the other runs have three steps in a row, at the same orchestrator.",
-    "The DAGs are the imports among this package's sources and the dependencies in its lock file. Steps sleep, 10 at a time; the makespan is divided by max(longest path, work / 10) of the times that they really took, which no schedule can beat.",
+    "The DAGs are generated from fixed seeds, in the shapes of a compiler's imports and of a lock file's packages. Steps sleep, 10 at a time; the makespan is divided by max(longest path, work / 10) of the times that they really took, which no schedule can beat.",
+    "The idle rows compare one orchestrator with 100,000 runs that sleep for a day (or --operations of them) to one with none, each in its own schema. CPU is that of the orchestrator's process; the time that its queries take stands for the database's.",
   ],
   stage,
 };
@@ -47,7 +54,7 @@ export const workflows: Bench = {
 async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using postgres = await startPostgres(await findPostgres());
-  const variants = ["PostgreSQL", "store", ...(peers ? ["pg-boss", "DBOS"] : [])];
+  const variants = ["PostgreSQL", "store", "idle PostgreSQL", ...(peers ? ["pg-boss", "DBOS"] : [])];
   const module = new URL("workflows-process.ts", import.meta.url);
   const all = variants.map((variant) => ({
     variant,

@@ -81,7 +81,9 @@ export class SkippingClock implements Clock {
 async function nextDueMs(flows: Runs): Promise<number> {
   const runs = await flows.list(OPEN);
   const times = await Promise.all(
-    runs.map(async (run) => (run.waitsFor.includes("workflow") ? parentDueMs(run, await flows.get(run.id), runs) : run.dueMs)),
+    runs.map(async (run) =>
+      run.waitsFor.includes("workflow") ? parentDueMs(run, await flows.get(run.id), runs) : run.dueMs,
+    ),
   );
   return Math.min(...times.map((dueMs) => dueMs ?? Infinity));
 }

@@ -173,22 +173,25 @@ describe("the guard", () => {
 });
 
 describe("a run in the caller's transaction", () => {
-  it.each(["commit", "rollback"])("shares the fate of the caller's row at a %s, with a pool of one connection", async (end) => {
-    const [pool, schema] = [poolWith({ max: 1 }), `caller_${end}`];
-    const { flows } = orchestrator({ pool, schema });
-    await flows.define({ name: "order", steps: sequential("a", "b") });
-    await pool.query(`create table ${schema}.orders (id text)`);
-    const transaction = await pool.connect();
-    await transaction.query(`begin; insert into ${schema}.orders values ('1')`);
-    const writes = [{ text: `insert into ${schema}.orders values ('2')` }];
-    for (const _ of ["first", "repeated"]) await flows.start("order", { id: "1", transaction, writes });
-    expect((await admin.query(`select from ${schema}.workflow_states`)).rowCount).toBe(0);
-    await transaction.query(end);
-    transaction.release();
-    const outcome = await flows.result("1").then(({ status }) => status, codeOf);
-    const { rowCount } = await admin.query(`select from ${schema}.orders`);
-    expect([outcome, rowCount]).toEqual(end === "commit" ? ["completed", 2] : ["WORKFLOW_NOT_FOUND", 0]);
-  });
+  it.each(["commit", "rollback"])(
+    "shares the fate of the caller's row at a %s, with a pool of one connection",
+    async (end) => {
+      const [pool, schema] = [poolWith({ max: 1 }), `caller_${end}`];
+      const { flows } = orchestrator({ pool, schema });
+      await flows.define({ name: "order", steps: sequential("a", "b") });
+      await pool.query(`create table ${schema}.orders (id text)`);
+      const transaction = await pool.connect();
+      await transaction.query(`begin; insert into ${schema}.orders values ('1')`);
+      const writes = [{ text: `insert into ${schema}.orders values ('2')` }];
+      for (const _ of ["first", "repeated"]) await flows.start("order", { id: "1", transaction, writes });
+      expect((await admin.query(`select from ${schema}.workflow_states`)).rowCount).toBe(0);
+      await transaction.query(end);
+      transaction.release();
+      const outcome = await flows.result("1").then(({ status }) => status, codeOf);
+      const { rowCount } = await admin.query(`select from ${schema}.orders`);
+      expect([outcome, rowCount]).toEqual(end === "commit" ? ["completed", 2] : ["WORKFLOW_NOT_FOUND", 0]);
+    },
+  );
 
   it("rejects a pool, which would commit each statement by itself", async () => {
     const { flows } = orchestrator({ pool: admin, schema: "caller_pool" });

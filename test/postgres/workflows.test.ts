@@ -23,6 +23,7 @@ import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
 import { testScheduling } from "../workflows/conformance/scheduling.js";
 import type { OpenBackend } from "../workflows/conformance/stage.js";
+import { testFeatures } from "../workflows/features/suite.js";
 import { work } from "../workflows/kit.js";
 import { runGuides } from "./guides.js";
 
@@ -80,6 +81,9 @@ describe("the port", () => {
 });
 describe("runs", () => {
   testRuns(open);
+});
+describe("features", () => {
+  testFeatures(open);
 });
 describe("scheduling", () => {
   testScheduling(open);

@@ -1,7 +1,15 @@
 /** Stops, stalls, queues at nodes and steps that crash their process, in virtual time. */
 import { expect, it, vi } from "vitest";
 import { stores } from "../../src/services.js";
-import { type Executors, parallel, sequential, serveSteps, stepsContract, storeState, workflows } from "../../src/workflows.js";
+import {
+  type Executors,
+  parallel,
+  sequential,
+  serveSteps,
+  stepsContract,
+  storeState,
+  workflows,
+} from "../../src/workflows.js";
 import { forever, type World } from "../node/kit.js";
 import { hostedTree } from "../services/kit.js";
 import { orchestrated, settling, work } from "./kit.js";
@@ -11,8 +19,12 @@ const after = (world: World, ms: number) => () => new Promise<void>((resolve) =>
 it("lets a step finish within the node's shutdown time, and leaves the next one to another orchestrator", async () => {
   const { world, a, b } = await hostedTree();
   const begun: string[] = [];
-  const executors = (path: string): Executors => ({ work: ({ stepId }) => (begun.push(`${stepId} ${path}`), after(world, 6_500)()) });
-  const id = await world.settle(workflows(a, { executors: executors("a") }).start(sequential(work("pay"), work("ship"))));
+  const executors = (path: string): Executors => ({
+    work: ({ stepId }) => (begun.push(`${stepId} ${path}`), after(world, 6_500)()),
+  });
+  const id = await world.settle(
+    workflows(a, { executors: executors("a") }).start(sequential(work("pay"), work("ship"))),
+  );
   const next = settling(world, workflows(b, { executors: executors("b") }));
   await world.settle(a.stop());
   await next.result(id);
@@ -70,7 +82,10 @@ it("fails only the step that crashes its process", async () => {
     workflows(node, { interruptionsMax: 4, executors: { crash, work: after(world, 2_000) } });
   };
   const flows = settling(world, workflows(shop, { runsMax: 0 }));
-  const ids = [await flows.start([work("cat"), { id: "crash" }]), await flows.start(parallel(work("dog"), work("owl")))];
+  const ids = [
+    await flows.start([work("cat"), { id: "crash" }]),
+    await flows.start(parallel(work("dog"), work("owl"))),
+  ];
   boot();
   await expect(flows.result(ids[0] ?? "")).rejects.toThrow("interruptionsMax");
   expect((await flows.get(ids[0] ?? "")).failed).toEqual(["crash"]);

@@ -42,7 +42,9 @@ function testOrder(open: OpenBackend): void {
       await new Promise((resolve) => setTimeout(resolve, 20));
       atWork -= 1;
     });
-    await Promise.all(Array.from({ length: 12 }, () => flows.run([{ id: "a", retry: { initialDelayMs: 100, jitter: 0 } }])));
+    await Promise.all(
+      Array.from({ length: 12 }, () => flows.run([{ id: "a", retry: { initialDelayMs: 100, jitter: 0 } }])),
+    );
     expect(most).toBeLessThanOrEqual(2);
   });
 
@@ -178,10 +180,14 @@ function testUpkeep(open: OpenBackend): void {
   it("logs each failed attempt once, with its stack", async () => {
     const { lines, logger } = logbook();
     const { flows } = await openStage(open, { executors: { bad: () => fail("broken"), forever } }, { logger });
-    const steps = [{ id: "bad", retry: { maxAttempts: 2, initialDelayMs: 0 } }, { id: "forever", timeoutMs: 200 }];
+    const steps = [
+      { id: "bad", retry: { maxAttempts: 2, initialDelayMs: 0 } },
+      { id: "forever", timeoutMs: 200 },
+    ];
     await expect(flows.run(steps, { id: "r" })).rejects.toThrow("broken");
     await flows.updateStep("r", "bad", { status: "failed" });
-    const logged = (stepId: string) => lines.filter((line) => line["event"] === "step.failed" && line["stepId"] === stepId);
+    const logged = (stepId: string) =>
+      lines.filter((line) => line["event"] === "step.failed" && line["stepId"] === stepId);
     const err = { stack: expect.stringContaining("stage.ts") };
     expect(logged("bad")).toMatchObject([
       { runId: "r", attempt: 1, willRetry: true, err },

@@ -22,9 +22,18 @@ export interface Backend {
 
 export type OpenBackend = (root: Node) => Promise<Backend>;
 
-export async function openStage(open: OpenBackend, options: WorkflowsOptions = {}, shared: Pick<NodeOptions, "clock" | "logger"> = {}) {
+export async function openStage(
+  open: OpenBackend,
+  options: WorkflowsOptions = {},
+  shared: Pick<NodeOptions, "clock" | "logger"> = {},
+) {
   const transport = memoryTransport();
-  const root = createNode({ path: "shop", transport, ...shared, ...hosting(memoryLog(shared.clock && { clock: shared.clock })) });
+  const root = createNode({
+    path: "shop",
+    transport,
+    ...shared,
+    ...hosting(memoryLog(shared.clock && { clock: shared.clock })),
+  });
   await root.start();
   const backend = await open(root);
   onTestFinished(() => root.shutdownTree());

@@ -18,7 +18,7 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
 
 export function randomSteps(random: Random): readonly StepDefinition[] {
   const script = (): Script => ({
-    ms: pick(random, [0, 0, 20, 200, 900]),
+    ms: pick(random, [0, 0, 20, 200, 900, 1_800]),
     fails: pick(random, [0, 0, 0, 0, 0, 1, 2, ATTEMPTS]),
     skips: random() < 0.07,
   });
@@ -39,6 +39,7 @@ export function randomSteps(random: Random): readonly StepDefinition[] {
         { ...plain, node: "shop.agent" },
         { ...plain, needs: [] },
         { ...ruled, signal: id },
+        { ...ruled, sleep: pick(random, [0, 700, 7_000]) },
         {
           ...ruled,
           input: plain.input,
@@ -68,7 +69,17 @@ export function expectedEnds(steps: readonly StepDefinition[]): Record<string, s
     const awaited = [...dependencies, ...(lead === null ? [] : [lead])].filter(
       (each) => each !== lead || !sizes.has(lead),
     );
-    const ruled = ruledOut(trigger, awaited.map(seen));
+    // These rules give the same verdict for a mapped step as for its elements; the others count the elements.
+    const counted = (each: string): string[] => {
+      const length = ["all_success", "all_done", "none_failed", "always"].includes(trigger)
+        ? 0
+        : (sizes.get(each) ?? 0);
+      const elements = Array.from({ length }, (_, index) => `${each}[${index}]`).filter(
+        (element) => ends[element] !== "skipped",
+      );
+      return (elements.length > 0 ? elements : [each]).map(seen);
+    };
+    const ruled = ruledOut(trigger, awaited.flatMap(counted));
     if (ruled !== null || map === undefined) {
       ends[id] = ruled ?? endOf(step, step.input as Script);
       continue;
@@ -87,8 +98,8 @@ export function expectedEnds(steps: readonly StepDefinition[]): Record<string, s
   return ends;
 }
 
-function endOf({ signal, workflow }: StepDefinition, script: Script): string {
-  if (signal !== undefined) return "completed";
+function endOf({ signal, sleep, workflow }: StepDefinition, script: Script): string {
+  if (signal !== undefined || sleep !== undefined) return "completed";
   if (script.fails >= ATTEMPTS) return "failed";
   return script.skips && workflow === undefined ? "skipped" : "completed";
 }

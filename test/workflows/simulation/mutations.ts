@@ -3,6 +3,9 @@ import type { Mutation } from "../../simulation/mutations/mutation.js";
 
 const ATTEMPTS = "machines/workflows/attempts.ts";
 const WRITER = "src/workflows/orchestration/run-writer.ts";
+const ORCHESTRATION = "src/workflows/orchestration";
+const DRIVER = `${ORCHESTRATION}/run-driver.ts`;
+const TIMEOUTS = `${ORCHESTRATION}/timeouts.ts`;
 
 const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
   ["any-token", "the result of a former attempt counts", ATTEMPTS, " && step.record.token === token", ""],
@@ -62,6 +65,62 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "driver === undefined ? !isKnown : driver.version < run.version",
     "false",
   ],
+  ["commit-counts", "a timeout counts the commit before its step", TIMEOUTS, "dueMs > run.nowMs && ", "false && "],
+  ["queue-counts", "a timeout counts the wait for a worker", TIMEOUTS, "isQueued && step", "false && step"],
+  ["late-look", "a child that ended in time is timed out", TIMEOUTS, "attempt?.isLate === true", "true"],
+  [
+    "short-drain",
+    "an orderly stop repeats steps",
+    `${ORCHESTRATION}/options.ts`,
+    "drainMs = shutdownMsOf(node)",
+    "drainMs = 0",
+  ],
+  [
+    "no-rollback",
+    "a name means its highest version",
+    "src/workflows/definition/catalog.ts",
+    "state.deployed !== undefined",
+    "false",
+  ],
+  [
+    "any-owner",
+    "a run stays where its executor is missing",
+    DRIVER,
+    "this.#port.isElsewhere(step.vertex.type)",
+    "false",
+  ],
+  ["no-isolation", "a crashing step kills its neighbours", DRIVER, "this.#port.isolation.admit(this, step)", "true"],
+  ["no-slot", "a retry starts beyond runsMax", DRIVER, "this.#lead(run, hasSlot)", "this.#lead(run, true)"],
+  [
+    "by-id",
+    "queued runs start in the order of their ids",
+    "src/workflows/state/store-layout.ts",
+    "Math.min(updatedMs,",
+    "Math.min(0,",
+  ],
+  [
+    "no-withdrawal",
+    "queued steps start after a pause",
+    "src/workflows/execution/attempt.ts",
+    "isCancelling || isPaused;",
+    "isCancelling;",
+  ],
+  [
+    "logged-again",
+    "a failure is logged with each later change",
+    `${ORCHESTRATION}/failure-log.ts`,
+    " || logged.has(error)",
+    "",
+  ],
+  ["never-parked", "a waiting run keeps its owner", DRIVER, "else if (this.#mayPark(run))", "else if (false)"],
+  [
+    "lost-wake-up",
+    "the end of a child does not wake its parent",
+    `${ORCHESTRATION}/parking.ts`,
+    "await port.write(id, { apply });",
+    "",
+  ],
+  ["slow-retention", "retention falls behind", `${ORCHESTRATION}/retention.ts`, "this.#ends += 1;", ""],
 ];
 
 export const WORKFLOW_MUTATIONS: readonly Mutation[] = BUGS.map(([name, bug, file, find, replace]) => ({

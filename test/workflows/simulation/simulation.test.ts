@@ -4,10 +4,15 @@ import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
 import { runCore } from "./core-run.js";
 import { WORKFLOW_MUTATIONS } from "./mutations.js";
+import { SchedulingRun } from "./scheduling-run.js";
 import { WorkflowsRun } from "./workflows-run.js";
 
 it.each([1, 2])("keeps every promise with seed %i", async (seed) => {
   expect((await new WorkflowsRun(seed).run()).broken).toBeNull();
+});
+
+it.each([10, 11, 12, 13, 14])("keeps the scheduling rules with seed %i", async (seed) => {
+  await expect(new SchedulingRun(seed).run()).resolves.toBeUndefined();
 });
 
 it("keeps the core's promises with 100 seeds", () => {

@@ -11,7 +11,7 @@ async function tell(seed: number) {
 }
 
 const simulator = {
-  copied: ["test/workflows/simulation", "test/node/kit.ts", "test/node/process.ts"],
+  copied: ["test/workflows/simulation", "test/workflows/features", "test/node/kit.ts", "test/node/process.ts"],
   program: "test/workflows/simulation/seed-worker.ts",
   isGood: async (seed: number) => (await tell(seed)).isGood,
 };

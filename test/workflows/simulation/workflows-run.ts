@@ -18,9 +18,11 @@ import {
   workSteps,
 } from "../../../src/workflows.js";
 import { World } from "../../node/kit.js";
+import { runSaga } from "../features/saga-simulation.js";
 import { runCore } from "./core-run.js";
 import { expectedEnds, pick, randomSteps, type Script } from "./dags.js";
 import { judge } from "./judge.js";
+import { SchedulingRun } from "./scheduling-run.js";
 
 const ORCHESTRATORS = ["o0", "o1", "o2"];
 /** Runs that are only paused and signalled have one right end; anything is done to the others. */
@@ -68,7 +70,7 @@ export class WorkflowsRun {
     const calmMs = world.nowMs;
     const broken = await world.settle(this.#finish(), 2 * CALM_MS).then(() => this.#complaints[0] ?? null, textOf);
     return {
-      broken,
+      broken: broken ?? (await new SchedulingRun(this.#seed).run().then(() => null, textOf)),
       steps: world.clock.steps,
       calls: this.#begun.length,
       handovers: this.#replaced,
@@ -182,6 +184,7 @@ export class WorkflowsRun {
 
   async #finish(): Promise<void> {
     for (let count = 0; count < CORE_RUNS; count += 1) runCore(this.#seed * CORE_RUNS + count);
+    runSaga(this.#seed);
     const flows = workflows(this.#root, { runsMax: 0, pollMs: CALM_MS });
     for (const id of RUNS) await this.#start(flows, id);
     await this.#untilAllEnded(flows);
