@@ -5,7 +5,7 @@ import type { Values } from "../../../machines/workflows/records.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import type { WaitOptions } from "../../async/deadline.js";
-import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { type ExecutionError, InvalidOptionError, OrchestrationError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Failure } from "../../node/options/failures.js";
 import { record } from "../../option-checks.js";
@@ -66,7 +66,7 @@ export async function variablesOf({ input: schema }: DeclaredWorkflow, input: un
 
 function failureOf(name: string, error: unknown): Failure | undefined {
   if (codeOf(error) !== "WORKFLOW_FAILED" || propertyOf(error, "workflow") !== name) return undefined;
-  let failure = propertyOf(error, "failure") as StoredError | undefined;
+  let failure: StoredError | undefined = (error as ExecutionError).failure;
   while (failure?.code === "CHILD_FAILED" && failure.cause !== undefined) failure = failure.cause;
   if (failure?.code === undefined) return undefined;
   return { code: failure.code, details: failure.details, retryable: propertyOf(failure, "isFinal") !== true };
