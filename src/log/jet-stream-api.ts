@@ -5,7 +5,7 @@
  * JS4. No request has a record as its answer. In base64 a record can exceed `max_payload`, and a leaf node then drops
  *      the link to its hub.
  */
-import { Deadline } from "../async/deadline.js";
+import { withDeadline } from "../async/deadline.js";
 import { LogUnavailableError } from "../errors.js";
 import { propertyOf, textOf } from "../mishaps.js";
 import { type Names, streamOfLog } from "../protocol/subjects.js";
@@ -238,14 +238,15 @@ export class JetStreamApi {
   async #isForwarded(): Promise<boolean> {
     const { connection, clock } = this.#options;
     const [subject, reply] = [`${DEFAULT_API_PREFIX}.STREAM.INFO.${this.stream}`, this.newInbox()];
-    const timedOut = (): Error => new PassingFailure("timeout");
-    using deadline = new Deadline({ clock, timeoutMs: REQUEST_LIMIT_MS, signal: undefined, timedOut });
     let inbox: { unsubscribe(): void } | undefined;
     const answer = new Promise<ConsumerMessage>((resolve, reject) => {
       inbox = connection.subscribe(reply, { callback: (error, message) => (error ? reject(error) : resolve(message)) });
       connection.publish(subject, new Uint8Array(0), { reply });
     });
-    const { headers } = await deadline.race(answer).finally(() => inbox?.unsubscribe());
+    const wait = { clock, what: "an answer of JetStream" };
+    const { headers } = await withDeadline({ timeoutMs: REQUEST_LIMIT_MS }, wait, () => answer).finally(() =>
+      inbox?.unsubscribe(),
+    );
     return headers?.code !== 503 || !["", subject].includes(headers.get("Nats-Subject"));
   }
 }

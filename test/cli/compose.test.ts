@@ -48,11 +48,12 @@ test("work outlives a server and a root; doctor called a log without majority ok
   await second.logged("serve.leading");
   const run = await workflows(node, { runsMax: 0, state }).run([{ id: "count", node: node.path }]);
   expect(run.output).toEqual({ count: 7 });
-  const checks = new StreamChecks(line.connection, "ft-shop-log-shop", 1_000);
-  await expect.poll(async () => (await checks.log()).cure).toContain("bring nats-1 back");
+  const checks = new StreamChecks(line, { log: "shop", apiPrefix: "$JS.API", timeoutMs: 1_000 });
+  const cure = async () => (await checks.log(undefined))[0]?.cure;
+  await expect.poll(cure).toContain("bring nats-1 back");
 
   await servers[1]?.kill();
   await second.logged("serve.unsure");
   await expect.poll(() => second.get("/readyz")).toMatch(/^503 .*majority/);
-  await expect.poll(async () => (await checks.log()).cure).toContain("JetStream needs a majority");
+  await expect.poll(cure).toContain("JetStream needs a majority");
 });

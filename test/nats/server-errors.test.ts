@@ -2,6 +2,7 @@
 import { inspect } from "node:util";
 import { credsAuthenticator } from "@nats-io/transport-node";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { createClient, createNode } from "../../src/index.js";
 import { connectNats, jetStreamLog, natsTransport } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { hostedAccount } from "../support/nats-jwt.js";
@@ -47,6 +48,32 @@ it("a password that is no longer valid is reported once, until it is valid again
   expect(reasons).toEqual(["credentials"]);
   expect(warned()).toContain("rejects the credentials");
   expect(warned()).not.toContain("secret");
+});
+
+it("a node's log and health, and a client's wait, name credentials that are rejected", async () => {
+  warnings();
+  await using server = await startNatsServer({ config: withPassword("first") });
+  const transport = await connect(server.url, { user: "u", pass: "first" });
+  const logged: object[] = [];
+  const logger = { debug() {}, info() {}, warn() {}, error: (fields: object) => void logged.push(fields) };
+  await using root = createNode({ path: "shop", transport, logger, shutdownTimeoutMs: 100 });
+  await root.start();
+  await server.reload(withPassword("second"));
+  await eventually(() =>
+    expect(root.health).toMatchObject({ ready: false, why: expect.stringMatching(/credentials/) }),
+  );
+  expect(logged).toContainEqual(expect.objectContaining({ event: "transport.rejected", reason: "credentials" }));
+  await using client = createClient({ root: "shop", name: "cli", transport, shutdownTimeoutMs: 100 });
+  await expect(client.ready({ timeoutMs: 50 })).rejects.toThrow("rejects the credentials");
+  await expect(client.call("shop", "ping", null, { timeoutMs: 50 })).rejects.toThrow("rejects the credentials");
+});
+
+it("a node that misses subscriptions is not ready, and says why", async () => {
+  warnings();
+  await using server = await startNatsServer({ config: "max_subscriptions: 1" });
+  await using root = createNode({ path: "shop", transport: await connect(server.url), shutdownTimeoutMs: 100 });
+  await root.start();
+  await eventually(() => expect(root.health).toMatchObject({ ready: false, why: expect.stringMatching(/max_subscr/) }));
 });
 
 it("a JWT that expires is named as such, also to a new connection", async () => {

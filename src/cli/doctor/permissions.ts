@@ -44,11 +44,14 @@ async function refusedOf(nats: NatsOptions, needed: NatsPermissions): Promise<re
   const asked = (["publish", "subscribe"] as const).flatMap((operation) =>
     needed[operation].allow.map((subject) => `${operation} ${subject}`),
   );
-  // A leaf node maps JetStream's subjects to a domain before it checks them, so a refusal may match no probe.
-  const isMapped = (refusal: string): boolean => refusal.startsWith("publish $JS.");
   return [...refusals].flatMap(
     (refusal) => asked.find((each) => oneOf(each) === refusal) ?? [refusal].filter(isMapped),
   );
+}
+
+/** A leaf node maps JetStream's subjects to a domain before it checks them, so such a refusal matches no probe. */
+function isMapped(refusal: string): boolean {
+  return refusal.startsWith("publish $JS.");
 }
 
 /** Ends when the connection closes. */
