@@ -53,7 +53,8 @@ export function startSteps(run: Run, { canRun, admit }: AttemptRules): void {
       continue;
     }
     const { kind, type, definition } = step.vertex;
-    const { firstToken = token, startedMs = run.nowMs } = step.record;
+    const kept = step.followsFailure ? step.record.failureToken : undefined;
+    const { firstToken = kept ?? token, startedMs = run.nowMs } = step.record;
     if (kind === "local" && !canRun(type)) {
       run.move(step, "step.stranded", { reason: `no executor of the type ${type} is registered at ${run.owner}` });
     } else run.move(step, "step.started", { token, firstToken, startedMs, dueMs: dueAfter(run, definition.timeoutMs) });

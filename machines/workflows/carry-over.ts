@@ -2,6 +2,7 @@
  * What a step keeps when a re-run or a rollback resets it, so that its effects are not repeated.
  *
  * WO1. A failure handler, such as a refund, keeps its idempotency key unless the work that it follows is done again.
+ *      A step that also runs after a success, such as an `all_done` step, keeps that key for the next failure only.
  * WO2. A step whose child workflow failed resumes that child, unless its definition or a dependency is reset too.
  */
 import { namesIn } from "./references.js";
@@ -20,7 +21,16 @@ export interface Reset {
 /** Returns a function that gives the fields which a reset step carries into its new record. */
 export function carryOver({ steps, reset, changed }: Reset): (step: Step) => StepFields {
   const handlers = failureHandlersOf(steps);
-  const keepers = new Set([...handlers].filter((handler) => !followsRepeatedWork(handler, steps, handlers, reset)));
+  const isWorkReset = [...reset].some(
+    (step) => step.record.status === "completed" && !handlers.has(step.group ?? step),
+  );
+  const verdicts = new Map<Step, boolean>();
+  const hasSameWork = (declaredStep: Step): boolean => {
+    if (!isWorkReset) return true;
+    if (!verdicts.has(declaredStep))
+      verdicts.set(declaredStep, !followsRepeatedWork(declaredStep, steps, handlers, reset));
+    return verdicts.get(declaredStep) === true;
+  };
   const touched = new Set([...reset].map((step) => step.group ?? step));
   const hasSameInput = ({ definition, group, lead, vertex }: Step): boolean =>
     !changed.includes(definition.id) &&
@@ -29,11 +39,17 @@ export function carryOver({ steps, reset, changed }: Reset): (step: Step) => Ste
     declared(steps, vertex.dependencies).every((each) => each === lead?.group || !touched.has(each));
   return (step) => {
     const { status, error, firstToken, token, childToken = token, by } = step.record;
-    const isKeeper = keepers.has(step.group ?? step); // WO1
+    const whole = step.group ?? step;
+    const isKeeper = handlers.has(whole) && hasSameWork(whole); // WO1
+    const failureToken = (step.followsFailure ? firstToken : undefined) ?? step.record.failureToken;
     const isResumable = status === "failed" ? error?.code === "CHILD_FAILED" : token === undefined;
     const hasChild = isResumable || (isKeeper && status === "completed" && by === undefined);
     const keepsChild = step.vertex.kind === "workflow" && hasChild && (isKeeper || hasSameInput(step)); // WO2
-    return { firstToken: isKeeper ? firstToken : undefined, childToken: keepsChild ? childToken : undefined };
+    return {
+      firstToken: isKeeper ? firstToken : undefined,
+      failureToken: failureToken !== undefined && !isKeeper && hasSameWork(whole) ? failureToken : undefined,
+      childToken: keepsChild ? childToken : undefined,
+    };
   };
 }
 

@@ -102,6 +102,8 @@ export interface StepRecord {
   /** In an undo step: the id of the step that it undoes, and its position among the undo steps. */
   readonly undoes?: string | undefined;
   readonly undoOrder?: number | undefined;
+  /** The `firstToken` with which it handled a failure before it was reset. It reuses that key for the next failure. */
+  readonly failureToken?: number | undefined;
   /** The `firstToken` of an earlier undo step that was skipped. The next undo step reuses its idempotency key. */
   readonly undoToken?: number | undefined;
   /** The token of the earlier attempt whose child workflow this step resumes. */

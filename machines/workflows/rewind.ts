@@ -114,7 +114,7 @@ function withCarriedFields(steps: Steps, records: readonly StepRecord[]): readon
     const step = steps.byId.get(record.id);
     return step === undefined || record.status !== "pending"
       ? record
-      : { ...record, firstToken: carried(step).firstToken };
+      : { ...record, ...carried(step), childToken: undefined };
   });
 }
 
@@ -188,8 +188,8 @@ function reopen(record: StepRecord): StepRecord {
 }
 
 /** An early signal counts: it has approved what was there before. */
-function hasBegun({ status, startedMs, signal, firstToken, childToken }: StepRecord): boolean {
-  return status !== "pending" || (startedMs ?? signal ?? firstToken ?? childToken) !== undefined;
+function hasBegun({ status, startedMs, signal, firstToken, failureToken, childToken }: StepRecord): boolean {
+  return status !== "pending" || (startedMs ?? signal ?? firstToken ?? failureToken ?? childToken) !== undefined;
 }
 
 /** Its trigger rule has ended it, and neither its executor nor a person. */

@@ -86,6 +86,14 @@ export class Step {
     return hasEnded(this.record) ? (status as keyof Tally) : "open";
   }
 
+  /** Whether it waits for all its dependencies, whatever their ends, and one of them has failed. */
+  get followsFailure(): boolean {
+    const { trigger } = this.definition;
+    if (trigger !== "all_done" && trigger !== "none_skipped") return false;
+    const { failed, upstream_failed: ruledOut } = (this.group ?? this).tally;
+    return failed + ruledOut > 0;
+  }
+
   get verdict(): Verdict {
     if (this.group !== null) return verdictOf("all_success", this.tally);
     if (this.record.isCleanup === true) return verdictOf("all_done", this.tally);

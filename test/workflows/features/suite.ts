@@ -212,6 +212,32 @@ function testReruns(open: OpenBackend): void {
     expect(keysOf("pay")).toHaveLength(2);
   });
 
+  it("keeps the key of an all_done step for another failure, but not for a success", async () => {
+    const { flows, broken, ended, keysOf } = await openSaga(open);
+    broken.add("ship");
+    const id = await flows.start(sequential(step("pay"), step("ship"), step("settle", { trigger: "all_done" })));
+    await ended(id);
+    await flows.rerun(id);
+    await ended(id);
+    expect(keysOf("settle")).toHaveLength(1);
+    broken.clear();
+    await flows.rerun(id);
+    await ended(id);
+    expect(keysOf("settle")).toHaveLength(2);
+  });
+
+  it("keeps the child of a failure handler", async () => {
+    const { flows, broken, ended, order } = await openSaga(open);
+    broken.add("ship");
+    const id = await flows.start(
+      sequential(step("pay"), step("ship"), { id: "back", trigger: "one_failed", workflow: [step("refund")] }),
+    );
+    await ended(id);
+    await flows.rerun(id);
+    expect(statuses(await ended(id))["back"]).toBe("completed");
+    expect(order()).toEqual(["pay", "ship", "refund", "ship"]);
+  });
+
   it("keeps the key of a failure handler until the work before it is done again", async () => {
     const { flows, broken, ended, keysOf } = await openSaga(open);
     broken.add("ship");
