@@ -4,6 +4,7 @@
  * TB1. Requests are decided in the order in which they were made: one batch is under way, and the next has all that came meanwhile.
  * TB2. A request fails for its own fault only, or with the lease.
  * TB3. A request whose caller has given up is dropped unless it was sent already.
+ * TB4. Opening the next lease ends this one in the log. Handlers that blocked the process get a moment to report first.
  */
 import type { Refusal } from "../../../machines/state/log-machine.js";
 import { weigh } from "../../../machines/tasks/board.js";
@@ -11,6 +12,7 @@ import { ROOT_TOO_OLD } from "../../../machines/tasks/refusals.js";
 import type { Assignment, Short, TaskAnswer, TaskOutcome, TaskRequest } from "../../../machines/tasks/requests.js";
 import { fullAssignment, fullOutcome, shortRequest } from "../../../machines/tasks/short-forms.js";
 import { withDeadline } from "../../async/deadline.js";
+import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
@@ -35,6 +37,7 @@ interface Pending {
 
 const BATCH_REQUESTS_MAX = 200;
 const BATCH_VALUE_BYTES = 65_536;
+const LATE_RESULTS_MS = 2_000;
 
 export class BoardLine {
   readonly lease: UsedLease;
@@ -42,6 +45,9 @@ export class BoardLine {
   readonly #pending: Pending[] = [];
   readonly #idPrefix: string;
   #ids = 0;
+  #claims = 0;
+  #lateResults: Promise<void> | null = null;
+  #drained: AbortController | null = null;
 
   constructor(port: BoardLinePort, lease: UsedLease) {
     this.#port = port;
@@ -52,6 +58,21 @@ export class BoardLine {
   /** No other lease makes the same. It is short, because the log has it a dozen times for each task. */
   newId(): string {
     return this.#idPrefix + (++this.#ids).toString(36);
+  }
+
+  claimOpened(): void {
+    this.#claims += 1;
+  }
+
+  claimClosed(): void {
+    if ((this.#claims -= 1) === 0) this.#drained?.abort();
+  }
+
+  /** What to wait for before the next lease is opened; null while this one holds, or if it had no claims (TB4). */
+  lateResults(): Promise<void> | null {
+    if (this.#lateResults !== null || this.#claims === 0 || this.lease.state !== "lost") return this.#lateResults;
+    this.#drained ??= new AbortController();
+    return (this.#lateResults ??= sleep(this.#port.clock, LATE_RESULTS_MS, this.#drained.signal));
   }
 
   /** @throws RequestRefusedError, LeaseLostError, … */

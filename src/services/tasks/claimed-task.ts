@@ -15,6 +15,7 @@ import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
+import { ProgressReporter } from "./progress-reporter.js";
 import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
 import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
 import { packResult, unpackValue } from "./task-values.js";
@@ -101,8 +102,7 @@ export class Claim implements ClaimedTask {
   #hasStarted = false;
   #isClosing = false;
   #timeout: Timer | null = null;
-  #progress: { readonly value: unknown } | null = null;
-  #telling: Promise<void> | null = null;
+  #progress: ProgressReporter | null = null;
 
   constructor(port: ClaimPort) {
     const { id, type, attempt, token, input } = port.assignment;
@@ -114,6 +114,7 @@ export class Claim implements ClaimedTask {
     this.#port = port;
     // The end of its node waits until it is given back.
     this.#unuse = port.line.lease.use();
+    port.line.claimOpened();
   }
 
   /** Asking the lease has it look at the clock: the process may have stood still. */
@@ -155,7 +156,7 @@ export class Claim implements ClaimedTask {
     void this.giveBack();
   }
 
-  /** Whether the user's code is to get it; if not, it is given back. A task that the user has chosen waits for no other. */
+  /** Returns whether `start` is to follow; if not, the task is given back. One that the user has chosen waits for no other. */
   async prepare(options?: { readonly isChosen: true }): Promise<boolean> {
     const { assignment, line, crew } = this.#port;
     const entering = !this.isAborted && this.#enter(options !== undefined);
@@ -164,7 +165,7 @@ export class Claim implements ClaimedTask {
       if (!this.#hasEntered) return await this.giveBack().then(() => false);
       if (assignment.isLarge === true) this.input = await crew.board.read(this.id, "input");
       if (assignment.isOffer === true) await line.propose({ type: "task.begin", token: this.token });
-      if (line.lease.state !== "lost" && !this.isAborted) return this.#begin();
+      return true;
     } catch (error) {
       unlessOver(error);
     }
@@ -210,8 +211,17 @@ export class Claim implements ClaimedTask {
     this.abort(error);
   }
 
-  #begin(): true {
+  /**
+   * Starts the attempt's clocks, or gives the task back and returns false. Call the handler in the same tick: another
+   * handler may block the process in between.
+   */
+  start(): boolean {
     const { runMs, isRated } = this.#port.assignment;
+    if (this.#port.line.lease.state === "lost" || this.isAborted) {
+      void this.giveBack();
+      this.#leave();
+      return false;
+    }
     this.#hasStarted = true;
     if (runMs !== undefined) this.#limitTime(runMs, runMs);
     if (isRated === true) this.#tell("task.started");
@@ -293,7 +303,7 @@ export class Claim implements ClaimedTask {
 
   /** Ends it once the board has decided so; what is refused can be said otherwise. False if it was void. */
   async #close(closing: Closing): Promise<boolean> {
-    if (this.#progress !== null) this.#sendProgress().catch(unlessOver);
+    this.#progress?.flush();
     const { line, assignment } = this.#port;
     this.#isClosing = true;
     try {
@@ -316,32 +326,19 @@ export class Claim implements ClaimedTask {
     this.#stopTimeout();
     this.#leave();
     this.#unuse();
+    this.#port.line.claimClosed();
     this.#port.owner.closed();
   }
 
   async #report(value: unknown): Promise<void> {
+    const { crew, line } = this.#port;
+    let packed: unknown;
     try {
-      this.#progress = { value: packResult("progress", value) };
+      packed = packResult("progress", value);
     } catch (error) {
-      throw await this.#port.crew.board.namingLimit(error);
+      throw await crew.board.namingLimit(error);
     }
-    await (this.#telling ??= this.#tellProgress());
-  }
-
-  async #tellProgress(): Promise<void> {
-    try {
-      while (this.#progress !== null) await this.#sendProgress();
-    } catch (error) {
-      if (!isOver(error)) throw error;
-    } finally {
-      this.#telling = null;
-    }
-  }
-
-  #sendProgress(): Promise<unknown> {
-    const progress = this.#progress?.value;
-    this.#progress = null;
-    return this.#port.line.propose({ type: "task.progress", token: this.token, progress });
+    await (this.#progress ??= new ProgressReporter(line, this.token)).report(packed);
   }
 }
 

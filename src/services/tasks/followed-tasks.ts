@@ -15,6 +15,7 @@ import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { unpackValue } from "./task-values.js";
 
+const whyLate = (): string => "explain() tells what it waits for";
 const nothing = (): void => {};
 
 /** One who waits for one task. */
@@ -90,8 +91,7 @@ export class FollowedTasks {
   }
 
   #deadline(id: string, options: WaitOptions): Deadline {
-    const why = (): string => "explain() tells what it waits for";
-    return deadlineOf(options, { clock: this.#board.clock, what: `the end of task ${id}`, why });
+    return deadlineOf(options, { clock: this.#board.clock, what: `the end of task ${id}`, why: whyLate });
   }
 
   #race(follower: Follower, deadline: Deadline): Promise<unknown> {

@@ -51,6 +51,8 @@ export class RemoteBoard {
   }
 
   async line(): Promise<BoardLine> {
+    const lateResults = this.#line?.lateResults() ?? null;
+    if (lateResults !== null) await lateResults;
     const lease = await this.#client.lease();
     if (this.#line?.lease !== lease) this.#line = new BoardLine(this, lease);
     return this.#line;
@@ -73,10 +75,11 @@ export class RemoteBoard {
   async namingLimit(error: unknown): Promise<unknown> {
     if (!(error instanceof OversizedError)) return error;
     const ask = (until?: AbortSignal) => this.ask<"task.limits">({ type: "task.limits" }, until);
-    return await this.within({ timeoutMs: LIMIT_WAIT_MS }, ask).then(
-      ({ valueBytesMax }) => error.withLimit(valueBytesMax),
-      () => error,
-    );
+    try {
+      return error.withLimit((await this.within({ timeoutMs: LIMIT_WAIT_MS }, ask)).valueBytesMax);
+    } catch {
+      return error;
+    }
   }
 
   /** The board asks only once: the answer is repeated for as long as the lease lasts. */

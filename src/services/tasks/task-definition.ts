@@ -77,19 +77,22 @@ export function task<Input, Result, Taken, Returned, Errors>(
     output,
     defaults: { ...defaults },
     handler: (run: (task: RunningTask<Taken>) => unknown) => ({
-      [name]: validating(callable("handler", run) as TaskHandler, input, output),
+      [name]: validating(callable<TaskHandler>("handler", run), input, output),
     }),
   });
 }
 
 function validating(run: TaskHandler, input: StandardSchemaV1 | null, output: StandardSchemaV1 | null): TaskHandler {
   if (input === null && output === null) return run;
-  const invalid = (code: string, what: string) => (issues: string) =>
-    new HandlerError(code, { message: `the ${what} does not match its schema: ${issues}`, retryable: false });
   return async (running) => {
-    Object.assign(running, { input: await validate(input, running.input, invalid("INVALID_INPUT", "input")) });
-    return await validate(output, await run(running), invalid("INVALID_RESULT", "result"));
+    Object.assign(running, { input: await validate(input, running.input, mismatch("INVALID_INPUT", "input")) });
+    return await validate(output, await run(running), mismatch("INVALID_RESULT", "result"));
   };
+}
+
+function mismatch(code: string, what: string): (issues: string) => Error {
+  return (issues) =>
+    new HandlerError(code, { message: `the ${what} does not match its schema: ${issues}`, retryable: false });
 }
 
 async function validate(

@@ -243,7 +243,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     const answer = await line.propose<"task.claimed" | "task.taken">({ type: "task.claim", worker: this.id, id });
     if (answer.type === "task.taken") return null;
     const claim = this.#open(line, answer.assignment);
-    if (await claim.prepare({ isChosen: true })) return claim;
+    if ((await claim.prepare({ isChosen: true })) && claim.start()) return claim;
     line.lease.signal.throwIfAborted();
     return null;
   }
@@ -252,7 +252,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     const isReady = await claim.prepare();
     const [waiter] = this.#waiters;
     if (waiter === undefined) return claim.giveBack(); // TW2
-    if (!isReady) return this.#ask(1);
+    if (!isReady || !claim.start()) return this.#ask(1);
     this.#waiters.delete(waiter);
     waiter.resolve(claim);
   }
@@ -262,7 +262,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     // It was for the worker that had this id before.
     if (handler === undefined || cost > this.#wish.slots) return claim.giveBack();
     if (this.#slots !== null) await this.#slots.take(cost);
-    if (!(await claim.prepare())) return this.#slots?.free(cost);
+    if (!(await claim.prepare()) || !claim.start()) return this.#slots?.free(cost);
     let how = {};
     try {
       const result: unknown = await (this.#slots === null ? claim.run(handler) : this.#handle(claim, handler, cost));

@@ -91,12 +91,14 @@ test("a retry prefers another idle worker, but does not wait for a busy one", as
 
 test("a failure without a delay can be claimed at once, and the trail has durations and lost claims", async () => {
   const { world, shop, a, b } = await hostedTree();
-  const [one, other] = await world.settle(Promise.all([a, b].map((node) => tasks(node).work({}, { types: ["t"] }))));
+  const [one, other] = await world.settle(
+    Promise.all([tasks(a).work({}, { types: ["t"] }), tasks(b).work({}, { types: ["t"] })]),
+  );
   await world.settle(tasks(shop).create({ type: "t", id: "x", retry: { initialDelayMs: 0 } }));
-  const claim = await world.settle(one!.claim("x"));
-  expect(await world.settle(other!.claim("x"))).toBeNull();
+  const claim = await world.settle(one.claim("x"));
+  expect(await world.settle(other.claim("x"))).toBeNull();
   await world.run(2_000);
-  expect(await world.settle(Promise.all([claim?.fail("no"), one!.claim("x")]))).toMatchObject([
+  expect(await world.settle(Promise.all([claim?.fail("no"), one.claim("x")]))).toMatchObject([
     undefined,
     { attempt: 2 },
   ]);
