@@ -4,6 +4,7 @@
  */
 
 interface ClientInternals {
+  readonly options?: { readonly ignoreAuthErrorAbort?: boolean };
   readonly protocol?: {
     /** There while a handshake is under way. */
     readonly connectError?: (error: Error) => void;
@@ -34,6 +35,11 @@ export function endDeadHandshake(connection: object): void {
 /** Sends all subscriptions of the connection again. The server ignores those that it already has. */
 export function resendSubscriptions(connection: object): void {
   (connection as ClientInternals).protocol?.sendSubscriptions?.();
+}
+
+/** Whether the client closes the connection when its credentials are rejected twice, as it does by default. */
+export function givesUpOnCredentials(connection: object): boolean {
+  return (connection as ClientInternals).options?.ignoreAuthErrorAbort === false;
 }
 
 /** The server's latest error. The statuses of version 2 carry only a code, which is the same for most errors. */

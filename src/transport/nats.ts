@@ -22,7 +22,14 @@ import { realClock } from "../time/real-clock.js";
 import { callUser, surface, toError } from "../mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
-import { destroySocket, endDeadHandshake, lastErrorOf, resendSubscriptions, stopIteration } from "./nats-client.js";
+import {
+  destroySocket,
+  endDeadHandshake,
+  givesUpOnCredentials,
+  lastErrorOf,
+  resendSubscriptions,
+  stopIteration,
+} from "./nats-client.js";
 import type { NatsConnectionLike, NatsStatusLike } from "./nats-connection.js";
 import { Outbox } from "./outbox.js";
 import { isHarmless, refusalIn, Refusals, warnOfRefusal } from "./refusals.js";
@@ -154,7 +161,7 @@ export class NatsTransport implements Transport {
     this.#connection = connection;
     this.#closeConnection = closeConnection;
     this.#onError = settings.onError;
-    if (settings.onError === warnOfRefusal) this.onRejection((error) => process.emitWarning(error)); // NA6
+    if (settings.onError === warnOfRefusal) this.onRejection((error) => this.#warn(error)); // NA6
     this.#outbox = new Outbox({ messagesMax: settings.outboxMax, bytesMax: settings.outboxMaxBytes });
     // The client forgets the server's info when it starts to dial again.
     this.#connected = connection.info !== undefined;
@@ -323,6 +330,11 @@ export class NatsTransport implements Transport {
     const error = status.error ?? new Error(`NATS server: ${JSON.stringify(status)}`);
     this.#serverErrors.received(status.error ?? lastErrorOf(this.#connection) ?? error); // NA6
     this.#report(error);
+  }
+
+  #warn(error: TransportRejectedError): void {
+    // A client that gives up closes the transport, and TransportClosedError then gives the same reason.
+    if (error.reason !== "credentials" || !givesUpOnCredentials(this.#connection)) process.emitWarning(error);
   }
 
   /** A server has accepted a new connection. */
