@@ -5,12 +5,15 @@
  * further gap, twice as many as before: the gap may be all of a large frame, and is filled in a few round trips. The backoff
  * is for a peer that is silent: once it is heard, it gets what it lacks within half a second.
  *
+ * A large message is repeated no sooner than a slow link would need to carry it.
+ *
  * Example: messages 1 to 7 leave in one frame, which is lost. After 200 ms number 1 is sent again. The peer acknowledges 1, so 2
  * and 3 follow at once; it acknowledges 3, and 4 to 7 follow. Had the peer stayed silent, number 1 would have come again after
  * 400, 800, … and at last every 5,000 ms.
  */
 import type { Clock } from "../time/clock.js";
 import { isOver, presentTurn } from "../time/turns.js";
+import { estimateBytes } from "../protocol/codec.js";
 import type { Message, UnknownMessage } from "../protocol/messages.js";
 import { Unacknowledged } from "./unacknowledged.js";
 
@@ -49,6 +52,8 @@ export interface SequenceSender {
 
 const RETRANSMIT_MIN_MS = 200;
 const RETRANSMIT_MAX_MS = 5_000;
+/** The slowest link that retransmissions allow for. */
+const RETRANSMIT_BYTES_PER_MS = 50;
 /** The pause for a peer that speaks is that much shorter: half a second at most. */
 const HEARD_DIVISOR = 10;
 /** Messages that are sent again at once while a gap is being filled. */
@@ -100,7 +105,7 @@ export class RetransmittingSender implements SequenceSender {
   written(_lastSeq: number, nowMs: number): void {
     if (this.#writtenAtMs !== null || this.#unacked.size === 0) return;
     this.#writtenAtMs = nowMs;
-    this.#pauseMs = this.#delayMs;
+    this.#pauseMs = Math.max(this.#delayMs, this.#transferMs);
     this.#port.wakeAt(nowMs + this.#pauseMs);
   }
 
@@ -113,10 +118,16 @@ export class RetransmittingSender implements SequenceSender {
 
   heard(): void {
     if (this.#writtenAtMs === null) return;
-    const pauseMs = Math.max(RETRANSMIT_MIN_MS, this.#delayMs / HEARD_DIVISOR);
+    const pauseMs = Math.max(RETRANSMIT_MIN_MS, this.#delayMs / HEARD_DIVISOR, this.#transferMs);
     if (pauseMs >= this.#pauseMs) return;
     this.#pauseMs = pauseMs;
     this.#port.wakeAt(this.#writtenAtMs + pauseMs);
+  }
+
+  /** How long the oldest message may still be in transit on a slow link. Copies sent sooner would only queue behind it. */
+  get #transferMs(): number {
+    const { oldest } = this.#unacked;
+    return oldest === null ? 0 : Math.min(RETRANSMIT_MAX_MS, estimateBytes(oldest) / RETRANSMIT_BYTES_PER_MS);
   }
 
   /** A partial acknowledgement names the next gap. */

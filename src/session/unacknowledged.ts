@@ -8,6 +8,10 @@ export class Unacknowledged {
     return this.#messages.length;
   }
 
+  get oldest(): Message | null {
+    return this.#messages[0] ?? null;
+  }
+
   get latest(): Message | null {
     return this.#messages.at(-1) ?? null;
   }
