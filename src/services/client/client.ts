@@ -1,7 +1,7 @@
 /** What all services of one node share: one lease, made for the first use, and the way of notices to them. */
 import type { Told } from "../../../machines/leases/lease-tables.js";
 import { NodeEndedError } from "../../errors.js";
-import type { Endpoint } from "../../node/node.js";
+import type { Endpoint, Node } from "../../node/node.js";
 import { known } from "../../option-checks.js";
 import { firstOf } from "../../shared-listeners.js";
 import { clientContract, type Asked, type HostStatus, type Outcome, type Telling } from "../host/host-contract.js";
@@ -141,9 +141,15 @@ export class ServiceClient {
     work: (until?: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
     if (timeoutMs === undefined && signal === undefined) return await work();
-    const wait = { clock: this.node.clock, what: `an answer of the host ${this.#host}`, why: () => WHY_LATE };
+    const wait = { clock: this.node.clock, what: `an answer of the host ${this.#host}`, why: () => this.#whyLate() };
     const options = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
     return await withDeadline(options, wait, (deadline) => work(deadline.signal));
+  }
+
+  /** The node's own trouble, such as rejected credentials, explains more than a guess about the host. */
+  #whyLate(): string {
+    const { why = "" } = (this.node as Partial<Pick<Node, "health">>).health ?? {};
+    return why === "" ? WHY_LATE : `${WHY_LATE} ${this.node.path} reports: ${why}`;
   }
 
   async #open(): Promise<UsedLease> {

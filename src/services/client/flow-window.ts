@@ -11,6 +11,8 @@ import type { Clock } from "../../time/clock.js";
 export interface Permit {
   readonly bytes: number;
   readonly startMs: number;
+  /** What the window had carried in total when the call started. */
+  readonly carriedBefore: number;
   /** True if nothing else was in flight when the call started. */
   readonly isAlone: boolean;
 }
@@ -32,6 +34,7 @@ export class FlowWindow {
   readonly #waiters = new Set<Waiter>();
   #sizeBytes = INITIAL_BYTES;
   #usedBytes = 0;
+  #carriedBytes = 0;
   #shrunkMs = -Infinity;
 
   constructor(clock: Clock) {
@@ -63,14 +66,18 @@ export class FlowWindow {
     });
   }
 
-  release({ bytes, startMs }: Permit): void {
+  /** `carriedBytes` is what the call really transferred, which may be far less than it reserved. */
+  release({ bytes, startMs, carriedBefore }: Permit, carriedBytes: number): void {
     const nowMs = this.#clock.now();
     this.#usedBytes -= bytes;
+    this.#carriedBytes += carriedBytes;
     if (nowMs - startMs > 2 * TARGET_MS && startMs >= this.#shrunkMs) {
       this.#sizeBytes = Math.max(MIN_BYTES, this.#sizeBytes / 2);
       this.#shrunkMs = nowMs;
     } else if (nowMs - startMs < TARGET_MS && this.#waiters.size > 0) {
-      this.#sizeBytes = Math.min(MAX_BYTES, this.#sizeBytes + Math.min(bytes, this.#sizeBytes));
+      // Never beyond what the link has been seen to carry in twice the target time.
+      const provenBytes = ((this.#carriedBytes - carriedBefore) * 2 * TARGET_MS) / Math.max(nowMs - startMs, 1);
+      this.#sizeBytes = Math.max(this.#sizeBytes, Math.min(MAX_BYTES, this.#sizeBytes + bytes, provenBytes));
     }
     this.#admit();
   }
@@ -90,6 +97,6 @@ export class FlowWindow {
   #take(bytes: number): Permit {
     const isAlone = this.#usedBytes === 0;
     this.#usedBytes += bytes;
-    return { bytes, startMs: this.#clock.now(), isAlone };
+    return { bytes, startMs: this.#clock.now(), carriedBefore: this.#carriedBytes, isAlone };
   }
 }

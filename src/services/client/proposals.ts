@@ -126,7 +126,7 @@ export class Proposals {
         // Callers may have given up during the wait.
         const batch = next.filter((each) => this.#queue.delete(each));
         if (batch.length > 0) void this.#send(batch, permit);
-        else window.release(permit);
+        else window.release(permit, 0);
       }
     } catch (error) {
       for (const each of this.#queue) this.#settle(each).reject(error);
@@ -163,7 +163,8 @@ export class Proposals {
         else this.#sendAlone(pending);
       }
     }
-    this.#port.window.release(permit);
+    const carriedBytes = batch.reduce((sum, { proposal }) => sum + proposal[2].length + OVERHEAD_BYTES, 0);
+    this.#port.window.release(permit, carriedBytes);
   }
 
   /** A batch fails if one proposal is faulty or the answers exceed a message. Neither may fail the others. */

@@ -11,7 +11,9 @@ import { type Asked, type Outcome, PARTS, type Read, type ReadAnswer } from "../
 import type { FlowWindow } from "./flow-window.js";
 import type { HostCalls } from "./host-calls.js";
 
-const ESTIMATE_MIN_BYTES = 2_048;
+/** About what a call takes besides its answer. */
+const ENVELOPE_BYTES = 100;
+const ESTIMATE_MIN_BYTES = 512;
 /** The estimate keeps this share after each answer, and at least `HEADROOM` times that answer's size. */
 const ESTIMATE_DECAY = 0.9;
 const HEADROOM = 1.25;
@@ -37,14 +39,18 @@ export class Reads {
   async ask(asked: Asked, signal: AbortSignal): Promise<Outcome> {
     for (let bytes = this.#estimateBytes; ;) {
       const permit = this.#window.tryAcquire(bytes) ?? (await this.#window.acquire(bytes, signal));
+      let carriedBytes = ENVELOPE_BYTES;
       try {
         const answer = await this.#whole(permit.isAlone ? asked : { ...asked, answerBytesMax: bytes }, signal);
         const needed = Math.ceil((answer.bytes ?? 0) * HEADROOM);
         this.#estimateBytes = Math.max(ESTIMATE_MIN_BYTES, Math.ceil(this.#estimateBytes * ESTIMATE_DECAY), needed);
-        if (answer.status !== "large") return answer;
+        if (answer.status !== "large") {
+          carriedBytes += answer.bytes ?? 0;
+          return answer;
+        }
         bytes = needed;
       } finally {
-        this.#window.release(permit);
+        this.#window.release(permit, carriedBytes);
       }
     }
   }
