@@ -73,6 +73,7 @@ export type { CancelTaskOptions, TaskActionOptions, TaskDetails } from "./servic
 export type { TaskRateLimit, TaskRetry } from "./services/tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
 export type { ClaimedTask, FailTaskOptions, RunningTask } from "./services/tasks/claimed-task.js";
+export type { TypedEntry, TypedStore, TypedVersion } from "./services/store/typed-store.js";
 export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
 export type { ListOptions, TaskListOptions, TaskSelection } from "./services/tasks/task-lists.js";

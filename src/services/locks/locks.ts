@@ -52,7 +52,7 @@ export interface Locks {
    */
   acquire(what: Lockable, options?: AcquireOptions): Promise<HeldLock>;
   /** Like `acquire`, but resolves to null if the lock is taken. `timeoutMs` bounds the wait for the host's answer. */
-  tryAcquire(what: Lockable, options?: AcquireOptions): Promise<HeldLock | null>;
+  tryAcquire(what: Lockable, options?: Omit<AcquireOptions, "timeoutMs"> & HostWaitOptions): Promise<HeldLock | null>;
   /** Who holds a lock, who waits for it and for whom, since when. */
   describe(name: string, options?: HostWaitOptions): Promise<LockDescription>;
   /**
