@@ -54,12 +54,16 @@ const EXPECTED: ReadonlySet<unknown> = new Set([
   IDLE_IN_TRANSACTION,
 ]);
 
+const ROOT_ENDS: ReadonlySet<unknown> = new Set(["LEASE_LOST", "NODE_ENDED", "NOT_HOSTED"]);
+
 process.on("disconnect", () => process.exit());
 
 const settings = JSON.parse(process.argv[2] ?? "") as MemberSettings;
 const journal = new AgreementJournal(settings.folder, settings.id);
 const ended = new AbortController();
-process.on("message", () => ended.abort());
+/** The root that this process runs, if it leads. */
+let root: Node | null = null;
+process.on("message", (message) => (message === "deploy" ? void root?.stop() : ended.abort()));
 
 function logOver(transport: Transport): Log {
   const { engine, place: member, places: members, folder } = settings;
@@ -83,7 +87,22 @@ async function lead(): Promise<void> {
     });
     shop.on("node.fenced", () => {});
     await shop.start();
+    root = shop;
+    void holdAsRoot(shop).catch((error: unknown) => {
+      if (!ROOT_ENDS.has((error as { readonly code?: unknown }).code))
+        journal.write({ type: "failed", what: String(error) });
+    });
     journal.write({ type: "ended", why: await shop.ended });
+  }
+}
+
+/** Every root takes the same lock, and keeps it for as long as it can. */
+async function holdAsRoot(shop: Node): Promise<void> {
+  await using held = await locks(shop).acquire("root");
+  while (!held.signal.aborted) {
+    const sinceMs = sharedNowMs();
+    if (held.isHeld) journal.write({ type: "holding", token: held.token, sinceMs });
+    await sleep(PAUSE_MAX_MS);
   }
 }
 

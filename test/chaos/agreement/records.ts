@@ -27,6 +27,8 @@ export type AgreementEvent =
   /** Of the store: `id` names a call within its process. */
   | { readonly type: "called"; readonly id: number; readonly operation: KeyOperation }
   | { readonly type: "returned"; readonly id: number; readonly operation: KeyOperation | null }
+  /** A root found that it holds the roots' own lock. It read the clock, `sinceMs`, before it looked. */
+  | { readonly type: "holding"; readonly token: number; readonly sinceMs: number }
   | { readonly type: "ended"; readonly why: string }
   | { readonly type: "leads"; readonly term: number }
   | { readonly type: "failed"; readonly what: string };

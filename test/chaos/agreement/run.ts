@@ -38,6 +38,8 @@ export interface AgreementResult extends AgreementFacts {
 const ELECTION_MS = 10_000;
 /** Share of the faults that wait until counting has gone on; the others fall on top of those under way. */
 const AFTER_RECOVERY = 0.6;
+/** Share of the faults that stop the root in order. */
+const DEPLOYS = 0.25;
 /** Two of three are to run most of the time. */
 const ENGINES = {
   jetstream: { members: 6, longestMs: 15_000 },
@@ -159,11 +161,18 @@ class Run {
     const place = Math.floor(this.#random() * members);
     const kind = this.#random();
     const forMs = 100 + this.#random() ** 2 * longestMs;
+    if (this.#random() < DEPLOYS) return this.#deploy();
     if (this.#killed.has(place)) return "nothing";
     const isMortal = this.#options.engine !== "memory" || place > 0;
     if (kind < 0.3 && isMortal) return this.#killMember(place, forMs / 4);
     if (kind < 0.7 || this.#isServerAway) return this.#stopMember(place, forMs);
     return this.#harmServer(Math.floor(this.#random() * 3), forMs / 3);
+  }
+
+  /** Only the process that leads has a root to stop. */
+  #deploy(): string {
+    for (const member of this.#members) if (member.connected) member.send("deploy", () => {});
+    return "the root stops in order";
   }
 
   #killMember(place: number, forMs: number): string {

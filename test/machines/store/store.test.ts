@@ -309,7 +309,7 @@ describe("limits", () => {
     ["INVALID_VALUE", "value of x must be plain data, got undefined: delete the key, or store null", "x", undefined],
     [
       "VALUE_TOO_LARGE",
-      "value of x must take at most 10 bytes (valueBytesMax), got 21: store it elsewhere, and here where it is",
+      "value of x must take at most 10 bytes (valueBytesMax), got 21: store it elsewhere and put a reference to it under this key",
       "x",
       "ä".repeat(10),
     ],

@@ -1,5 +1,5 @@
 /** Processes that stand for the root of a simulated tree, and host its services when it is their turn. */
-import { createNode, elect, type Log, type Term } from "../../../src/index.js";
+import { createNode, elect, type Log, type Node, type Term } from "../../../src/index.js";
 import { hosting, type HostingOptions } from "../../../src/services.js";
 import type { SimulatedHost } from "../../../src/testing/index.js";
 import type { Truth } from "../../log/simulation/truth.js";
@@ -9,6 +9,8 @@ import type { Stage } from "./stage.js";
 export interface Candidate {
   readonly host: SimulatedHost;
   readonly log: Log;
+  /** Called with each root of this process before it starts. */
+  readonly onRoot?: (root: Node) => void;
 }
 
 /** How long a root may take to end that does not lead any more, of its own time, milliseconds. */
@@ -36,7 +38,7 @@ export class Candidates {
     return [...this.#reigns].filter(({ host, term }) => host.isAlive && term.isSure);
   }
 
-  async stand({ host, log }: Candidate): Promise<void> {
+  async stand({ host, log, onRoot }: Candidate): Promise<void> {
     const { clock, random, transport } = host;
     const snapshotEvery = 5 + Math.floor(random() * 200);
     for await (const term of elect("shop", { log, clock, random, id: host.name, snapshotEvery })) {
@@ -52,6 +54,7 @@ export class Candidates {
         const isLate = this.#stage.nowMs > deposedMs + LEAVING_MS;
         if (isLate && state === "opening") this.#stage.breaks(`${host.name} was deposed, and gains ${id}`);
       });
+      onRoot?.(shop);
       await shop.start();
       this.#stage.note(`${host.name} ended: ${await shop.ended}`);
       this.#reigns.delete(reign);

@@ -1,11 +1,14 @@
 /** They stand for election, and lead for a while. */
 import { elections, type Leadership } from "../../../src/services.js";
+import { clientOf } from "../../../src/services/client/client.js";
 import { type Leaf, pick, type Stage, type Users } from "./stage.js";
 
 interface Leading {
   readonly name: string;
   readonly leaf: Leaf;
   readonly leadership: Leadership;
+  /** Whether it has been asked to end, and is still entitled to finish its loop body. */
+  readonly isDraining: () => boolean;
 }
 
 export class ElectionUsers implements Users {
@@ -28,9 +31,14 @@ export class ElectionUsers implements Users {
       priority,
       id: leaf.name,
       signal: impatience.signal,
+      drainTimeoutMs: 600_000,
     })) {
-      this.#won({ name, leaf, leadership });
+      const lease = leadership.signal.aborted ? null : await clientOf(leaf.node).lease();
+      let isInBody = true;
+      const isDraining = (): boolean => isInBody && impatience.signal.aborted && lease?.signal.aborted === false;
+      this.#won({ name, leaf, leadership, isDraining });
       await leaf.pause(random() ** 2 * 5_000);
+      isInBody = false;
       if (random() < 0.3) await leadership.resign({ to: leaf.name });
       break;
     }
@@ -50,7 +58,8 @@ export class ElectionUsers implements Users {
   check(): void {
     const { nowMs, hasLost } = this.#stage;
     for (const leading of this.#leading) {
-      if (leading.leadership.signal.aborted || !leading.leaf.host.isAlive) this.#leading.delete(leading);
+      const isOver = leading.leadership.signal.aborted && !leading.isDraining();
+      if (isOver || !leading.leaf.host.isAlive) this.#leading.delete(leading);
     }
     const rivals = hasLost ? null : this.#rivals();
     if (rivals === null) this.#rivalsSinceMs = Infinity;

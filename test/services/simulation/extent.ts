@@ -15,6 +15,12 @@ const LARGE: Extent = { logFaultsMs: 120_000, faultsMs: 60_000, candidates: 3, l
 const SMALL: Extent = { logFaultsMs: 0, faultsMs: 20_000, candidates: 2, leaves: 2, hasAllServices: false };
 const LOG_ALONE: Extent = { ...SMALL, logFaultsMs: 40_000, faultsMs: 0 };
 
+/** Which of the scenarios a seed runs besides; null for none. The first 300 all run one, later seeds each fifth. */
+export function scenarioOf(seed: number): number | null {
+  if (seed <= 300) return seed;
+  return seed % 5 === 0 ? seed / 5 : null;
+}
+
 /** Large are the first 300, in which known bugs are hunted, and each hundredth. */
 export function extentOf(seed: number): Extent {
   if (seed <= 300 || seed % 100 === 0) return LARGE;

@@ -24,6 +24,8 @@ export interface HarmPort {
   /** Whether the log keeps all that it was given, in every run. @default false */
   readonly isLogSafe?: boolean;
   start(path: string): Place;
+  /** Stops the node of a process in order. Without it, processes only crash. */
+  stop?(host: SimulatedHost): Promise<void>;
 }
 
 export class Harm {
@@ -62,6 +64,9 @@ export class Harm {
       () => this.#hold(place, forMs),
       () => this.#partition(place, forMs),
       () => this.#lose(),
+      ...(this.#port.stop === undefined
+        ? []
+        : [() => this.#deploy(place, forMs, index), () => this.#cutAndDeploy(forMs)]),
     ];
     this.faults++;
     acts[Math.floor(random() * acts.length)]?.();
@@ -111,6 +116,27 @@ export class Harm {
     this.#note("kill", place, forMs);
     place.host.kill();
     this.#later(forMs, () => this.#restart(index));
+  }
+
+  /** A root's process stays a candidate. A leaf's process exits, and is started again. */
+  #deploy(place: Place, forMs: number, index: number): void {
+    if (!place.host.isAlive) return;
+    this.#note("stop in order", place, forMs);
+    void this.#port.stop?.(place.host).then(() => {
+      if (place.path.includes(".") && !this.#isOver) this.#kill(place, forMs / 4, index);
+      else if (place.path.includes(".") && this.#places[index] === place) this.#restart(index);
+    });
+  }
+
+  /** Cuts off one candidate for the root, and stops the others in order, twice, before a lease can run out. */
+  #cutAndDeploy(forMs: number): void {
+    const { random } = this.#port.stage;
+    const roots = this.#places.filter(({ path }) => !path.includes("."));
+    const cut = roots[Math.floor(random() * roots.length)] as Place;
+    this.#disconnect(cut, 8_000 + forMs);
+    for (const afterMs of [5_000 + random() * 2_000, 7_000 + random() * 2_000]) {
+      for (const root of roots) if (root !== cut) this.#later(afterMs, () => this.#deploy(root, 0, 0));
+    }
   }
 
   #pause(place: Place, forMs: number): void {

@@ -2,8 +2,9 @@
  * One seed: candidates for a root, nodes below it whose users lock, meet, lead, write and watch, and all that can happen to their
  * processes, their network and their log. What must always hold is checked after every step.
  */
-import { createNode, type Random } from "../../../src/index.js";
+import { createNode, type Node, type Random } from "../../../src/index.js";
 import { codeOf } from "../../../src/mishaps.js";
+import { locks } from "../../../src/services.js";
 import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
 import { type Connection, simulatedLog } from "../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../log/simulation/simulated-server.js";
@@ -16,6 +17,7 @@ import { extentOf } from "./extent.js";
 import { Harm, type Place } from "./harm.js";
 import { LockUsers } from "./lock-users.js";
 import type { Leaf, Stage, Users } from "./stage.js";
+import { StatusUsers } from "./status-users.js";
 import { StoreUsers, Watchers } from "./store-users.js";
 
 export interface ServicesRunResult {
@@ -51,6 +53,8 @@ export class ServicesRun implements Stage {
   readonly #users: readonly Users[];
   readonly #served = new Map<Users, number>();
   readonly #leaves = new Map<string, Leaf>();
+  /** The latest node of each process. */
+  readonly #nodes = new Map<SimulatedHost, Node>();
   readonly #faultsMs: number;
   #broken: string | null = null;
   #names = 0;
@@ -67,13 +71,14 @@ export class ServicesRun implements Stage {
     const leaves = Array.from({ length: extent.leaves }, (_, place) => `shop.l${place}`);
     const places = [...Array.from({ length: extent.candidates }, () => "shop"), ...leaves];
     const world = { clock: this.#clock, network: this.#network, server: this.#server, truth: this.#truth };
-    this.#harm = new Harm({ ...world, stage: this, paths: places, start: (path) => this.#start(path) });
+    const stop = async (host: SimulatedHost): Promise<void> => this.#nodes.get(host)?.stop({ timeoutMs: 2_000 });
+    this.#harm = new Harm({ ...world, stage: this, paths: places, start: (path) => this.#start(path), stop });
     const services = [
       [new LockUsers(this)],
       [new ElectionUsers(this)],
       [new BarrierUsers(this, leaves)],
       [new StoreUsers(this), new Watchers(this)],
-      [new CounterUsers(this)],
+      [new CounterUsers(this), new StatusUsers(this)],
     ];
     this.#users = services.filter((_, place) => extent.hasAllServices || place === seed % services.length).flat();
   }
@@ -154,7 +159,10 @@ export class ServicesRun implements Stage {
     const connection: Connection = { cutUntilMs: 0 };
     if (path === "shop") {
       const log = simulatedLog(this.#server, host, connection);
-      this.#candidates.stand({ host, log }).catch((error: unknown) => this.breaks(`${host.name}: ${textOf(error)}`));
+      const onRoot = (root: Node): void => this.#useAtRoot(root, host);
+      this.#candidates
+        .stand({ host, log, onRoot })
+        .catch((error: unknown) => this.breaks(`${host.name}: ${textOf(error)}`));
     } else this.#startLeaf(path, host);
     return { path, host, connection };
   }
@@ -163,12 +171,28 @@ export class ServicesRun implements Stage {
     const { clock, random, transport } = host;
     const node = createNode({ path, clock, random, transport });
     node.on("node.fenced", () => {});
-    const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimeout(resolve, ms));
-    const leaf = { name: host.name, node, host, pause };
+    const leaf = this.#userOf(node, host, host.name);
     this.#leaves.set(path, leaf);
     void node.start();
     void node.ended.then((reason) => this.note(`${host.name} ended: ${reason}`));
     for (const users of this.#users) void this.#use(users, leaf);
+  }
+
+  /** Roots use their own services too. The barrier's participants are the leaves. */
+  #useAtRoot(root: Node, host: SimulatedHost): void {
+    const user = this.#userOf(root, host, `${host.name}/${++this.#names}`);
+    // A service that is used before `start()` registers its stop hook before the host does.
+    if (this.random() < 0.5) locks(root);
+    const unsubscribe = root.on("state.changed", () => {
+      unsubscribe();
+      for (const users of this.#users) if (!(users instanceof BarrierUsers)) void this.#use(users, user);
+    });
+  }
+
+  #userOf(node: Node, host: SimulatedHost, name: string): Leaf {
+    this.#nodes.set(host, node);
+    const pause = (ms: number): Promise<void> => new Promise((resolve) => void host.clock.setTimeout(resolve, ms));
+    return { name, node, host, pause };
   }
 
   async #use(users: Users, leaf: Leaf): Promise<void> {
@@ -176,7 +200,8 @@ export class ServicesRun implements Stage {
       await leaf.pause(this.random() * 1_000);
       try {
         await users.use(leaf);
-        this.#served.set(users, (this.#served.get(users) ?? 0) + 1);
+        // A root may serve itself while no leaf reaches it.
+        if (leaf.node.path !== "shop") this.#served.set(users, (this.#served.get(users) ?? 0) + 1);
       } catch (error) {
         if (codeOf(error) === "NODE_ENDED") return;
         if (!EXPECTED.has(codeOf(error))) return this.breaks(`${leaf.name}: ${textOf(error)}`);

@@ -1,5 +1,6 @@
 /** Services under all faults, in virtual time. `npm run simulate -- --agreement --seeds 1000` runs more, `--agreement --seed N` tells what happened. */
 import { expect, it } from "vitest";
+import { runScenario, SCENARIOS } from "./scenarios/scenarios.js";
 import { ServicesRun } from "./services-run.js";
 
 const SEEDS = 6;
@@ -15,6 +16,13 @@ it(`keeps every promise with ${SEEDS} seeds`, async () => {
   }
   expect(operations).toBeGreaterThan(100 * SEEDS);
 });
+
+it.each(Array.from({ length: 3 * SCENARIOS.length }, (_, place) => place + 1))(
+  "keeps every promise in scenario %i",
+  async (seed) => {
+    expect((await runScenario(seed, seed)).broken).toBeNull();
+  },
+);
 
 it("says the same of a seed each time", async () => {
   expect(await new ServicesRun(7).run()).toEqual(await new ServicesRun(7).run());

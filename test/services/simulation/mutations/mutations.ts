@@ -12,8 +12,8 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: HOST,
-        find: "of estate.leases) this.#add(name, path, leaseMs);",
-        replace: "of estate.leases) this.#add(name, path, leaseMs / 1_000);",
+        find: "=> [name, leaseMs]));",
+        replace: "=> [name, leaseMs / 1_000]));",
       },
     ],
   },
@@ -25,8 +25,8 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
       { file: HOST, find: "(isBack ? this.#leases.excuse(node.clock.now()) : undefined)", replace: "void isBack" },
       {
         file: "machines/log/lease-book.ts",
-        find: "if (hasStoodStill) this.excuse(nowMs);",
-        replace: "void hasStoodStill;",
+        find: "if (!hasStalled) this.#listenedMs += nowMs - this.#lookedMs;",
+        replace: "this.#listenedMs += nowMs - this.#lookedMs;",
       },
     ],
   },
@@ -50,8 +50,8 @@ export const SERVICES_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/services/client/host-calls.ts",
-        find: "return { answer: answer as Exclude<Output, Unsure>, sentMs };",
-        replace: "return { answer: answer as Exclude<Output, Unsure>, sentMs: sentMs * 0 + this.#node.clock.now() };",
+        find: "Unsure>, sentMs, isRepeated",
+        replace: "Unsure>, sentMs: this.#node.clock.now(), isRepeated",
       },
     ],
   },

@@ -12,9 +12,14 @@ import {
 } from "../../../simulation/mutations/hunt.js";
 import type { Mutation } from "../../../simulation/mutations/mutation.js";
 import { tellServices } from "../tell.js";
+import { GUARANTEE_MUTATIONS } from "./guarantee-mutations.js";
 import { SERVICES_MUTATIONS } from "./mutations.js";
 
-export const AGREEMENT_MUTATIONS: readonly Mutation[] = [...LOG_MUTATIONS, ...SERVICES_MUTATIONS];
+export const AGREEMENT_MUTATIONS: readonly Mutation[] = [
+  ...LOG_MUTATIONS,
+  ...SERVICES_MUTATIONS,
+  ...GUARANTEE_MUTATIONS,
+];
 
 const WORKER = "test/services/simulation/seed-worker";
 
