@@ -13,9 +13,10 @@ import type { Run } from "./run.js";
 import type { Step } from "./step.js";
 import { UNDO_SUFFIX } from "./undo-steps.js";
 
+const orderOf = ({ record }: Step): number => record.completionOrder ?? 0;
+
 /** Returns the steps that compensation would undo, the latest first. */
 function undoableSteps(run: Run): readonly Step[] {
-  const orderOf = ({ record }: Step): number => record.completionOrder ?? 0;
   return [...run.steps.byId.values()].filter(isUndoable).toSorted((one, other) => orderOf(other) - orderOf(one)); // WU2
 }
 

@@ -6,6 +6,7 @@ import type { RunSummary, StepRecord, Values } from "./records.js";
 import { partOf } from "./references.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
+import { formatTime } from "./times.js";
 import { unmetCondition } from "./waits.js";
 
 type Shown = "id" | "status" | "result" | "error" | "progress" | "reason" | "by" | "startedMs" | "endedMs";
@@ -191,7 +192,7 @@ function explainRuledOut(run: Run, step: Step): string {
 }
 
 function explainWait({ definition, record: { dueMs } }: Step): string {
-  const until = dueMs === undefined ? "" : ` until ${new Date(dueMs).toISOString()}`;
+  const until = dueMs === undefined ? "" : ` until ${formatTime(dueMs)}`;
   if (definition.sleep !== undefined) return `sleeps${until}`;
   return `waits for the signal ${signalsOf(definition).join(" or ")}${until}`;
 }

@@ -149,7 +149,9 @@ describe("a declared workflow", () => {
         .undo(decline, { retry: { maxAttempts: 0 } })
         .build(),
     ).toThrow("workflow.steps[a].undo.retry.maxAttempts must be");
-    expect(() => empty.step("a", "decline" as never as typeof decline)).toThrow("type must be what stepType() returns");
+    expect(() => empty.step("a", "decline" as unknown as typeof decline)).toThrow(
+      "type must be what stepType() returns",
+    );
     expect(() => flows.of(empty as never)).toThrow("ends in returns() or build()");
     await expect(flows.start(order as never)).rejects.toThrow("of(workflow).start(input)");
   });

@@ -117,9 +117,9 @@ type InputField<Input, Default> = [Default] extends [Input]
     : { readonly input: Template<Input> };
 
 /** The fields of a step, or a function that makes them from references. Optional if every field is. */
-type FieldsArgument<Fields, Given> = object extends Fields
-  ? [fields?: Fields | ((references: Given) => Fields)]
-  : [fields: Fields | ((references: Given) => Fields)];
+type FieldsArgument<Fields, Available> = object extends Fields
+  ? [fields?: Fields | ((references: Available) => Fields)]
+  : [fields: Fields | ((references: Available) => Fields)];
 
 type Refs<Types extends WorkflowTypes> = References<Types["variables"], Types["results"]>;
 

@@ -102,7 +102,7 @@ class Builder {
       throw new InvalidOptionError("undo", type, "given once for a step, directly after that step");
     const result = (...path: readonly (string | number)[]): unknown => resultOf(last.id, ...path);
     const undo = { ...fieldsOf(fields, { ...REFERENCES, result }), type: nameOf("undo", type) };
-    return new Builder(withSteps(this.#draft, steps.with(-1, { ...last, undo })));
+    return new Builder(withSteps(this.#draft, [...steps.slice(0, -1), { ...last, undo }]));
   }
 
   returns(output: (references: typeof REFERENCES) => unknown): DeclaredWorkflow {

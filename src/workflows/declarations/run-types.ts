@@ -64,7 +64,7 @@ export interface TypedRuns<Types extends WorkflowTypes> {
     id: string,
     options?: Omit<RerunOptions, "from" | "variables" | "inputs" | "workflow"> & {
       readonly from?: AnyStepId<Types> | readonly AnyStepId<Types>[];
-      readonly variables?: Partial<Types["variables"]>;
+      readonly variables?: { readonly [Name in keyof Types["variables"]]?: Types["variables"][Name] };
     },
   ): Promise<RerunDifference>;
   /**

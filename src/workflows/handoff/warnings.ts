@@ -12,14 +12,16 @@ const MESSAGE_FIELDS = ["handoffId", "timestamp", "workflowId", "source", "targe
 /** Returns the known fields that are one level too high or too low, where no reader looks for them. */
 export function misplacedFields(message: unknown): readonly Issue[] {
   const context = propertyOf(message, "context");
-  const misplaced = (holder: unknown, names: readonly string[], from: string, to: string): readonly Issue[] =>
-    names
-      .filter((name) => propertyOf(holder, name) !== undefined)
-      .map((name) => ({ field: `${from}.${name}`, rule: `is ignored there; move it to ${to}.${name}` }));
   return [
     ...misplaced(message, CONTEXT_FIELDS, "message", "message.context"),
     ...misplaced(context, MESSAGE_FIELDS, "message.context", "message"),
   ];
+}
+
+function misplaced(holder: unknown, names: readonly string[], from: string, to: string): readonly Issue[] {
+  return names
+    .filter((name) => propertyOf(holder, name) !== undefined)
+    .map((name) => ({ field: `${from}.${name}`, rule: `is ignored there; move it to ${to}.${name}` }));
 }
 
 /** The schema's pattern allows days such as February 30. */

@@ -38,7 +38,7 @@ import { SagaJudge } from "./saga-judge.js";
 
 const COMPLETED: AttemptOutcome = { status: "completed", result: 1 };
 const OUTCOMES: readonly AttemptOutcome[] = [
-  ...Array<AttemptOutcome>(8).fill(COMPLETED),
+  ...Array.from({ length: 8 }, () => COMPLETED),
   { status: "failed", error: { name: "Error", message: "again" } },
   { status: "failed", error: { name: "Error", message: "never", isFinal: true } },
   { status: "lost", reason: "gone" },

@@ -37,9 +37,15 @@ const step = (id: string, more = {}) => ({ id, type: "do", ...more });
 const undoable = (id: string, more = {}) => step(id, { undo: { type: "undo", retry: QUICK }, ...more });
 
 export function testFeatures(open: OpenBackend): void {
-  describe("waiting", () => testWaiting(open));
-  describe("compensation", () => testCompensation(open));
-  describe("re-runs", () => testReruns(open));
+  describe("waiting", () => {
+    testWaiting(open);
+  });
+  describe("compensation", () => {
+    testCompensation(open);
+  });
+  describe("re-runs", () => {
+    testReruns(open);
+  });
 }
 
 function testWaiting(open: OpenBackend): void {
