@@ -113,6 +113,9 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
   const found = run.steps.byId.get(id);
   if (found === undefined) return `it has no step ${id}`;
   if (found.mapping !== null) return `step ${id} ends with its elements: update these`;
+  // Each undo step waits only for the one before it, so settling one early would let two run at once.
+  if (found.undone !== null && found.verdict === "wait")
+    return `step ${id} waits for an earlier undo step; settle that one first`;
   if (hasEnded(found.record)) {
     if (found.record.status !== "failed") return `step ${id} is ${found.record.status}`;
     const refusal = reopen(run, found);

@@ -107,6 +107,20 @@ describe("a cancellation", () => {
     expect(state.steps["unlock"]?.startedMs).toBeGreaterThanOrEqual(Number(state.steps["pay"]?.endedMs));
   });
 
+  it("lets an undo step be settled only in its turn", async () => {
+    const { flows, world, ended } = await orchestrated();
+    const id = await flows.start(
+      sequential(work("a", { undo: "work" }), work("b", { undo: "forever" }), { id: "wait", signal: "go" }),
+    );
+    await world.run(1_000);
+    await flows.cancel(id);
+    await expect(flows.updateStep(id, "a[undo]", { status: "skipped" })).rejects.toThrow(
+      "waits for an earlier undo step",
+    );
+    await flows.updateStep(id, "b[undo]", { status: "skipped" });
+    expect(statuses(await ended(id))).toMatchObject({ "b[undo]": "skipped", "a[undo]": "completed" });
+  });
+
   it("does not undo the attempt that it aborted, nor clean up after a run that never started", async () => {
     const { flows, world, begun, ended } = await orchestrated();
     const id = await flows.start([work("pay", { undo: "work" })]);
