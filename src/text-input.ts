@@ -103,8 +103,17 @@ export function parseJsonText(input: string | Uint8Array): ParsedJson {
   }
 }
 
+const NOT_JSON: readonly (readonly [outsideStrings: RegExp, cause: string])[] = [
+  [/^```/m, "it contains a Markdown code fence; remove the lines of backticks"],
+  [/(?:^|[\s,[{])\/[/*]/, "it contains a comment, which JSON does not allow"],
+  [/\b(?:NaN|Infinity)\b/, "it contains NaN or Infinity, which JSON does not allow; use null or a string"],
+];
+
 function causeOf(text: string, error: unknown): string {
   if (text.trim() === "") return "it is empty";
+  const bare = text.replaceAll(JSON_TOKENS, "");
+  const foreign = NOT_JSON.find(([pattern]) => pattern.test(bare));
+  if (foreign !== undefined) return foreign[1];
   const [, what, offset] = /^(.*?)(?: in JSON)? at position (\d+)/.exec((error as Error).message) ?? [];
   if (offset === undefined) return `it is incomplete, or has unquoted text: ${quoteInput(redactSecrets(text))}`;
   const { line, column } = positionOf(text, Number(offset));

@@ -151,6 +151,9 @@ describe("the input of call", () => {
 
   it.each([
     ["", "it is empty"],
+    ["// note\n{}", "a comment"],
+    ["```json\n{}\n```", "code fence"],
+    ['["// x", NaN]', "NaN or Infinity"],
     ["[,]", '"[,]"'],
     ['{\n"a":1 "b":2}', "line 2, column 7"],
     ["x".repeat(100_000), "(100000 characters)"],
