@@ -8,7 +8,7 @@ import { filesIn, folderWith } from "../workstreams/kit.js";
 /** A root of one release, and a node of the other. */
 async function mixedTree(rootRelease: string, nodeRelease: string) {
   const server = await startNatsServer();
-  onTestFinished(() => server[Symbol.asyncDispose]() as Promise<void>);
+  onTestFinished(() => server.stop());
   const start = async (release: string, path: string) => {
     const api = await loadRelease(release);
     const transport = await api.connectNats({ servers: server.url, tree: "shop" });

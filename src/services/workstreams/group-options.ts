@@ -20,7 +20,6 @@ import { toNeeds } from "../tasks/task-options.js";
 import { copyOf } from "./copy.js";
 import { isPattern } from "./files/ignore-rules.js";
 import type { SendOptions } from "./running-workstream.js";
-import type { WorkstreamWaitOptions } from "./waiting.js";
 
 export interface WorkstreamOptions {
   /** Names it in its group; at most 128 characters. */
@@ -116,11 +115,6 @@ export function toStreamWishes(streams: readonly WorkstreamOptions[], settings?:
 export function toLetter(to: string | null, body: unknown, options: SendOptions = {}): Letter {
   known("options", record("options", options), ["isDurable", "timeoutMs", "signal"]);
   return { to, body: copyOf("body", body), isDurable: flag("isDurable", options.isDurable ?? false) };
-}
-
-/** Picks the wait options out of a call's other options. */
-export function waitIn({ timeoutMs, signal }: WorkstreamWaitOptions = {}): WorkstreamWaitOptions {
-  return { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal !== undefined && { signal }) };
 }
 
 export function shortName(option: string, value: string): string {

@@ -25,14 +25,14 @@ import type {
   RetryMergeOptions,
   WorkstreamGroup,
 } from "./group-api.js";
-import { count, toLetter, toStreamWishes, waitIn, type WorkstreamOptions } from "./group-options.js";
+import { count, toLetter, toStreamWishes, type WorkstreamOptions } from "./group-options.js";
 import { type Line, propose, type Until } from "./line.js";
 import type { SendOptions } from "./running-workstream.js";
 import { type SharedState, StateInStore } from "./shared-state.js";
 import { deadlineOf } from "../../async/deadline.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";
-import { type WorkstreamWaitOptions } from "./waiting.js";
+import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
 
 export type { Convergence, WorkstreamGroup };
 

@@ -2,10 +2,10 @@
 import type { Letter, WorkstreamMessage } from "../../../machines/workstreams/requests.js";
 import { text } from "../client/request-checks.js";
 import type { AttemptPort } from "./attempt-port.js";
-import { toLetter, waitIn } from "./group-options.js";
+import { toLetter } from "./group-options.js";
 import { surfaceUnlessOver } from "./line.js";
 import type { RunningWorkstream, SendOptions } from "./running-workstream.js";
-import { Bell } from "./waiting.js";
+import { Bell, waitIn } from "./waiting.js";
 import { deadlineOf } from "../../async/deadline.js";
 import { SerialQueue } from "../../async/serial-queue.js";
 import { unlessAborted } from "../../async/abort.js";

@@ -11,9 +11,8 @@ import type { UsedLease } from "../client/used-lease.js";
 import { STORE } from "../host/store-pushes.js";
 import type { Store, StoreDecided, StoreHistory, StoreTransaction } from "../store/store.js";
 import { copyOf } from "./copy.js";
-import { waitIn } from "./group-options.js";
 import type { Until, Within } from "./line.js";
-import type { WorkstreamWaitOptions } from "./waiting.js";
+import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
 
 /** One version of a key. */
 export interface StateChange {

@@ -25,11 +25,10 @@ import {
   resolveGroupOptions,
   shortName,
   toStreamWishes,
-  waitIn,
 } from "./group-options.js";
 import { Line, propose, surfaceUnlessOver } from "./line.js";
 import type { WorkstreamHandler } from "./running-workstream.js";
-import type { WorkstreamWaitOptions } from "./waiting.js";
+import { waitIn, type WorkstreamWaitOptions } from "./waiting.js";
 import { whenAborted } from "../../async/abort.js";
 
 export interface WorkstreamWorkOptions extends Pick<WorkOptions, "capabilities" | "metadata"> {
