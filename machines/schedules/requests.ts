@@ -99,7 +99,13 @@ export type ScheduleRequest =
     }
   | { readonly type: "schedule.pause" | "schedule.resume" | "schedule.remove" | "schedule.get"; readonly name: string }
   | { readonly type: "schedule.run"; readonly name: string; readonly id: string }
-  | { readonly type: "schedule.list"; readonly prefix: string; readonly after: string; readonly limit: number }
+  | {
+      readonly type: "schedule.list";
+      readonly prefix: string;
+      readonly after: string;
+      readonly offset?: number;
+      readonly limit: number;
+    }
   | { readonly type: "dispatcher.join"; readonly group: string }
   | { readonly type: "delivery.read"; readonly name: string; readonly token: number }
   | {

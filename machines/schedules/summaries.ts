@@ -29,14 +29,14 @@ export function summaryOf(tables: ScheduleTables, name: string): ScheduleSummary
 /** Sorted by name, without the schedules that a later release has written. */
 export function listSchedules(
   tables: ScheduleTables,
-  { prefix, after, limit }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
+  { prefix, after, offset = 0, limit }: Extract<ScheduleRequest, { readonly type: "schedule.list" }>,
 ): ScheduleAnswer {
   const names = tables
     .keys("specs")
     .filter((name) => name > after && name.startsWith(prefix) && !tables.isTooNew(name));
-  const page = names.toSorted().slice(0, Math.min(limit, PAGE_MAX));
+  const page = names.toSorted().slice(offset, offset + Math.min(limit, PAGE_MAX));
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
-  return { type: "schedule.listed", schedules, hasMore: names.length > page.length };
+  return { type: "schedule.listed", schedules, hasMore: names.length > offset + page.length };
 }
 
 export function noDispatcher(group: string): string {

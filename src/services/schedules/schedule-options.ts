@@ -1,4 +1,5 @@
 /** The options of a schedule, and their validation. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type {
   MissedPolicy,
   OverlapPolicy,
@@ -6,11 +7,14 @@ import type {
   ScheduleTarget,
   ScheduleTiming,
 } from "../../../machines/schedules/requests.js";
-import type { Workflow } from "../../../machines/workflows/definition.js";
+import type { Workflow, WorkflowDefinition } from "../../../machines/workflows/definition.js";
 import { InvalidOptionError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
+import { propertyOf, textOf } from "../../mishaps.js";
+import type { Given } from "../../node/options/operation.js";
+import { describeIssues } from "../../node/options/schema-issues.js";
 import { flag, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { timetable } from "../../timetable/timetable.js";
+import { type DeclaredTask, isDeclared, taskOptionsOf } from "../tasks/task-definition.js";
 import { type TaskOptions, toWish } from "../tasks/task-options.js";
 import { type ScheduledRun, type ScheduledRunOptions, runOptionsOf, type WorkflowStarter } from "./runs.js";
 
@@ -30,18 +34,33 @@ export type ScheduleTimingOptions =
       readonly timeZone?: undefined;
     };
 
-/** What a schedule starts: give `task` or `workflow`. */
-export type ScheduleTargetOptions =
+/** What `workflow(…)` of `fractal-tree/workflows` builds. */
+interface WorkflowDeclaration<Input> {
+  readonly definition: WorkflowDefinition;
+  readonly input: StandardSchemaV1 | null;
+  readonly types?: { readonly input: Input };
+}
+
+/** `Input` under this name; optional if undefined is a valid input. */
+type Field<Name extends string, Input> = undefined extends Input
+  ? { readonly [Key in Name]?: Input }
+  : { readonly [Key in Name]: Input };
+
+/** What a schedule starts: give `task` or `workflow`. `Input` is that of a declared task or workflow. */
+export type ScheduleTargetOptions<Input = unknown> =
   | {
       /** The task that each tick creates. The schedule sets its id. */
       readonly task: Omit<TaskOptions, (typeof PER_TICK)[number]>;
       readonly workflow?: undefined;
     }
+  | ({ readonly task: DeclaredTask<Input, unknown>; readonly workflow?: undefined } & Field<"input", Given<Input>>)
   | ({
       /** The workflow that each tick starts: the name of a defined workflow, or a definition. */
       readonly workflow: Workflow;
       readonly task?: undefined;
-    } & ScheduledRunOptions);
+    } & ScheduledRunOptions)
+  | ({ readonly workflow: WorkflowDeclaration<Input>; readonly task?: undefined } & Field<"variables", Given<Input>> &
+      Omit<ScheduledRunOptions, "variables">);
 
 export interface SchedulePolicies {
   /**
@@ -57,10 +76,10 @@ export interface SchedulePolicies {
   readonly isPaused?: boolean;
 }
 
-export type ScheduleOptions = ScheduleTimingOptions & ScheduleTargetOptions & SchedulePolicies;
+export type ScheduleOptions<Input = unknown> = ScheduleTimingOptions & ScheduleTargetOptions<Input> & SchedulePolicies;
 
 /** Task options that would make all ticks one task, or give them all one time. */
-const PER_TICK = ["id", "idempotencyKey", "runAt"] as const;
+const PER_TICK = ["id", "idempotencyKey", "runAt", "debounce"] as const;
 const RUN_OPTIONS = ["variables", "context", "tags", "maxParallel"];
 const OPTIONS = ["cron", "timeZone", "everyMs", "task", "workflow", "overlap", "missed", "graceMs", "isPaused"];
 
@@ -86,7 +105,8 @@ export async function toSpec(
   options: ScheduleOptions,
   { nowMs, workflows, group }: { nowMs: number; workflows: WorkflowStarter | undefined; group: string },
 ): Promise<ScheduleSpec> {
-  known("options", record("options", options), options.task === undefined ? [...OPTIONS, ...RUN_OPTIONS] : OPTIONS);
+  const { task } = record("options", options);
+  known("options", options, [...OPTIONS, ...(task === undefined ? RUN_OPTIONS : isDeclared(task) ? ["input"] : [])]);
   const timing = toTiming(options, nowMs);
   const overlap = oneOf("overlap", options.overlap ?? "allow", ["allow", "skip", "queue", "replace"]);
   const missed = oneOf("missed", options.missed ?? "latest", ["latest", "all", "skip"]);
@@ -101,7 +121,9 @@ export async function toSpec(
   if ((options.task === undefined) === (options.workflow === undefined))
     throw new InvalidOptionError("task", options.task, "given, or else workflow, but not both");
   const target =
-    options.task === undefined ? await toRunTarget(name, options, workflows, group) : toTaskTarget(options.task);
+    options.task === undefined
+      ? await toRunTarget(name, options as never, workflows, group)
+      : await toTaskTarget(options.task, propertyOf(options, "input"));
   return { timing, target, overlap, missed, graceMs };
 }
 
@@ -142,10 +164,14 @@ function checkTimeZone(timeZone: string): string {
   }
 }
 
-function toTaskTarget(task: TaskOptions): ScheduleTarget {
-  for (const [field, value] of Object.entries(record("task", task))) {
-    if (value !== undefined && (PER_TICK as readonly string[]).includes(field))
-      throw new InvalidOptionError(`task.${field}`, value, "left out, because each tick has its own id and time");
+async function toTaskTarget(
+  given: TaskOptions | DeclaredTask<unknown, unknown>,
+  input: unknown,
+): Promise<ScheduleTarget> {
+  const task = isDeclared(given) ? await taskOptionsOf(given, input) : record("task", given);
+  for (const field of PER_TICK) {
+    if (task[field] !== undefined)
+      throw new InvalidOptionError(`task.${field}`, task[field], "left out, because each tick has its own id and time");
   }
   try {
     const wish = toWish(task);
@@ -158,15 +184,30 @@ function toTaskTarget(task: TaskOptions): ScheduleTarget {
 
 async function toRunTarget(
   name: string,
-  { workflow: given, variables, context, tags, maxParallel }: { readonly workflow: Workflow } & ScheduledRunOptions,
+  {
+    workflow: given,
+    variables,
+    context,
+    tags,
+    maxParallel,
+  }: { readonly workflow: Workflow | WorkflowDeclaration<unknown> } & ScheduledRunOptions,
   workflows: WorkflowStarter | undefined,
   group: string,
 ): Promise<ScheduleTarget> {
   if (workflows === undefined)
     throw new InvalidOptionError("workflow", given, "declared through schedules(node, { workflows: workflows(node) })");
-  const options = { variables, context, tags, maxParallel } as ScheduledRunOptions;
-  await workflows.check(given, options);
-  const workflow = await workflows.check(given, runOptionsOf(name, options, 0));
+  const isTyped = typeof given === "object" && "definition" in (given ?? {});
+  const { definition, input: schema } = isTyped
+    ? (given as WorkflowDeclaration<unknown>)
+    : { definition: given as Workflow, input: null };
+  const options = {
+    variables: await variablesOf(schema, variables),
+    context,
+    tags,
+    maxParallel,
+  } as ScheduledRunOptions;
+  await workflows.check(definition, options);
+  const workflow = await workflows.check(definition, runOptionsOf(name, options, 0));
   const run = JSON.stringify({ workflow, options } satisfies ScheduledRun);
   const bytes = Buffer.byteLength(run);
   if (bytes > RUN_BYTES_MAX)
@@ -177,4 +218,12 @@ async function toRunTarget(
     );
   const label = typeof workflow === "string" ? workflow : (workflow as { readonly name?: string }).name;
   return { kind: "workflow", name: label ?? "(unnamed)", group, run };
+}
+
+/** Applies the input schema of a declared workflow, with its defaults and transformations. */
+async function variablesOf(schema: StandardSchemaV1 | null, variables: unknown): Promise<unknown> {
+  if (schema === null) return variables;
+  const result = await schema["~standard"].validate(variables ?? {});
+  if (result.issues === undefined) return result.value;
+  throw new InvalidOptionError("variables", variables, `valid for the workflow (${describeIssues(result.issues)})`);
 }

@@ -30,6 +30,8 @@ export interface ScheduleListOptions extends ScheduleGetOptions {
   readonly prefix?: string;
   /** Only names that sort after this one, for paging. @default "" */
   readonly after?: string;
+  /** Skips this many schedules. @default 0 */
+  readonly offset?: number;
   /** @default 100 */
   readonly limit?: number;
 }
@@ -49,7 +51,7 @@ export interface Schedules {
    *
    * @throws RequestRefusedError (`TOO_MANY_SCHEDULES`, `TOO_LARGE`); for a workflow, whatever `create` would throw
    */
-  declare(name: string, options: ScheduleOptions, wait?: WaitOptions): Promise<Schedule>;
+  declare<Input>(name: string, options: ScheduleOptions<Input>, wait?: WaitOptions): Promise<Schedule>;
   /** Returns one schedule, or null if there is none with this name. */
   get(name: string, options?: ScheduleGetOptions): Promise<Schedule | null>;
   /** Returns schedules with their next times, sorted by name. */
@@ -113,11 +115,11 @@ class SchedulesOfNode implements Schedules {
     this.#dispatcher.workflows = workflows;
   }
 
-  declare(name: string, options: ScheduleOptions, wait: WaitOptions = {}): Promise<Schedule> {
+  declare<Input>(name: string, options: ScheduleOptions<Input>, wait: WaitOptions = {}): Promise<Schedule> {
     return this.#within(wait, async (until) => {
       const { workflows, group = "default" } = this.#dispatcher ?? {};
       const nowMs = this.#client.node.clock.wallNow();
-      const spec = await toSpec(scheduleName("name", name), options, { nowMs, workflows, group });
+      const spec = await toSpec(scheduleName("name", name), options as ScheduleOptions, { nowMs, workflows, group });
       await this.#dispatcher?.joined;
       return this.#change({ type: "schedule.declare", name, spec, isPaused: options.isPaused ?? false }, until);
     });
@@ -131,10 +133,19 @@ class SchedulesOfNode implements Schedules {
   }
 
   async list(options: ScheduleListOptions = {}): Promise<readonly Schedule[]> {
-    known("options", record("options", options), ["prefix", "after", "limit", "nextTimes", "timeoutMs", "signal"]);
-    const { prefix = "", after = "", limit = 100, nextTimes = NEXT_TIMES, ...wait } = options;
+    known("options", record("options", options), [
+      "prefix",
+      "after",
+      "offset",
+      "limit",
+      "nextTimes",
+      "timeoutMs",
+      "signal",
+    ]);
+    const { prefix = "", after = "", offset = 0, limit = 100, nextTimes = NEXT_TIMES, ...wait } = options;
     prefixOf(prefix);
     if (after !== "") scheduleName("after", after);
+    if (offset !== 0) positiveInteger("offset", offset);
     positiveInteger("limit", limit);
     checkNextTimes(nextTimes);
     return this.#within(wait, async (until) => {
@@ -144,6 +155,7 @@ class SchedulesOfNode implements Schedules {
           type: "schedule.list",
           prefix,
           after: all.at(-1)?.name ?? after,
+          offset: all.length === 0 ? offset : 0,
           limit: limit - all.length,
         } as const;
         const page = await ask<"schedule.listed">(this.#client, request, until);

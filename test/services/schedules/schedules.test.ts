@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { schedules, tasks } from "../../../src/services.js";
+import { z } from "zod";
+import { operation } from "../../../src/index.js";
+import { schedules, task as declareTask, tasks } from "../../../src/services.js";
+import { stepType, workflow } from "../../../src/workflows.js";
 import { ENGINES } from "../engines.js";
 import { KINDS, MINUTE, scheduledTree, targetOf } from "./kit.js";
 
@@ -163,6 +166,26 @@ test("list gives the next times in the schedule's time zone", async () => {
   const [schedule] = await world.settle(timetable.list({ nextTimes: 2 }));
   expect(schedule?.nextTimesMs).toEqual([Date.parse("2023-11-20T00:00Z"), Date.parse("2023-11-27T00:00Z")]);
   expect(schedule?.target).toEqual({ kind: "task", name: "report" });
+});
+
+test("declared tasks and workflows have their input typed, validated and completed", async () => {
+  const { world, timetable, fired } = await scheduledTree();
+  const signature = operation({
+    input: z.object({ pages: z.number(), format: z.string().default("pdf") }),
+    output: z.void(),
+  });
+  const task = declareTask("report", signature, { priority: 3 });
+  const declared = workflow("reports", signature)
+    .step("report", stepType("report", operation<string, void>()), ({ variable }) => ({ input: variable("format") }))
+    .build();
+  // @ts-expect-error -- pages is a number
+  await expect(timetable.declare("a", { ...everyMinute, task, input: { pages: "3" } })).rejects.toThrow("pages");
+  // @ts-expect-error -- pages is missing
+  await expect(timetable.declare("b", { ...everyMinute, workflow: declared, variables: {} })).rejects.toThrow("pages");
+  await world.settle(timetable.declare("a", { ...everyMinute, task, input: { pages: 3 } }));
+  await world.settle(timetable.declare("b", { ...everyMinute, workflow: declared, variables: { pages: 3 } }));
+  await world.run(MINUTE);
+  expect(fired.map(({ input }) => input)).toEqual([{ pages: 3 }, "pdf"]);
 });
 
 test("a call without a root ends at its timeout", async () => {
