@@ -32,7 +32,7 @@ const SEEING: Commands = {
     load: async () => (await import("./inspect.js")).inspect,
   },
   explain: {
-    summary: "says why something does not go on",
+    summary: "explains why a node, task, lock or run is waiting",
     load: async () => (await import("./terminal/explain.js")).explain,
   },
 };
@@ -43,15 +43,27 @@ const OPERATING: Commands = {
     load: async () => (await import("./terminal/call.js")).call,
   },
   hold: {
-    summary: "lets nothing new begin somewhere, or lets it go on",
+    summary: "pauses or releases a node or a workflow run",
     load: async () => (await import("./terminal/hold.js")).hold,
+  },
+  task: {
+    summary: "lists, retries and cancels tasks, and pauses task types",
+    load: async () => (await import("./terminal/task.js")).task,
+  },
+  run: {
+    summary: "lists, signals, retries and cancels workflow runs",
+    load: async () => (await import("./terminal/run.js")).run,
+  },
+  schedule: {
+    summary: "lists, pauses, resumes and triggers schedules",
+    load: async () => (await import("./terminal/schedule.js")).schedule,
   },
   serve: {
     summary: "runs a root with all services, from a file or environment variables",
     load: async () => (await import("./serve/command.js")).serve,
   },
   doctor: {
-    summary: "checks servers, permissions, clocks, limits and the tree, and says what to mend",
+    summary: "checks servers, permissions, clocks, limits and the tree, and says what to fix",
     load: async () => (await import("./doctor/command.js")).doctor,
   },
   machines: {

@@ -7,7 +7,7 @@ import { PAGE_HELP, PAGE_OPTIONS, pageOf } from "./web-page.js";
 const USAGE = "usage: fractal-tree dashboard [--port N] [--host ADDRESS] [--allow-actions] [--payloads] [--json]";
 const HELP = `Shows a tree and its services in a browser.
 ${PAGE_HELP}
-  --allow-actions      buttons may call, hold, drain, restart, retry and cancel. Default: read-only`;
+  --allow-actions      enables the buttons that change something, such as retry and cancel. Default: read-only`;
 
 const OPTIONS = { ...PAGE_OPTIONS, "allow-actions": { type: "boolean", default: false } } as const;
 

@@ -44,10 +44,10 @@ const EXPLAIN = {
   async election({ endpoint, within }: Source, name: string): Promise<Explanation> {
     const facts = await elections(endpoint).describe(name, within);
     const { leader } = facts;
-    if (leader === null) return { facts, lines: [`nobody stands for ${name}`] };
+    if (leader === null) return { facts, lines: [`election ${name} has no candidates`] };
     const leads = `${leader.candidate} leads ${name} (token ${leader.token}) until it resigns or its lease ends`;
     const wait = heirsOf(facts).map(
-      (each) => `${each.candidate} stands (priority ${each.priority}) ${since(each.sinceMs)}`,
+      (each) => `${each.candidate} is a candidate (priority ${each.priority}) ${since(each.sinceMs)}`,
     );
     return { facts, lines: [leads, ...wait] };
   },
@@ -92,8 +92,8 @@ async function holdOfRun(flows: Awaited<ReturnType<Source["runs"]>>, id: string)
     .filter(({ type }) => type === "run.paused" || type === "run.rolledBack")
     .slice(-1)
     .map(
-      ({ by = "somebody", reason = "", atMs }) =>
-        `it is held ${holdOf({ by, reason, atMs })}: release it to let steps begin`,
+      ({ by = "an unknown caller", reason = "", atMs }) =>
+        `it is held ${holdOf({ by, reason, atMs })}: release it to let steps start`,
     );
 }
 
@@ -110,7 +110,7 @@ function linesOfBarrier({
     `${name}: ${arrived} of ${expected} have arrived`,
     state === "complete" ? `they wait until the barrier ${parent} is released` : "",
     missing.length > 0 ? `missing: ${missing.join(", ")}` : "",
-    present.length > 0 ? `there: ${present.join(", ")}` : "",
+    present.length > 0 ? `arrived: ${present.join(", ")}` : "",
   ].filter(Boolean);
 }
 

@@ -14,5 +14,5 @@ export function inTime<Value>(source: Source, what: string, answer: Promise<Valu
 
 export function whyLate({ endpoint, root }: Source): string {
   const isCutOff = (endpoint as Partial<Client>).connected === false;
-  return isCutOff ? `the root ${root} cannot be reached` : `does the root ${root} run, and reach its log?`;
+  return isCutOff ? `the root ${root} cannot be reached` : `is the root ${root} running, and can it reach its log?`;
 }

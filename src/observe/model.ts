@@ -1,8 +1,10 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
 import { AGREEMENT_READINGS } from "./agreement.js";
+import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
+import { SCHEDULE_ACTIONS, SCHEDULE_READINGS } from "./schedules.js";
 import { SEQUENCE_READINGS } from "./sequence.js";
 import { TASK_ACTIONS, TASK_READINGS } from "./tasks.js";
 import { RUN_ACTIONS, RUN_READINGS } from "./workflows.js";
@@ -13,6 +15,7 @@ export const READINGS = {
   ...TASK_READINGS,
   ...GROUP_READINGS,
   ...RUN_READINGS,
+  ...SCHEDULE_READINGS,
   ...NODE_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
@@ -23,6 +26,8 @@ export const ACTIONS = {
   ...TASK_ACTIONS,
   ...GROUP_ACTIONS,
   ...RUN_ACTIONS,
+  ...BULK_RUN_ACTIONS,
+  ...SCHEDULE_ACTIONS,
 };
 
 export type ReadingName = keyof typeof READINGS;

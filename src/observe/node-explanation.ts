@@ -23,12 +23,12 @@ export async function explainNode(source: Source, path: string) {
   const [own, ...below] = rows;
   const isSeen = own?.path === path;
   const lines = [
-    isSeen ? "" : `${path} is not to be seen from the root`,
+    isSeen ? "" : `${path} is not visible from the root`,
     own === undefined ? "" : lineOfRow(own),
     isSeen && own.link === "alive" ? unseen : "",
     ...(detail === null ? [] : linesOfDetail(detail)),
     ...below.slice(0, BELOW_MAX).map(lineOfRow),
-    below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are not well` : "",
+    below.length > BELOW_MAX ? `${below.length - BELOW_MAX} more nodes below it are unhealthy` : "",
     ...incidents.map(lineOfIncident),
   ];
   return { lines: lines.filter(Boolean), facts: { rows: rows.slice(0, 1 + BELOW_MAX), detail, incidents } };
@@ -86,7 +86,7 @@ function troublesOf({ problem, unseen, queued, running, lagMs, draining }: TreeR
     problem,
     unseen,
     queued > 0 ? `${queued} commands wait while ${running} handlers run` : "",
-    lagMs > 0 ? `its sign of life is ${lagMs} ms overdue` : "",
-    draining ? "it takes no new commands" : "",
+    lagMs > 0 ? `its heartbeat is ${lagMs} ms overdue` : "",
+    draining ? "it is draining and accepts no new commands" : "",
   ].filter(Boolean);
 }

@@ -93,7 +93,7 @@ export class Observer {
     const open = this.#open.get(key);
     if (open !== undefined) return open;
     if (this.#open.size >= OPEN_MAX)
-      throw new WrongStateError(`${OPEN_MAX} readings wait already: ${whyLate(this.source)}`);
+      throw new WrongStateError(`${OPEN_MAX} reads are already waiting: ${whyLate(this.source)}`);
     const answer = read().finally(() => this.#open.delete(key));
     this.#open.set(key, answer);
     return answer;

@@ -24,7 +24,7 @@ export const LIMIT_MAX = 200;
 export const param = {
   text: (name: string, given: string): string => {
     if (typeof given === "string" && given.length <= TEXT_MAX) return given;
-    throw new InvalidOptionError(name, given, `a text of at most ${TEXT_MAX} characters`);
+    throw new InvalidOptionError(name, given, `a string of at most ${TEXT_MAX} characters`);
   },
 
   path: (name: string, given: string): string => {

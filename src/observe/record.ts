@@ -13,7 +13,7 @@ interface Deed {
 }
 
 /** The parameters that say what an action is for. Others may be payloads, which are never recorded. */
-const NAMING = ["path", "id", "name", "step"];
+const NAMING = ["path", "id", "name", "step", "state", "status", "type", "capability", "tag", "waitsFor", "parent"];
 
 /** The codes with which a service refuses a change. After any other error, it may have been made. */
 const REFUSALS: ReadonlySet<string> = new Set<ErrorCode>([

@@ -1,13 +1,15 @@
 /** One run as it was loaded, from which the parts are cut that a screen shows. */
 import { graphOf, type Vertex } from "../../machines/workflows/graph.js";
-import { hasEnded, type StepStatus } from "../../machines/workflows/lifecycles.js";
+import { hasEnded, type RunStatus, runTable, type StepStatus } from "../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../machines/workflows/records.js";
 import type { RunExplanation, StepState, WorkflowState } from "../../machines/workflows/views.js";
 import type { Workflows } from "../workflows/api.js";
 import { tally } from "./lists.js";
-import { payload } from "./payloads.js";
+import { payload, shownError } from "./payloads.js";
 import { type RunEntry, RunHistory } from "./run-history.js";
 import { declaredId } from "./step-id.js";
+
+export const RUN_STATUSES = Object.keys(runTable) as readonly RunStatus[];
 
 /** In the order in which a bar of progress shows them. */
 export const STEP_STATUSES: readonly StepStatus[] = [
@@ -23,12 +25,13 @@ export const STEP_STATUSES: readonly StepStatus[] = [
   "pending",
 ];
 
-type RunAction = `run.${"hold" | "release" | "retry" | "cancel"}`;
+type RunAction = `run.${"hold" | "release" | "retry" | "retryUndo" | "cancel"}`;
 
 /** The latest versions whose events are read. */
 const VERSIONS_MAX = 1_000;
 /** Of a graph that people can still read, and a browser lays out at once. */
 const [VERTICES_MAX, EDGES_MAX] = [60, 200];
+const SIGNALS_MAX = 100;
 
 export async function loadPicture(runs: Workflows, id: string): Promise<RunPicture> {
   // One after the other: each reads the whole run, and the process has other work between them.
@@ -50,6 +53,7 @@ export class RunPicture {
   /** The steps of the definition in an order in which they can run, each with its elements if it is mapped. */
   readonly #declared = new Map<string, { readonly vertex: Vertex; readonly elements: StepState[] }>();
   readonly #steps: ReadonlyMap<string, StepState>;
+  readonly #undoSteps: StepState[] = [];
 
   constructor(run: WorkflowState, explained: RunExplanation, history: RunHistory) {
     this.#run = run;
@@ -60,7 +64,8 @@ export class RunPicture {
     for (const vertex of graphOf(run.definition) as readonly Vertex[])
       this.#declared.set(vertex.definition.id, { vertex, elements: [] });
     for (const step of this.#steps.values())
-      if (!this.#declared.has(step.id)) this.#declared.get(declaredId(step.id))?.elements.push(step);
+      if (step.undoes !== undefined) this.#undoSteps.push(step);
+      else if (!this.#declared.has(step.id)) this.#declared.get(declaredId(step.id))?.elements.push(step);
   }
 
   get size(): number {
@@ -68,33 +73,50 @@ export class RunPicture {
   }
 
   get summary() {
-    const { definition: _, steps: _steps, failed: _failed, warnings, variables, output, ...summary } = this.#run;
+    const {
+      definition: _,
+      steps: _steps,
+      failed: _failed,
+      warnings,
+      variables,
+      context,
+      output,
+      ...summary
+    } = this.#run;
+    const signals = hasEnded(summary) ? [] : [...this.#steps.values()].flatMap((step) => step.signals ?? []);
     return {
       ...withActions(summary),
       explanation: this.#explained.explanation,
       counts: countsOf([...this.#steps.values()]),
       warnings: warnings.length,
       variables: payload(variables),
+      context: payload(context),
       output: payload(output),
+      signals: [...new Set(signals)].slice(0, SIGNALS_MAX),
+      deadlineMs: earliestDeadline(this.#steps.values()),
     };
   }
 
-  /** All steps with a status; or else the declared ones, with the elements of the selected one below it. */
+  /** All steps with a status; or else the declared ones, with the elements of the selected one below it, and then the undo steps. */
   steps(selected: string, status: StepStatus | undefined): readonly StepState[] {
     if (status !== undefined) return [...this.#steps.values()].filter((step) => step.status === status);
-    return [...this.#declared].flatMap(([id, { elements }]) =>
+    const declared = [...this.#declared].flatMap(([id, { elements }]) =>
       [this.#steps.get(id) ?? [], id === declaredId(selected) ? elements : []].flat(),
     );
+    return [...declared, ...this.#undoSteps];
   }
 
   row(step: StepState) {
-    const { id, status, isPaused, failures } = step;
+    const { id, status, isPaused, failures, dueMs, signals = [], undoes } = step;
     const explanation = this.#explanations.get(id) ?? "";
     return {
       id,
       status,
       isPaused,
       failures,
+      dueMs,
+      signals,
+      undoes,
       explanation,
       elements: this.#declared.get(id)?.elements.length ?? 0,
       spans: this.#history.spansOf(step),
@@ -106,8 +128,9 @@ export class RunPicture {
   detail(id: string) {
     const [step, declared] = [this.#steps.get(id), this.#declared.get(declaredId(id))];
     if (step === undefined || declared === undefined) return null;
-    const { kind, type, definition } = declared.vertex;
-    const { interruptions, error, by, result, progress } = step;
+    const { interruptions, by, result, progress } = step;
+    const { kind, type, definition } = step.undoes === undefined ? declared.vertex : undoOf(step.undoes);
+    const error = step.error && shownError(step.error);
     const payloads = {
       input: payload(definition.input),
       result: payload(result, declaredId(id)),
@@ -163,6 +186,7 @@ export class RunPicture {
   }
 
   #actionsOf(step: StepState): readonly RunAction[] {
+    if (step.undoes !== undefined) return step.status === "failed" ? ["run.retryUndo"] : [];
     if (["cancelling", "cancelled"].includes(this.#run.status)) return [];
     if (hasEnded(step)) return step.status === "failed" || step.status === "completed" ? ["run.retry"] : [];
     return [step.isPaused ? "run.release" : "run.hold", "run.cancel"];
@@ -178,7 +202,20 @@ const ACTIONS_BY_STATUS: Partial<Record<RunSummary["status"], readonly RunAction
 
 /** Adds what its status allows. */
 export function withActions(run: RunSummary) {
-  return { ...run, actions: ACTIONS_BY_STATUS[run.status] ?? [] };
+  const actions: readonly RunAction[] =
+    run.undo === "failed" ? ["run.retryUndo"] : (ACTIONS_BY_STATUS[run.status] ?? []);
+  return { ...run, actions };
+}
+
+/** Describes an undo step, which has no entry of its own in the definition. */
+function undoOf(stepId: string) {
+  return { kind: "undo", type: stepId, definition: { input: undefined, node: undefined } } as const;
+}
+
+function earliestDeadline(steps: Iterable<StepState>): number | null {
+  let earliestMs = Infinity;
+  for (const { dueMs = Infinity } of steps) earliestMs = Math.min(earliestMs, dueMs);
+  return earliestMs === Infinity ? null : earliestMs;
 }
 
 function countsOf(steps: readonly StepState[]) {

@@ -50,9 +50,9 @@ export function action<Of extends Params, Done extends Effect>(
 }
 
 /** An action on a service, which would wait for its host without end. */
-export function serviceAction<Of extends Params>(
+export function serviceAction<Of extends Params, Done extends Effect>(
   params: Of,
-  steps: Required<Pick<Action<Of>, "check" | "run">>,
-): Action<Of> {
+  steps: Required<Pick<Action<Of, Done>, "check" | "run">>,
+): Action<Of, Done> {
   return { params, ...steps };
 }

@@ -4,12 +4,13 @@ import { describeNeed, type Needs } from "../../machines/tasks/fitting.js";
 import { TASK_STATES } from "../../machines/tasks/task.js";
 import { WrongStateError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
+import type { TaskListOptions, TaskSelection } from "../services/tasks/task-lists.js";
 import { tasks } from "../services/tasks/tasks.js";
-import { mapped, type Range, readWindow } from "./lists.js";
-import { param, WINDOW } from "./params.js";
+import { mapped, type Range, readWindow, windowOf } from "./lists.js";
+import { type Checked, param, WINDOW } from "./params.js";
 import { payload, shownError, stepOf } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
-import { signature } from "./words.js";
+import { counted, signedBy } from "./words.js";
 
 const FILTER = {
   state: param.optional(param.oneOf(TASK_STATES)),
@@ -26,7 +27,7 @@ export const TASK_READINGS = {
   tasks: reading({ ...FILTER, ...WINDOW }, async (source, wanted) => {
     const stats = await statsOf(source);
     const inState = wanted.state === undefined ? sizeOf(stats) : stats.tasks[wanted.state];
-    const list = (range: Range) => tasks(source.endpoint).list({ ...wanted, ...range });
+    const list = (range: Range) => listNewestFirst(source, { ...wanted, ...range });
     const window = await source.memo.get(
       ["tasks", wanted],
       () => readWindow(wanted, list),
@@ -39,6 +40,15 @@ export const TASK_READINGS = {
     const window = await readWindow(wanted, (range) => tasks(endpoint).queues(range));
     return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
   }),
+
+  pausedTypes: reading(WINDOW, async ({ endpoint }, range) =>
+    windowOf(
+      await tasks(endpoint)
+        .paused()
+        .catch(ifRootTooOld(() => [])),
+      range,
+    ),
+  ),
 
   blockers: reading(WINDOW, ({ endpoint }, wanted) => readWindow(wanted, (range) => tasks(endpoint).blockers(range))),
 
@@ -59,13 +69,15 @@ export const TASK_READINGS = {
 };
 
 const TARGET = { id: param.text, reason: param.optional(param.text) };
+const BULK = { ...FILTER, reason: TARGET.reason };
+const TYPE = { type: param.text, reason: TARGET.reason };
 
 export const TASK_ACTIONS = {
   "task.retry": serviceAction(TARGET, {
     check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
     async run({ endpoint }, { id }) {
       await tasks(endpoint).redrive(id);
-      return { effect: `task ${id} is tried anew, with all its attempts` };
+      return { effect: `task ${id} is queued again, with its attempts reset` };
     },
   }),
 
@@ -75,12 +87,62 @@ export const TASK_ACTIONS = {
       if (state === "cancelled") throw cannotCancel(id, state);
     },
     async run({ endpoint }, { id, reason }, who) {
-      const state = await tasks(endpoint).cancel(id, signature(who, reason));
+      const state = await tasks(endpoint).cancel(id, signedBy(who, reason));
       if (state !== "cancelled") throw cannotCancel(id, state);
       return { effect: `task ${id} is cancelled` };
     },
   }),
+
+  /** Without `state`, the dead ones. */
+  "task.retryMany": serviceAction(BULK, {
+    check: statsOf,
+    async run({ endpoint }, { reason: _, ...filter }) {
+      const { count } = await tasks(endpoint).redriveMany(selectionOf(filter));
+      return { effect: `${counted(count, "task")} queued again`, count };
+    },
+  }),
+
+  "task.cancelMany": serviceAction(BULK, {
+    check: statsOf,
+    async run({ endpoint }, { reason, ...filter }, who) {
+      const { count } = await tasks(endpoint).cancelMany(selectionOf(filter), signedBy(who, reason));
+      return { effect: `${counted(count, "task")} cancelled`, count };
+    },
+  }),
+
+  "task.pauseType": serviceAction(TYPE, {
+    check: ({ endpoint }) => tasks(endpoint).paused(),
+    async run({ endpoint }, { type, reason }, who) {
+      if (await tasks(endpoint).pause(type, signedBy(who, reason))) return { effect: `task type ${type} is paused` };
+      throw new WrongStateError(`task type ${type} is already paused`);
+    },
+  }),
+
+  "task.resumeType": serviceAction(TYPE, {
+    check: ({ endpoint }) => tasks(endpoint).paused(),
+    async run({ endpoint }, { type }, by) {
+      if (await tasks(endpoint).resume(type, { by })) return { effect: `task type ${type} is resumed` };
+      throw new WrongStateError(`task type ${type} is not paused`);
+    },
+  }),
 };
+
+function selectionOf(filter: Checked<typeof FILTER>): TaskSelection {
+  return Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== undefined));
+}
+
+/** A root of an earlier release lists the oldest first. */
+function listNewestFirst({ endpoint }: Source, options: TaskListOptions): Promise<readonly TaskSummary[]> {
+  const list = (more: TaskListOptions) => tasks(endpoint).list({ ...options, ...more });
+  return list({ order: "newest" }).catch(ifRootTooOld(() => list({})));
+}
+
+function ifRootTooOld<Value>(fallback: () => Value): (error: unknown) => Value {
+  return (error) => {
+    if (propertyOf(error, "reason") !== "ROOT_TOO_OLD") throw error;
+    return fallback();
+  };
+}
 
 function cannotCancel(id: string, state: string): Error {
   return new WrongStateError(`cannot cancel task ${id}: it is ${state} already`);
@@ -110,7 +172,7 @@ function keptMs(stats: TasksStats): number {
 /** Adds what its state allows. */
 function withActions<Task extends TaskSummary>(
   task: Task,
-): Task & { readonly actions: readonly (keyof typeof TASK_ACTIONS)[] } {
+): Task & { readonly actions: readonly ("task.retry" | "task.cancel")[] } {
   if (task.state === "completed") return { ...task, actions: [] };
   return { ...task, actions: [["dead", "cancelled", "expired"].includes(task.state) ? "task.retry" : "task.cancel"] };
 }

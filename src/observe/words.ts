@@ -1,4 +1,5 @@
 /** Words that the dashboard and the terminal share. It runs in browsers, too. */
+import type { ScheduleTiming } from "../../machines/schedules/requests.js";
 import type { NodeHold } from "../node/handlers/hold.js";
 import type { TreeRow } from "../node/view/tree-view.js";
 import type { Payload } from "./payloads.js";
@@ -28,9 +29,8 @@ export function isOfApplication(name: string): boolean {
   return !name.startsWith("ft-");
 }
 
-/** For services that keep a reason, and no person. */
-export function signature(who: string, reason: string | undefined): string {
-  return reason === undefined ? `by ${who}` : `${reason} (by ${who})`;
+export function signedBy(by: string, reason: string | undefined): { readonly by: string; readonly reason?: string } {
+  return reason === undefined ? { by } : { by, reason };
 }
 
 export function toneOfNode({ state, link, draining, held, unseen }: TreeRow): "good" | "warning" | "bad" {
@@ -40,8 +40,19 @@ export function toneOfNode({ state, link, draining, held, unseen }: TreeRow): "g
 
 const TONES = {
   active: ["running", "full"],
-  good: ["completed", "complete", "converged", "arrived", "ready"],
-  warning: ["waiting", "limited", "queued", "retrying", "paused", "questioned", "cancelling", "high"],
+  good: ["completed", "complete", "converged", "arrived", "ready", "started"],
+  warning: [
+    "waiting",
+    "limited",
+    "queued",
+    "retrying",
+    "paused",
+    "questioned",
+    "cancelling",
+    "high",
+    "missed",
+    "overlapped",
+  ],
   bad: ["failed", "failing", "unreachable", "dead", "expired", "unrunnable", "critical"],
 };
 
@@ -55,6 +66,25 @@ export function countsText(counts: Readonly<Record<string, number>>): string {
   return Object.entries(counts)
     .flatMap(([state, count]) => (count === 0 ? [] : [`${count} ${state}`]))
     .join(", ");
+}
+
+/** `1 task`, `3 tasks` */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+const UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1_000],
+] as const;
+
+/** `30 2 * * * (Europe/Berlin)`, `every 5 min` */
+export function timingText(timing: ScheduleTiming): string {
+  if ("cron" in timing) return `${timing.cron} (${timing.timeZone})`;
+  const [unit, unitMs] = UNITS.find(([, ms]) => timing.everyMs % ms === 0) ?? ["ms", 1];
+  return `every ${timing.everyMs / unitMs} ${unit}`;
 }
 
 /** In a span with this status no attempt of its step runs. */

@@ -1,25 +1,20 @@
 /** The runs of workflows. */
-import { type RunStatus, runTable } from "../../machines/workflows/lifecycles.js";
+import type { RunStatus } from "../../machines/workflows/lifecycles.js";
 import { WrongStateError } from "../errors.js";
 import type { RunQuery } from "../workflows/state/state-manager.js";
+import { queryOf, RUN_FILTER } from "./bulk-runs.js";
 import { mapped, readWindow, tally, windowOf } from "./lists.js";
 import { type Checked, param, WINDOW } from "./params.js";
-import { loadPicture, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
+import { loadPicture, RUN_STATUSES, type RunPicture, STEP_STATUSES, withActions } from "./run-picture.js";
 import { reading, serviceAction, type Source } from "./source.js";
-
-const RUN_STATUSES = Object.keys(runTable) as readonly RunStatus[];
+import { signedBy } from "./words.js";
 
 /** The latest runs that are counted by status. */
 const COUNTED_MAX = 1_000;
 /** How long a list is kept for each run that was counted, and a run for each of its steps and versions. */
 const [RUN_KEPT_MS, STEP_KEPT_MS] = [3, 1];
 
-const RUNS = {
-  status: param.optional(param.oneOf(RUN_STATUSES)),
-  name: param.optional(param.text),
-  parent: param.optional(param.text),
-  ...WINDOW,
-};
+const RUNS = { ...RUN_FILTER, ...WINDOW };
 
 /** `step` selects one, and `status` filters the steps. `limit` is that of both the steps and the events. */
 const RUN = {
@@ -32,8 +27,8 @@ const RUN = {
 
 export const RUN_READINGS = {
   /** The latest first. `isPartial`: there may be older runs than those that `counts` are of. */
-  runs: reading(RUNS, async ({ runs, memo }, { status, name, parent, ...range }) => {
-    const scope = { ...(name !== undefined && { name }), ...(parent !== undefined && { parent }) };
+  runs: reading(RUNS, async ({ runs, memo }, { status, offset, limit, ...filter }) => {
+    const [scope, range] = [queryOf(filter), { offset, limit }];
     const list = (query: RunQuery, counted = 0) =>
       memo.get(
         ["runs", query],
@@ -110,6 +105,25 @@ export const RUN_ACTIONS = {
     },
   }),
 
+  "run.signal": serviceAction(
+    { ...TARGET, name: param.text, value: param.json },
+    {
+      check: (source, target) => statusOf(source, target),
+      async run({ runs }, { name, value, ...target }, who) {
+        await (await runs()).signal(target.id, name, value, signed(target, "step", who));
+        return { effect: `signal ${name} was sent to ${nameOf(target)}` };
+      },
+    },
+  ),
+
+  "run.retryUndo": serviceAction(TARGET, {
+    check: statusOf,
+    async run({ runs }, { id, reason }, by) {
+      await (await runs()).retryUndo(id, signedBy(by, reason));
+      return { effect: `the failed undo step of run ${id} runs again` };
+    },
+  }),
+
   "run.cancel": serviceAction(TARGET, {
     async check(source, target) {
       if ((await statusOf(source, target)) === "cancelled")
@@ -117,12 +131,12 @@ export const RUN_ACTIONS = {
     },
     async run({ runs }, target, who) {
       await (await runs()).cancel(target.id, signed(target, "branch", who));
-      return { effect: `${nameOf(target)} is cancelled; attempts under way may finish` };
+      return { effect: `${nameOf(target)} is cancelled; running attempts may finish` };
     },
   }),
 };
 
-async function statusOf({ runs }: Source, { id }: Target): Promise<RunStatus | undefined> {
+async function statusOf({ runs }: Source, { id }: { readonly id: string }): Promise<RunStatus | undefined> {
   const [run] = await (await runs()).list({ ids: [id] });
   return run?.status;
 }

@@ -7,7 +7,7 @@ import { described, mapped, tally, windowOf } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { payload } from "./payloads.js";
 import { reading, serviceAction, type Source } from "./source.js";
-import { signature } from "./words.js";
+import { signedBy } from "./words.js";
 
 const GROUP_STATES = ["running", "converged", "failed", "cancelled"] as const;
 const STREAM_STATES = (Object.keys(workstreamTable) as readonly WorkstreamState[]).toReversed();
@@ -74,7 +74,7 @@ export const GROUP_ACTIONS = {
   "group.cancel": serviceAction(TARGET, {
     check: (source, { id }) => refuseCancelUnless("running", source, id),
     async run(source, { id, reason }, who) {
-      await (await workstreams(source.endpoint).get(id)).cancel(signature(who, reason));
+      await (await workstreams(source.endpoint).get(id)).cancel(signedBy(who, reason));
       await refuseCancelUnless("cancelled", source, id);
       return { effect: `group ${id} is cancelled; what has converged stays` };
     },

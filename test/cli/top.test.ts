@@ -150,7 +150,7 @@ test("shows a node in detail, acts on it, and lists that among the incidents", a
   expect(await press("u y")).toMatch(/running +forever/);
   expect(await press("c y")).toContain("cannot recover shop.c: it is SYNCHRONIZED");
   expect(await press("ctrl-d y")).toContain("(draining)");
-  expect(await press("r y")).toContain("restart shop.c: under way");
+  expect(await press("r y")).toContain("restart shop.c: in progress");
   expect(await press(": i return")).toMatch(/action +shop\.c +ada: restart.*ada: drain.*ada: hold/s);
 });
 
@@ -166,7 +166,7 @@ test("explains a node by those below it, and one that cannot be seen by its ance
     dead,
     expect.stringMatching(/Z shop\.a: lost: /),
   ]);
-  expect(await lines("shop.a.x")).toEqual(["shop.a.x is not to be seen from the root", dead]);
+  expect(await lines("shop.a.x")).toEqual(["shop.a.x is not visible from the root", dead]);
 });
 
 test.each([
@@ -212,7 +212,7 @@ test("shows the host, barriers and elections, and leads from the board's counts 
   expect(await press(": b o return")).toMatch(/waiting +202.*unrunnable +202/s);
   expect(await press("G return")).toMatch(/paint +gpu +201 +no worker/);
   await press("return");
-  expect(await press("G return")).toMatch(/from 201 \[1\].*t200/s);
+  expect(await press("G return")).toMatch(/from 201 \[1\].*t0 /s);
 });
 
 test(":q quits, although a view begins with that letter", async () => {

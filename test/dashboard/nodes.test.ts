@@ -72,7 +72,7 @@ test("a node shows its state, children, calls and events, and why commands wait"
   await using _ = await locks(stage.node("shop.orders")).acquire("stock/A1");
   await stage.open("node/shop.orders");
   await stage.sees("concurrency of 4 is used up by export", "Explanation");
-  await stage.sees(/export\s+Queued\s+from shop/, "Calls under way");
+  await stage.sees(/export\s+Queued\s+from shop/, "Calls in flight");
   await stage.sees(/eu-2\s+Synchronized/, "Children");
   await stage.sees("the database refuses connections", "Last events");
   expect(await litState()).toBe("Synchronized");

@@ -109,12 +109,12 @@ test("tasks: what cannot run and what blocks, filters and pages, and the task of
   await stage.sees("capability: gpu");
   await stage.page.getByLabel("Next tasks").click();
   await stage.page.reload();
-  await stage.sees(/capability: gpu.*26–34.*resize-26/s);
+  await stage.sees(/capability: gpu.*26–34.*resize-/s);
   await stage.sees("42 cannot run");
   await stage.page.keyboard.type("/resize-1\n");
   await stage.sees(/Task resize-1.*no worker in the tree handles resize/s);
   expect(await act("header", "Cancel")).toBe("task resize-1 is cancelled");
-  await stage.sees("cancelled it: by ada");
+  await stage.sees(/ada .*cancelled it/);
 });
 
 test("a dead task shows its failures and hides its secrets, and is retried", async () => {
@@ -129,7 +129,7 @@ test("a dead task shows its failures and hides its secrets, and is retried", asy
   await stage.page.keyboard.type("j\n");
   await stage.sees(/3 of 3.*"password": "\[hidden\]".*the bank does not answer/s);
   await stage.look("task", "light");
-  expect(await act("header", "Retry")).toContain("tried anew");
+  expect(await act("header", "Retry")).toContain("queued again");
   await stage.sees('"charged"', "Payloads");
 });
 
@@ -168,7 +168,7 @@ test("workstreams: convergence, contention and change log; a group outlives its 
   at("catalog.search").fail("its index is corrupt");
   await stage.sees(/orders\s+Queued/, "Streams");
   expect(await act("header", "Cancel")).toContain("release-2.5 is cancelled");
-  await stage.sees("by ada");
+  await stage.sees("ada cancelled the group");
 });
 
 test("workflows: graph, timeline and events of a run that is held, loses its orchestrator, and is retried", async () => {
@@ -282,8 +282,8 @@ test("a tree without services says how to get them", async () => {
   const http = await listen(board);
   try {
     await stage.page.goto(board.link(http.url));
-    for (const title of ["Agreement", "Tasks", "Workstreams", "Workflows"]) {
-      await stage.page.goto(`${http.url}/#/${title.toLowerCase()}`);
+    for (const title of ["Coordination", "Tasks", "Workstreams", "Workflows", "Schedules"]) {
+      await stage.page.goto(`${http.url}/#/${title === "Coordination" ? "agreement" : title.toLowerCase()}`);
       await stage.sees(new RegExp(`^${title}.*hosts no services.*hosting\\(`, "s"));
       expect(await stage.page.locator("main .card").count()).toBe(1);
     }

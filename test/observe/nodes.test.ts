@@ -27,7 +27,7 @@ test("an explanation counts what it does not list", async () => {
   const { world, b, observer } = await stage({ b: { thresholds: { failed: { count: 100 } } } });
   for (let n = 0; n < 25; n++) await b.startChild({ id: `c${n}`, remote: true });
   const { lines } = await world.settle(observer.read("explain", { kind: "node", id: "shop.b" }));
-  expect(lines).toContain("5 more nodes below it are not well");
+  expect(lines).toContain("5 more nodes below it are unhealthy");
 });
 
 test("says why a node cannot be read, and offers for a pool what its members serve", async () => {

@@ -121,7 +121,7 @@ test.for(["task.cancel", "task.retry", "group.cancel", "run.cancel", "run.hold",
 
 test("an action that the log does not confirm is recorded at once as undecided, and later with its effect", async () => {
   const { world, observer, stall, resume, recorded } = await stallingTree();
-  stall("by ada");
+  stall("cancelled it");
   await expect(world.settle(observer.act("task.cancel", { id: "x" }, ADA))).rejects.toThrow("may still take effect");
   const undecided: unknown = expect.stringContaining("task.cancel x may have taken effect");
   expect(await recorded()).toEqual([undecided]);

@@ -77,7 +77,7 @@ test("bad names and parameters are refused with the rule", async () => {
   await expect(read("constructor" as "host", {})).rejects.toThrow(/reading.*one of/);
   await expect(read("tasks", { limit: "201" })).rejects.toThrow(/limit.*from 1 to 200/);
   await expect(read("tasks", { state: "gone" })).rejects.toThrow(/state.*one of delayed/);
-  await expect(read("task", {} as never)).rejects.toThrow(/id.*a text/);
+  await expect(read("task", {} as never)).rejects.toThrow(/id.*a string/);
   await expect(read("host", { more: 1 } as never)).rejects.toThrow("params.more");
 });
 
@@ -136,7 +136,7 @@ test("the board's counts and lists agree in every state", async () => {
   for (const [state, all] of Object.entries(wishes))
     expect(await read("tasks", { state })).toMatchObject({
       total: all.length,
-      items: all.map(({ type }) => ({ type, state })),
+      items: all.toReversed().map(({ type }) => ({ type, state })),
     });
 });
 

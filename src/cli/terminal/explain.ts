@@ -6,7 +6,7 @@ import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = `usage: fractal-tree explain ${KINDS.join("|")} ID [--json]`;
 const HELP =
-  "Says why a node, a task, a lock, a barrier, an election, a group of workstreams or the run of a workflow does not go on.\n";
+  "Explains the state of a node, task, lock, barrier, election, workstream group or workflow run, and what it waits for.\n";
 
 export async function explain(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, VISIT_OPTIONS, { usage: USAGE, wordsMax: 2 });

@@ -4,11 +4,11 @@ import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree hold node|run ID [--step ID] [--reason TEXT] [--release] [--json]";
-const HELP = `Holds a node or the run of a workflow: what has begun finishes, and nothing new begins until it is released.
+const HELP = `Pauses a node or a workflow run: running work finishes, and nothing new starts until it is released.
 
   --step ID            only this step of a run
-  --reason TEXT        recorded with who held it
-  --release            lets it go on`;
+  --reason TEXT        recorded with the action
+  --release            ends the hold`;
 const OPTIONS = {
   ...VISIT_OPTIONS,
   step: { type: "string" },

@@ -17,7 +17,18 @@ interface List<Row> {
   item?(row: Row): Partial<Items[number]>;
 }
 
-const ACTION_KEYS: Readonly<Record<string, string>> = { hold: "h", release: "u", retry: "r", cancel: "ctrl-d" };
+const ACTION_KEYS: Readonly<Record<string, string>> = {
+  hold: "h",
+  pause: "h",
+  pauseType: "h",
+  release: "u",
+  resume: "u",
+  resumeType: "u",
+  retry: "r",
+  retryUndo: "r",
+  run: "x",
+  cancel: "ctrl-d",
+};
 
 /** Whoever has the credentials for a terminal can read payloads anyway. */
 export function read<Name extends ReadingName>(
@@ -70,7 +81,11 @@ export function actionsOf<Name extends ActionName>(
 ): readonly Action[] {
   return names.map((action) => {
     const [, name = ""] = action.split(".");
-    return { name, key: ACTION_KEYS[name] ?? "", run: () => observer.act(action, params, { who }) };
+    return {
+      name: name.replace(/[A-Z]/, (letter) => ` ${letter.toLowerCase()}`),
+      key: ACTION_KEYS[name] ?? "",
+      run: () => observer.act(action, params, { who }),
+    };
   });
 }
 

@@ -17,6 +17,8 @@ export interface Action {
 export interface Item {
   readonly cells: readonly string[];
   readonly tone?: Tone;
+  /** What its actions act on, if that is not its id. */
+  readonly label?: string;
   /** Where Enter leads. */
   readonly open?: () => Page;
   /** Where `e` leads. */

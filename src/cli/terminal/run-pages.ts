@@ -4,8 +4,9 @@ import type { Read } from "../../observe/model.js";
 import { LIMIT_MAX as limit } from "../../observe/params.js";
 import type { Span } from "../../observe/run-history.js";
 import { countsText, isWait } from "../../observe/words.js";
+import { RUN_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
-import type { Page } from "./page.js";
+import type { Action, Page } from "./page.js";
 import { linesOf, textPage, waysOf } from "./pages.js";
 import type { Visit } from "./visit.js";
 
@@ -14,13 +15,7 @@ const TIMELINE_COLUMNS = 24;
 export function runs(visit: Visit): Page {
   return listPage(visit, "runs", {
     read: (offset) => read(visit, "runs", { offset, limit }),
-    columns: {
-      RUN: ({ id }) => id,
-      WORKFLOW: ({ name }) => name,
-      STATUS: ({ status }) => status,
-      STEPS: ({ progress }) => `${progress.ended}/${progress.total}`,
-      "WAITS FOR": ({ waitsFor }) => waitsFor.join(" "),
-    },
+    columns: RUN_COLUMNS,
     item: ({ id, status, actions }) => ({
       id,
       tone: toneOf(status),
@@ -46,13 +41,27 @@ function timeline(visit: Visit, id: string, unfolded = ""): Page {
       TIME: ({ bar }) => bar,
       WHY: ({ explanation }) => explanation,
     },
-    item: ({ id: step, status, elements, actions }) => ({
+    item: ({ id: step, status, elements, actions, signals }) => ({
       id: step,
       tone: toneOf(status),
       open: () => (elements > 0 && step !== unfolded ? timeline(visit, id, step) : detail(step)),
-      actions: actionsOf(visit, actions, { id, step }),
+      actions: [...actionsOf(visit, actions, { id, step }), ...signalActions(visit, { id, step }, signals)],
     }),
   });
+}
+
+/** The keys 1 to 9 send the signals that a step accepts. */
+function signalActions(
+  { observer, who }: Visit,
+  target: { readonly id: string; readonly step: string },
+  names: readonly string[],
+): readonly Action[] {
+  return names.slice(0, 9).map((name, place) => ({
+    key: String(place + 1),
+    name: `signal ${name}`,
+    takesInput: true,
+    run: (value) => observer.act("run.signal", { ...target, name, value }, { who }),
+  }));
 }
 
 function barOf({ createdMs, endedMs, nowMs }: Read<"run">, spans: readonly Span[]): string {

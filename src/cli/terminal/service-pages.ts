@@ -1,7 +1,8 @@
-/** The pages of `top` for agreement, tasks and workstreams. */
+/** The pages of `top` for coordination, tasks, schedules and workstreams. */
 import type { ReadingParams } from "../../observe/model.js";
 import { LIMIT_MAX as limit } from "../../observe/params.js";
 import { countsText, payloadText } from "../../observe/words.js";
+import { PAUSED_COLUMNS, SCHEDULE_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { actionsOf, listPage, menu, read, timeOf, toneOf, whole } from "./list-page.js";
 import type { Page } from "./page.js";
 import { linesOf, textPage, waysOf } from "./pages.js";
@@ -10,7 +11,21 @@ import type { Visit } from "./visit.js";
 
 /** By the names that follow `:`. */
 export function servicePages(visit: Visit): Readonly<Record<string, () => Page>> {
-  const pages = { host, locks, barriers, elections, tasks, board, queues, workers, blockers, groups, runs };
+  const pages = {
+    host,
+    locks,
+    barriers,
+    elections,
+    tasks,
+    board,
+    queues,
+    workers,
+    blockers,
+    groups,
+    runs,
+    schedules,
+    paused,
+  };
   return Object.fromEntries(Object.entries(pages).map(([name, page]) => [name, () => page(visit)]));
 }
 
@@ -83,12 +98,7 @@ function board(visit: Visit): Page {
 function tasks(visit: Visit, filter: ReadingParams<"tasks"> = {}): Page {
   return listPage(visit, [...Object.values(filter), "tasks"].join(" "), {
     read: (offset) => read(visit, "tasks", { ...filter, offset, limit }),
-    columns: {
-      TASK: ({ id }) => id,
-      TYPE: ({ type }) => type,
-      STATE: ({ state }) => state,
-      WORKER: ({ worker }) => worker,
-    },
+    columns: TASK_COLUMNS,
     item: ({ id, state, actions }) => ({
       id,
       tone: toneOf(state),
@@ -108,10 +118,12 @@ function queues(visit: Visit): Page {
       WAITING: ({ waiting }) => waiting,
       WHY: ({ explanation }) => explanation,
     },
-    item: ({ type, next, isUnrunnable }) => ({
+    item: ({ type, next, isUnrunnable, isPaused }) => ({
       tone: isUnrunnable ? "bad" : "plain",
       ...waysOf(visit, "task", next),
       open: () => tasks(visit, { state: "waiting", type }),
+      actions: actionsOf(visit, [isPaused === true ? "task.resumeType" : "task.pauseType"], { type }),
+      label: type,
     }),
   });
 }
@@ -141,6 +153,26 @@ function blockers(visit: Visit): Page {
       MESSAGE: ({ message }) => message,
     },
     item: ({ help }) => ({ id: help.id, ...waysOf(visit, "task", help.id) }),
+  });
+}
+
+function paused(visit: Visit): Page {
+  return listPage(visit, "paused task types", {
+    read: (offset) => read(visit, "pausedTypes", { offset, limit }),
+    columns: PAUSED_COLUMNS,
+    item: ({ type }) => ({ id: type, actions: actionsOf(visit, ["task.resumeType"], { type }) }),
+  });
+}
+
+function schedules(visit: Visit): Page {
+  return listPage(visit, "schedules", {
+    read: (offset) => read(visit, "schedules", { offset, limit }),
+    columns: SCHEDULE_COLUMNS,
+    item: ({ name: id, isPaused, problem, actions }) => ({
+      id,
+      tone: problem === null ? toneOf(isPaused ? "paused" : "") : "bad",
+      actions: actionsOf(visit, actions, { id }),
+    }),
   });
 }
 

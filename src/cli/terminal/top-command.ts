@@ -14,7 +14,7 @@ const HELP = `Shows a tree and its services live. Without a terminal, or with --
 
 ${formatTable(KEYS.map((cells) => ["", ...cells]))}
 
-  --allow-actions      keys may call, hold, drain, restart, retry and cancel, each after a question`;
+  --allow-actions      enables the keys that change something, such as retry and cancel; each asks first`;
 const OPTIONS = { ...VISIT_OPTIONS, "allow-actions": { type: "boolean" } } as const;
 
 export async function top(args: readonly string[]): Promise<number> {

@@ -18,12 +18,12 @@ export const KEYS = [
   ["j k ↓ ↑", "down, up"],
   ["ctrl-f ctrl-b", "a page down, up"],
   ["g G", "first, last"],
-  ["enter d", "into the selected item"],
-  ["e", "explain why it does not go on"],
+  ["enter d", "open the selected item"],
+  ["e", "explain why it is waiting"],
   ["esc", "clear the filter, or go back"],
   ["/", "filter by a regular expression; /! for what does not match"],
   [":", "go to a view by the first letters of its name"],
-  ["?", "these keys; those of actions stand in the last line"],
+  ["?", "this help; the keys for actions are in the last line"],
   ["q :q ctrl-c", "quit"],
 ] as const;
 
@@ -178,7 +178,7 @@ export class Top {
     if (selected === undefined || action === undefined) return;
     if (!this.#port.allowsActions)
       return this.#tell(`read-only: start with --allow-actions to ${action.name}`, "warning");
-    const named = { ...action, name: `${action.name} ${selected.id}` };
+    const named = { ...action, name: `${action.name} ${selected.label ?? selected.id}` };
     if (action.takesInput === true) this.#draft = { action: named, text: "" };
     else this.#asked = { action: named };
   }
@@ -198,7 +198,7 @@ export class Top {
   async #answer({ action, input }: Question, key: string): Promise<void> {
     this.#asked = null;
     if (key !== "y") return;
-    this.#tell(`${action.name}: under way`, "plain");
+    this.#tell(`${action.name}: in progress`, "plain");
     const place = this.#place;
     try {
       const { effect, page } = await action.run(input);

@@ -12,6 +12,7 @@ import {
 import { codeOf, textOf } from "../../mishaps.js";
 import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
+import { redactSecrets } from "../../text-input.js";
 import type { Workflows } from "../../workflows.js";
 import {
   CLIENT_OPTIONS,
@@ -37,8 +38,8 @@ export const VISIT_OPTIONS = {
 
 const VISIT_HELP = `  --json               JSON, one value on each line; a failure is { "error": … }
   --timeout-ms N       how long to wait for the root, and for each answer. Default: 10000
-  --root ID            the root, where no path names it. Default: FRACTAL_TREE_ROOT, or the tree's name
-  --as NAME            the name of this client, by which permissions go. Default: FRACTAL_TREE_CLIENT, or cli
+  --root ID            the root, if no PATH names it. Default: FRACTAL_TREE_ROOT, or the tree's name
+  --as NAME            the client name that permissions apply to. Default: FRACTAL_TREE_CLIENT, or cli
   --tree-id ID         the nodes' option treeId, if they have one
 
 Runs of workflows are read from the tree's store, or from FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.`;
@@ -111,9 +112,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   });
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
     const advice =
-      path === undefined
-        ? "give it by --root or FRACTAL_TREE_ROOT"
-        : "begin the path with it: paths are whole, as shop.orders";
+      path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it, as in shop.orders";
     if (error instanceof WaitTimeoutError) error.message += `. If the root has another name than ${root}, ${advice}`;
     throw error;
   });
@@ -124,7 +123,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   const over = new AbortController();
   const within = { timeoutMs, signal: AbortSignal.any([signal, over.signal]) };
   // Actions that are still under way begin their records, for which the client waits as it ends.
-  await using _ = { [Symbol.asyncDispose]: () => nextTurn(over.abort(new Error("the command was left"))) };
+  await using _ = { [Symbol.asyncDispose]: () => nextTurn(over.abort(new Error("the command has exited"))) };
   await act({
     client,
     path: path ?? root,
@@ -140,7 +139,7 @@ function userName(): string {
   try {
     return environment("USER") ?? userInfo().username;
   } catch {
-    return "somebody";
+    return "unknown user";
   }
 }
 
@@ -159,7 +158,7 @@ function failed(error: unknown, { flags, usage }: Plan): number {
     throw new UsageError(error.message, usage);
   const { status, handlerCode, retryable, details } =
     error instanceof CommandError ? error : ({} as Partial<CommandError>);
-  const message = textOf(error) + adviceFor(codeOf(error));
+  const message = redactSecrets(textOf(error)) + adviceFor(codeOf(error));
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true)
     console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));

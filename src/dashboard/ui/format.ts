@@ -12,11 +12,13 @@ export function duration(ms: number): string {
   return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} d`;
 }
 
-/** In the browser's time zone; with the date unless that is today. */
+/** In the browser's time zone; with the date unless that is today, and with the year unless that is this one. */
 export function time(atMs: number): string {
   const at = new Date(atMs);
   const day = at.toDateString();
-  return `${day === new Date().toDateString() ? "" : day.slice(4, 11)}${at.toTimeString().slice(0, 8)}`;
+  const today = new Date().toDateString();
+  const date = day.endsWith(today.slice(-4)) ? day.slice(4, 11) : `${day.slice(4)} `;
+  return `${day === today ? "" : date}${at.toTimeString().slice(0, 8)}`;
 }
 
 export function withLocalTimes(text: string): string {

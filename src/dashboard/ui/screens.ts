@@ -5,6 +5,7 @@ import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
 import { NodeScreen } from "./screens/node.js";
 import { RunScreen } from "./screens/run.js";
+import { SchedulesScreen } from "./screens/schedules.js";
 import { TaskScreen, TasksScreen } from "./screens/tasks.js";
 import { TreeScreen } from "./screens/tree.js";
 import { WorkflowsScreen } from "./screens/workflows.js";
@@ -26,7 +27,7 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   node: { view: NodeScreen, under: "tree" },
   agreement: {
     view: AgreementScreen,
-    menu: { title: "Agreement", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
+    menu: { title: "Coordination", icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2" },
   },
   tasks: { view: TasksScreen, menu: { title: "Tasks", icon: "M3 7l2 2 4-4M3 17l2 2 4-4M13 7h8M13 17h8" } },
   task: { view: TaskScreen, under: "tasks" },
@@ -38,6 +39,10 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   workflows: { view: WorkflowsScreen, menu: { title: "Workflows", icon: "M3 3h8v7H3zM13 14h8v7h-8zM7 10v7.5h6" } },
   run: { view: RunScreen, under: "workflows" },
   incidents: { view: IncidentsScreen, menu: { title: "Incidents", icon: "M2 12h4l3-8 6 16 3-8h4" } },
+  schedules: {
+    view: SchedulesScreen,
+    menu: { title: "Schedules", icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3" },
+  },
 };
 
 /** In the order of the keys 1, 2, 3, … */

@@ -80,3 +80,15 @@ export function Field({ label, children }: Parent & { label: ComponentChildren }
     </label>
   );
 }
+
+export function ReasonField() {
+  return (
+    <Field label="Reason (optional, recorded with the action)">
+      <input name="reason" autocomplete="off" maxLength={200} />
+    </Field>
+  );
+}
+
+export function reasonOf(form: FormData): { readonly reason: string } {
+  return { reason: form.get("reason") as string };
+}

@@ -68,7 +68,7 @@ export function ExplainButton({ kind, id }: ReadingParams<"explain">) {
 
 export function PayloadView({ payload }: { payload: Payload | null }) {
   if (payload === null) return <span class="muted">none</span>;
-  if (payload.kind === "withheld") return <span class="muted">Withheld: you may not see payloads here.</span>;
+  if (payload.kind === "withheld") return <span class="muted">Withheld: you are not allowed to see payloads.</span>;
   if (payload.kind === "shown") return <Json value={payload.value} />;
   return (
     <pre>

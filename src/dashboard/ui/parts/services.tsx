@@ -1,13 +1,13 @@
 /** What the screens of the services share. */
 import type { ComponentChildren } from "preact";
 import type { ActionName } from "../../../observe/model.js";
-import type { Payload } from "../../../observe/payloads.js";
+import type { Payload, ShownError } from "../../../observe/payloads.js";
 import { countsText, toneOfState } from "../../../observe/words.js";
 import type { Live } from "../api.js";
 import { duration } from "../format.js";
 import { href } from "../router.js";
-import { ActionButton, Field } from "./action.js";
-import { Badge, Card, Facts, type Parent } from "./layout.js";
+import { ActionButton, ReasonField, reasonOf } from "./action.js";
+import { Badge, Card, Facts, type Parent, Time } from "./layout.js";
 import { titled } from "./node-state.js";
 import { Loaded, PayloadView } from "./reading.js";
 
@@ -30,8 +30,8 @@ export function Hosted<Value>({
     <Card title="This tree hosts no services">
       <div class="stack padded">
         <p>
-          Locks, tasks, workstreams and workflows need a root that hosts them. Run <code>fractal-tree serve</code>, or
-          give your own root a log:
+          Locks, tasks, schedules, workstreams and workflows need a root that hosts them. Run{" "}
+          <code>fractal-tree serve</code>, or give your own root a log:
         </p>
         <pre>{HOSTING}</pre>
         {hint && <p>{hint}</p>}
@@ -46,6 +46,11 @@ export function wordsOf(state: string): string {
 
 export function State({ of }: { of: string }) {
   return <Badge tone={toneOfState(of)}>{wordsOf(of)}</Badge>;
+}
+
+/** How far a run's compensation is; nothing if it has none. */
+export function UndoState({ of }: { of: string | undefined }) {
+  return of === undefined ? null : <Badge tone={toneOfState(of)}>Undo {of}</Badge>;
 }
 
 /** A name that a user chose, of any length; with `screen` a link to what it names. */
@@ -66,6 +71,17 @@ export function Prose({ children }: Parent) {
 /** How long ago. */
 export function age(sinceMs: number) {
   return <time title={new Date(sinceMs).toJSON()}>{duration(Date.now() - sinceMs)}</time>;
+}
+
+/** A time with its distance from now. */
+export function Deadline({ atMs }: { atMs: number }) {
+  const leftMs = atMs - Date.now();
+  return (
+    <span>
+      <Time atMs={atMs} />{" "}
+      <span class="muted">({leftMs < 0 ? `${duration(-leftMs)} ago` : `in ${duration(leftMs)}`})</span>
+    </span>
+  );
 }
 
 /** The first few of many, and how many more there are. */
@@ -113,18 +129,34 @@ export function Meter({ value, max, state }: { value: number; max: number; state
   );
 }
 
-type ServiceAction = Extract<ActionName, `${"task" | "group" | "run"}.${string}`>;
+/** The button's label and the dialog's explanation, for each action that takes one id. */
+const ACTIONS = {
+  "task.retry": ["Retry", "The task is queued again, with its attempts reset."],
+  "task.cancel": ["Cancel", "The task ends, and its handler is aborted if it is running. You can retry it later."],
+  "group.cancel": ["Cancel", "All its streams are aborted. Work that is already merged stays. This cannot be undone."],
+  "run.hold": ["Hold", "No new step starts until you release it. Running attempts and timeouts continue."],
+  "run.release": ["Release", "The steps that are ready start."],
+  "run.retry": [
+    "Retry",
+    "The selected step, or else each failed step, runs again with the steps that depend on it. So do steps that were undone. Other steps keep their results.",
+  ],
+  "run.retryUndo": [
+    "Retry undo",
+    "The failed undo step runs again with the same idempotency key, followed by the remaining undo steps.",
+  ],
+  "run.cancel": ["Cancel", "It is cancelled for good, with all steps that depend on it. Running attempts may finish."],
+  "schedule.pause": [
+    "Pause",
+    "No tick fires until you resume the schedule. Tasks and runs that have started continue.",
+  ],
+  "schedule.resume": ["Resume", "The schedule continues with its next tick. Ticks during the pause do not fire."],
+  "schedule.run": [
+    "Run now",
+    "One extra task or run starts, even if the schedule is paused or an earlier one is still running.",
+  ],
+} as const satisfies Partial<Record<ActionName, readonly [label: string, meaning: string]>>;
 
-const MEANINGS: Readonly<Record<ServiceAction, string>> = {
-  "task.retry": "The task waits for a worker again, with all its attempts.",
-  "task.cancel": "The task ends, and a handler that runs it is aborted. It can be retried later.",
-  "group.cancel": "All its streams are aborted. What has converged stays. This cannot be undone.",
-  "run.hold": "Nothing new begins until it is released. Attempts under way go on, and so do timeouts.",
-  "run.release": "The steps that are ready begin.",
-  "run.retry":
-    "The chosen step, or else each failed one, runs again with all that depends on it. Other steps keep their results.",
-  "run.cancel": "It ends with all steps that depend on it; attempts under way may finish. This cannot be undone.",
-};
+type ServiceAction = keyof typeof ACTIONS;
 
 export function Actions({
   of,
@@ -132,21 +164,20 @@ export function Actions({
   step,
   children,
 }: Parent & { of: readonly ServiceAction[]; id: string; step?: string }) {
-  const params = (form: FormData) => ({ id, ...(step && { step }), reason: form.get("reason") as string });
+  const params = (form: FormData) => ({ id, ...(step && { step }), ...reasonOf(form) });
   const button = (name: ServiceAction) => {
-    const [kind, verb = ""] = name.split(".");
+    const [kind] = name.split(".");
+    const [label, meaning] = ACTIONS[name];
     return (
       <ActionButton
         key={name}
         name={name}
-        label={titled(verb)}
+        label={label}
         target={`${step ? `step ${step} of ` : ""}${kind} ${id}`}
         params={params}
       >
-        <p>{MEANINGS[name]}</p>
-        <Field label="Reason, for the record">
-          <input name="reason" autocomplete="off" maxLength={200} />
-        </Field>
+        <p>{meaning}</p>
+        <ReasonField />
       </ActionButton>
     );
   };
@@ -163,15 +194,15 @@ export function Why({ state, children }: Parent & { state: string }) {
   return <p class={`card why ${toneOfState(state)}`}>{children}</p>;
 }
 
-export function Thrown({
-  error: { message, stack },
-}: {
-  error: { readonly message: string; readonly stack?: string };
-}) {
+export function Thrown({ error: { message, stack, details, cause, errors = [] } }: { error: ShownError }) {
   return (
     <details class="lines">
       <summary>{message}</summary>
-      <pre class="muted">{stack ?? "No stack was kept."}</pre>
+      <pre class="muted">{stack ?? "No stack trace was stored."}</pre>
+      {details && <PayloadView payload={details} />}
+      {[...(cause ? [cause] : []), ...errors].map((each, place) => (
+        <Thrown key={place} error={{ ...each, message: `Caused by: ${each.message}` }} />
+      ))}
     </details>
   );
 }

@@ -15,7 +15,7 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
   const live = useReading("host", {});
   return (
     <>
-      <Heading title="Agreement" note={live.value && <Holder host={live.value} />}>
+      <Heading title="Coordination" note={live.value && <Holder host={live.value} />}>
         <Filter label="Names that begin with…" resets={["locks", "barriers", "elections"]} />
       </Heading>
       <Hosted live={live}>
@@ -23,7 +23,7 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
           <>
             {!host.isSure && (
               <Notice tone="bad">
-                The host cannot confirm that it holds the log {host.log}. The services answer nobody until it can, or
+                The host cannot confirm that it holds the log {host.log}. The services do not answer until it can, or
                 another root takes over. Check the servers that keep the log.
               </Notice>
             )}
@@ -49,7 +49,7 @@ export function AgreementScreen({ query: { q: prefix = "" } }: Route) {
 function Holder({ host: { isSure, path, hostname, pid } }: { host: Read<"host"> }) {
   return (
     <>
-      <Badge tone={isSure ? "good" : "bad"}>{isSure ? "Holds the log" : "Unsure"}</Badge>
+      <Badge tone={isSure ? "good" : "bad"}>{isSure ? "Holds the log" : "Not confirmed"}</Badge>
       <NodeLink path={path} />
       <span>
         on {hostname}, process {pid}
@@ -117,7 +117,7 @@ function Elections({ prefix }: { prefix: string }) {
       name="elections"
       live={useSteady("elections", { prefix, ...rangeOf("elections") })}
       keyOf={({ name }) => name}
-      empty={prefix ? "No election matches." : "Nobody stands for election."}
+      empty={prefix ? "No election matches." : "There are no elections."}
       columns={{
         Election: ({ name }) => <Name of={name} />,
         Leader: ({ leader }) => <Name of={leader?.caller} screen="node" />,

@@ -50,10 +50,10 @@ function supervisionOf({ supervision, critical }: ChildDetail): string {
 export function Calls({ detail: { calls, totals } }: { detail: NodeDetail }) {
   const total = totals.running + totals.queued + totals.sent + totals.unsent;
   return (
-    <Card title="Calls under way" tools={<Part listed={calls.length} total={total} />}>
+    <Card title="Calls in flight" tools={<Part listed={calls.length} total={total} />}>
       <Table
         rows={calls}
-        empty="No call is under way."
+        empty="No call is in flight."
         columns={{
           Call: ({ name, id }) => <code title={id}>{name}</code>,
           State: ({ state }) => <Badge tone={CALL_TONES[state]}>{titled(state)}</Badge>,
@@ -70,7 +70,7 @@ export function Events({ detail: { events } }: { detail: NodeDetail }) {
     <Card title="Last events">
       <Table
         rows={events.toReversed()}
-        empty="Nothing has happened since its start."
+        empty="Nothing has happened since the node started."
         columns={{
           Time: ({ atMs }) => <Time atMs={atMs} />,
           Event: ({ level, event }) => <Badge tone={LEVEL_TONES[level]}>{event}</Badge>,

@@ -5,7 +5,7 @@ import type { TreeRow } from "../../../node/view/tree-view.js";
 import { epochText, isOfApplication } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
-import { ActionButton, Field } from "../parts/action.js";
+import { ActionButton, ReasonField } from "../parts/action.js";
 import { Badge, Card, Facts, Heading, Notice, Stats } from "../parts/layout.js";
 import { Ancestors, StateBadge, titled } from "../parts/node-state.js";
 import { Explanation, Loaded } from "../parts/reading.js";
@@ -18,12 +18,12 @@ import { NodeSequence } from "./node-sequence.js";
 import { Statechart } from "./statechart.js";
 
 const MEANINGS: Readonly<Record<NodeAction, string>> = {
-  hold: "New commands wait until the node is released, or until their deadlines. What runs goes on.",
-  release: "The commands that wait begin.",
-  recover: "The node calls its missing children again.",
-  drain: "The node finishes what it has accepted, and refuses new calls until it is restarted.",
+  hold: "New commands wait until the node is released, or until their deadlines. Running commands continue.",
+  release: "Waiting commands start.",
+  recover: "The node tries to reconnect to its missing children.",
+  drain: "The node finishes what it has accepted, and rejects new calls until it is restarted.",
   restart:
-    "Its supervisor ends the node in order, and starts it again. All nodes below it end too, also those that others have started.",
+    "Its supervisor stops the node gracefully and starts it again. All nodes below it stop too, including those that it did not start.",
 };
 
 export function NodeScreen({ id: path }: Route) {
@@ -87,9 +87,7 @@ function Actions({ path, detail }: { path: string; detail: NodeDetail | null }) 
           params={(form) => ({ path, reason: form.get("reason") as string })}
         >
           <p>{MEANINGS[action]}</p>
-          <Field label="Reason, for the record">
-            <input name="reason" autocomplete="off" maxLength={200} />
-          </Field>
+          <ReasonField />
         </ActionButton>
       ))}
     </>

@@ -2,10 +2,23 @@
 import "./run.css";
 import type { Read } from "../../../observe/model.js";
 import { isWait, toneOfState } from "../../../observe/words.js";
-import { count, duration } from "../format.js";
+import { count, duration, withLocalTimes } from "../format.js";
 import { Badge, Card, Facts, Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, Pager, useSteady } from "../parts/lists.js";
-import { Actions, Chips, Hosted, Name, Payloads, State, Thrown, Why, wordsOf } from "../parts/services.js";
+import {
+  Actions,
+  Chips,
+  Deadline,
+  Hosted,
+  Name,
+  Payloads,
+  State,
+  Thrown,
+  UndoState,
+  Why,
+  wordsOf,
+} from "../parts/services.js";
+import { SendSignal } from "../parts/work-actions.js";
 import { href, route, type Route } from "../router.js";
 import { Graph } from "./run-graph.js";
 
@@ -16,12 +29,14 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
   return (
     <>
       <Heading title={`Run ${id}`} note={live.value && <Summary run={live.value} />}>
-        <Actions of={live.value?.actions ?? []} id={id} />
+        <Actions of={live.value?.actions ?? []} id={id}>
+          <SendSignal id={id} signals={live.value?.signals ?? []} />
+        </Actions>
       </Heading>
       <Hosted live={live}>
         {(run) => (
           <>
-            <Why state={run.status}>{run.explanation}</Why>
+            <Why state={run.status}>{withLocalTimes(run.explanation)}</Why>
             <div class="run">
               <Graph graph={run.graph} selected={step ?? ""} />
               <Timeline run={run} />
@@ -35,12 +50,14 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
   );
 }
 
-function Summary({ run: { status, name, counts, warnings, nowMs } }: { run: Run }) {
+function Summary({ run: { status, undo, name, definitionVersion, counts, warnings, nowMs } }: { run: Run }) {
   return (
     <>
       <State of={status} />
+      <UndoState of={undo} />
       <a class="named" href={href("workflows", "", { name })}>
         {name}
+        {definitionVersion !== undefined && ` v${definitionVersion}`}
       </a>
       {Object.entries(counts).map(
         ([each, steps]) =>
@@ -127,7 +144,7 @@ function Lane({
     );
   };
   return (
-    <tr class={id.includes("[") ? "element" : ""}>
+    <tr class={id.includes("[") && step.undoes === undefined ? "element" : ""}>
       <td>
         <a
           class={`dotted ${toneOfState(status)}`}
@@ -179,7 +196,14 @@ function Events({ of }: { of: Run["events"] }) {
 function Step({ run, step }: { run: string; step: NonNullable<Run["selected"]> }) {
   return (
     <div class="columns">
-      <Card title="Selected step" tools={<Actions of={step.actions} id={run} step={step.id} />}>
+      <Card
+        title="Selected step"
+        tools={
+          <Actions of={step.actions} id={run} step={step.id}>
+            <SendSignal id={run} step={step.id} signals={step.signals} />
+          </Actions>
+        }
+      >
         <Facts
           of={{
             Step: (
@@ -189,15 +213,16 @@ function Step({ run, step }: { run: string; step: NonNullable<Run["selected"]> }
                 {step.isPaused && <State of="paused" />}
               </span>
             ),
-            Why: step.explanation,
-            Type: `${step.type} (${step.kind})`,
+            Why: withLocalTimes(step.explanation),
+            Deadline: step.dueMs !== undefined && <Deadline atMs={step.dueMs} />,
+            Type: step.undoes === undefined ? `${step.type} (${step.kind})` : `undo of ${step.undoes}`,
             Node: step.node && <Name of={step.node} screen="node" />,
             Children: step.kind === "workflow" && (
               <a href={href("workflows", "", { parent: run })}>The runs that this run has started</a>
             ),
             "Failed attempts": step.failures || null,
             Interruptions: step.interruptions || null,
-            "Settled by": step.by,
+            "Ended by": step.by,
             Error: step.error && <Thrown error={step.error} />,
           }}
         />
@@ -219,14 +244,16 @@ function About({ run }: { run: Run }) {
             Ended: run.endedMs !== null && <Time atMs={run.endedMs} />,
             Orchestrator: run.owner,
             "Waits for": run.waitsFor.length > 0 && <Chips of={run.waitsFor} />,
+            Deadline: run.deadlineMs !== null && <Deadline atMs={run.deadlineMs} />,
             Parent: run.parent && <Name of={run.parent} screen="run" />,
             Tags: run.tags.join(", "),
-            Version: run.version,
+            "Definition version": run.definitionVersion,
+            "State version": run.version,
           }}
         />
       </Card>
       <Card title="Payloads">
-        <Payloads of={{ Variables: run.variables, Output: run.output }} />
+        <Payloads of={{ Variables: run.variables, Context: run.context, Output: run.output }} />
       </Card>
     </div>
   );

@@ -5,22 +5,40 @@ import { count, duration } from "../format.js";
 import { Badge, Card, Facts, Heading, Table, Time } from "../parts/layout.js";
 import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
-import { Actions, age, Chips, Hosted, Meter, Name, Payloads, Prose, State, Thrown, Why } from "../parts/services.js";
+import {
+  Actions,
+  age,
+  Chips,
+  Deadline,
+  Hosted,
+  Meter,
+  Name,
+  Payloads,
+  Prose,
+  State,
+  Thrown,
+  Why,
+} from "../parts/services.js";
+import { BulkTasks, PauseType } from "../parts/work-actions.js";
 import { href, type Route } from "../router.js";
 
 /** With a filter, the list that it filters is all there is. */
 export function TasksScreen({ query }: Route) {
   const live = useReading("board", {});
+  const paused = useSteady("pausedTypes", { limit: 200 }).value?.items ?? [];
+  const { type } = query;
   const isFiltered = Boolean(query["state"] ?? query["type"] ?? query["capability"]);
   return (
     <>
       <Heading title="Tasks" note={live.value && <Load board={live.value} />}>
+        {type && <PauseType type={type} isPaused={paused.some((each) => each.type === type)} />}
         <OpenById screen="task" />
       </Heading>
       <Hosted live={live}>
         {({ tasks }) => (
           <>
             <StateFilter counts={tasks} name="state" list="tasks" />
+            {paused.length > 0 && <PausedTypes of={paused} />}
             {!isFiltered && (
               <>
                 <Queues />
@@ -45,6 +63,25 @@ function Load({ board: { unrunnable, used, slots, longestWaitMs } }: { board: Re
   );
 }
 
+function PausedTypes({ of }: { of: Read<"pausedTypes">["items"] }) {
+  return (
+    <Card title="Paused task types">
+      <Table
+        rows={of}
+        keyOf={({ type }) => type}
+        empty=""
+        columns={{
+          Type: ({ type }) => typeLink(type),
+          "Paused for": ({ sinceMs }) => age(sinceMs),
+          By: ({ by }) => <Name of={by} />,
+          Reason: ({ reason }) => <Prose>{reason}</Prose>,
+          Actions: ({ type }) => <PauseType type={type} isPaused />,
+        }}
+      />
+    </Card>
+  );
+}
+
 function Queues() {
   return (
     <List
@@ -60,8 +97,9 @@ function Queues() {
             {count(waiting)} {isUnrunnable ? "cannot run" : "waiting"}
           </Badge>
         ),
-        For: ({ sinceMs }) => age(sinceMs),
+        "Waiting for": ({ sinceMs }) => age(sinceMs),
         Why: ({ explanation }) => <Prose>{explanation}</Prose>,
+        Actions: ({ type, isPaused }) => <PauseType type={type} isPaused={isPaused === true} />,
       }}
     />
   );
@@ -80,7 +118,7 @@ function Blockers() {
       columns={{
         Blocked: ({ task, worker }) => (task === null ? <Name of={worker} /> : <Name of={task} screen="task" />),
         Severity: ({ severity }) => <State of={severity} />,
-        By: ({ message }) => <Prose>{message}</Prose>,
+        Reason: ({ message }) => <Prose>{message}</Prose>,
         Help: ({ help }) => (
           <Prose>
             <a href={href("task", help.id)}>{help.explanation}</a>
@@ -98,7 +136,7 @@ function Workers() {
       name="workers"
       live={useSteady("workers", rangeOf("workers"))}
       keyOf={({ id }) => id}
-      empty="No worker is registered. A node becomes one by tasks(node).work(…)."
+      empty="No worker is registered. tasks(node).work(…) registers one."
       columns={{
         Worker: ({ id, path }) => (
           <a class="named" href={href("node", path ?? "")}>
@@ -119,7 +157,7 @@ function Workers() {
 function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
   return (
     <List
-      title="Tasks, oldest first"
+      title="Tasks, newest first"
       name="tasks"
       live={useSteady("tasks", { state, type, capability, ...rangeOf("tasks") })}
       keyOf={({ id }) => id}
@@ -128,7 +166,7 @@ function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
         Task: ({ id }) => <Name of={id} screen="task" />,
         Type: (task) => typeLink(task.type, state),
         State: (task) => <State of={task.state} />,
-        For: ({ sinceMs }) => age(sinceMs),
+        "In this state": ({ sinceMs }) => age(sinceMs),
         Worker: ({ worker }) => <Name of={worker} />,
         Actions: ({ id, actions }) => (
           <Actions of={actions} id={id}>
@@ -138,6 +176,7 @@ function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
       }}
     >
       <ActiveFilters names={["state", "type", "capability"]} list="tasks" />
+      <BulkTasks filter={{ state, type, capability }} />
     </List>
   );
 }
@@ -204,6 +243,7 @@ function About({ task }: { task: Read<"task"> }) {
           Needs: <Labels of={task.needs} />,
           Created: <Time atMs={task.createdMs} />,
           "Created by": <Name of={task.by} screen="node" />,
+          Due: typeof task.dueMs === "number" && <Deadline atMs={task.dueMs} />,
           Worker: task.worker,
           Priority: task.priority,
           Slots: task.cost,

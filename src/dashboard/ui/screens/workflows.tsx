@@ -4,19 +4,21 @@ import { duration } from "../format.js";
 import { Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
-import { Actions, Chips, Hosted, Meter, Name, State } from "../parts/services.js";
+import { Actions, Chips, Deadline, Hosted, Meter, Name, State, UndoState } from "../parts/services.js";
+import { BulkRuns } from "../parts/work-actions.js";
 import type { Route } from "../router.js";
 
 const ELSEWHERE =
-  "For runs that are kept in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL for the command, or give the handler its option runs.";
+  "For runs that are kept in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL for the command, or pass the option runs to dashboard().";
 
-export function WorkflowsScreen({ query: { status, name, parent } }: Route) {
-  const live = useSteady("runs", { status, name, parent, ...rangeOf("runs") });
+export function WorkflowsScreen({ query: { status, name, parent, tag, waitsFor } }: Route) {
+  const filter = { status, name, parent, tag, waitsFor };
+  const live = useSteady("runs", { ...filter, ...rangeOf("runs") });
   return (
     <>
       <Heading
         title="Workflows"
-        note={live.value?.isPartial ? "The figures count the latest runs only" : "Runs, the latest first"}
+        note={live.value?.isPartial ? "The counts cover the newest 1,000 runs" : "Runs, newest first"}
       >
         <OpenById screen="run" />
       </Heading>
@@ -24,7 +26,7 @@ export function WorkflowsScreen({ query: { status, name, parent } }: Route) {
         {(runs) => (
           <>
             <StateFilter counts={runs.counts} name="status" list="runs" />
-            <Runs value={runs} />
+            <Runs value={runs} filter={filter} />
           </>
         )}
       </Hosted>
@@ -32,7 +34,7 @@ export function WorkflowsScreen({ query: { status, name, parent } }: Route) {
   );
 }
 
-function Runs({ value }: { value: Read<"runs"> }) {
+function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }) {
   return (
     <List
       title="Runs"
@@ -42,14 +44,35 @@ function Runs({ value }: { value: Read<"runs"> }) {
       empty={Object.values(value.counts).some(Boolean) ? "No run has this status." : `No run was found. ${ELSEWHERE}`}
       columns={{
         Run: ({ id }) => <Name of={id} screen="run" />,
-        Workflow: ({ name }) => (
+        Workflow: ({ name, definitionVersion }) => (
           <a class="named" href={hrefWith({ name, runs: "" })}>
             {name}
+            {definitionVersion !== undefined && ` v${definitionVersion}`}
           </a>
         ),
-        Status: ({ status }) => <State of={status} />,
+        Status: ({ status, undo }) => (
+          <span class="row">
+            <State of={status} />
+            <UndoState of={undo} />
+          </span>
+        ),
         "Steps ended": ({ progress, status }) => <Meter value={progress.ended} max={progress.total} state={status} />,
-        "Waits for": ({ waitsFor }) => <Chips of={waitsFor} />,
+        "Waits for": ({ waitsFor, dueMs }) => (
+          <>
+            <Chips
+              of={waitsFor.map((each) => (
+                <a key={each} href={hrefWith({ waitsFor: each, runs: "" })}>
+                  {each}
+                </a>
+              ))}
+            />
+            {dueMs ? (
+              <div>
+                until <Deadline atMs={dueMs} />
+              </div>
+            ) : null}
+          </>
+        ),
         Created: ({ createdMs }) => <Time atMs={createdMs} />,
         Duration: ({ createdMs, endedMs }) => <time>{duration((endedMs ?? Date.now()) - createdMs)}</time>,
         Actions: ({ id, actions }) => (
@@ -59,7 +82,8 @@ function Runs({ value }: { value: Read<"runs"> }) {
         ),
       }}
     >
-      <ActiveFilters names={["status", "name", "parent"]} list="runs" />
+      <ActiveFilters names={Object.keys(filter)} list="runs" />
+      <BulkRuns filter={filter} />
     </List>
   );
 }

@@ -1,0 +1,136 @@
+/** `fractal-tree task`, `run` and `schedule` against a tree on a real server. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { createNode, HandlerError, memoryLog, type Node, type Transport } from "../../src/index.js";
+import { connectNats } from "../../src/nats.js";
+import { hosting, schedules, tasks } from "../../src/services.js";
+import { workflows, type Workflows } from "../../src/workflows.js";
+import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { runCli } from "./run-cli.js";
+
+let server: NatsServer;
+let transport: Transport;
+let shop: Node;
+let flows: Workflows;
+const broken = new Set(["mail", "flaky", "refund"]);
+
+function unlessBroken(name: string): void {
+  if (broken.has(name)) throw new HandlerError("DOWN", { message: `${name} is down`, retryable: false });
+}
+
+beforeAll(async () => {
+  server = await startNatsServer();
+  transport = await connectNats({ servers: server.url, tree: "shop" });
+  shop = createNode({ path: "shop", transport, ...hosting(memoryLog()) });
+  await shop.start();
+  await tasks(shop).work({ mail: () => unlessBroken("mail"), report: () => "done" });
+  const executors = { pay: () => "paid", flaky: () => unlessBroken("flaky"), refund: () => unlessBroken("refund") };
+  flows = workflows(shop, { executors });
+});
+afterAll(async () => {
+  await shop.stop();
+  await transport.close();
+  await server.stop();
+});
+
+async function cli(line: string, code = 0): Promise<string> {
+  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
+  const { stdout, stderr } = await runCli([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
+  return code === 0 ? stdout : stderr;
+}
+
+async function create(type: string, ...ids: readonly string[]): Promise<void> {
+  for (const id of ids) (await tasks(shop).create({ id, type, retry: { maxAttempts: 1 } })).result.catch(() => {});
+}
+
+const stateOf = async (id: string) => (await tasks(shop).explain(id)).state;
+const statusOf = async (id: string) => (await flows.get(id)).status;
+
+test("task lists the newest first, and retries or cancels what matches a filter", async () => {
+  await create("mail", "mail-1", "mail-2");
+  await create("print", "print-1", "print-2");
+  await create("scan", "scan-1");
+  await expect.poll(() => stateOf("mail-2")).toBe("dead");
+  expect(await cli("task list --type print")).toMatch(/^TASK .*\nprint-2 +print +waiting .*\nprint-1 .*\n$/);
+  broken.delete("mail");
+  expect(await cli("task retry --all --type mail")).toBe("2 tasks queued again\n");
+  await Promise.all(["mail-1", "mail-2"].map((id) => tasks(shop).result(id)));
+  expect(JSON.parse(await cli("task cancel --all --type print --json"))).toMatchObject({ count: 2 });
+  expect([await stateOf("print-1"), await stateOf("scan-1")]).toEqual(["cancelled", "waiting"]);
+});
+
+test("task pauses and resumes a type", async () => {
+  await cli("task pause report --reason maintenance");
+  await create("report", "report-1");
+  expect(await cli("task paused")).toMatch(/\nreport .*_clients\.cli.* maintenance\n/);
+  expect(await stateOf("report-1")).toBe("waiting");
+  await cli("task resume report");
+  expect(await tasks(shop).result("report-1")).toBe("done");
+});
+
+test("run shows the definition's version and a wait's deadline, and sends a signal", async () => {
+  await flows.define({ name: "approval", steps: [{ id: "decide", firstOf: ["yes", "no"], timeoutMs: 86_400_000 }] });
+  await flows.start("approval", { id: "approval-1" });
+  await expect.poll(async () => (await flows.get("approval-1")).steps["decide"]?.dueMs).toBeDefined();
+  const day = new Date((await flows.get("approval-1")).steps["decide"]?.dueMs ?? 0).toISOString().slice(0, 10);
+  expect(await cli("run list --waits-for signal:yes")).toMatch(
+    new RegExp(`\napproval-1 +approval v1 +running .* ${day}T`),
+  );
+  await cli('run signal approval-1 yes {"limit":5}');
+  expect((await flows.result("approval-1")).output).toEqual({ decide: { signal: "yes", value: { limit: 5 } } });
+});
+
+test("run retries and cancels what matches a filter", async () => {
+  for (const id of ["flaky-1", "flaky-2"])
+    await flows.run({ name: "sync", steps: [{ id: "flaky" }] }, { id }).catch(() => {});
+  for (const tag of ["eu", "us"]) await flows.start([{ id: "wait", signal: "go" }], { id: tag, tags: [tag] });
+  broken.delete("flaky");
+  expect(await cli("run retry --all --name sync")).toBe("2 runs retried\n");
+  await Promise.all(["flaky-1", "flaky-2"].map((id) => flows.result(id)));
+  expect(await cli("run cancel --all --tag eu")).toBe("1 run cancelled\n");
+  await expect.poll(() => statusOf("eu")).toBe("cancelled");
+  expect(await statusOf("us")).toBe("running");
+});
+
+test("run retries a failed undo", async () => {
+  broken.add("flaky");
+  await flows
+    .run(
+      [
+        { id: "pay", undo: "refund" },
+        { id: "flaky", dependencies: ["pay"] },
+      ],
+      { id: "order-1" },
+    )
+    .catch(() => {});
+  expect(await cli("run list --waits-for retryUndo")).toMatch(/\norder-1 .* failed \(undo failed\)/);
+  broken.delete("refund");
+  await cli("run retry-undo order-1");
+  await expect.poll(async () => (await flows.get("order-1")).undo).toBe("completed");
+});
+
+test("schedule lists, pauses, runs and resumes", async () => {
+  await schedules(shop).declare("yearly", { cron: "0 0 1 1 *", timeZone: "Asia/Tokyo", task: { type: "report" } });
+  expect(await cli("schedule list")).toMatch(
+    /\nyearly +0 0 1 1 \* \(Asia\/Tokyo\) +task report +\d{4}-12-31T15:00:00Z/,
+  );
+  await cli("schedule pause yearly");
+  const [id = ""] = /yearly@\S+/.exec(await cli("schedule run yearly")) ?? [];
+  expect(await tasks(shop).result(id)).toBe("done");
+  expect(await cli("schedule resume yearly")).toContain("its next tick is at");
+  expect(await cli("schedule pause monthly", 1)).toContain("there is no schedule monthly");
+});
+
+test.each([
+  ["task cancel --type scan", "add --all"],
+  ["task cancel --all", "at least one"],
+  ["task cancel --all --type= --state waiting", "--type must not be empty"],
+  ["task cancel scan-1 --all", "not both"],
+  ["task retry --all --limit 5", "--limit does not apply to retry"],
+  ["run cancel --all", "at least one"],
+  ["run retry --all --status running", "status must be"],
+  ["run signal us go {", "must be JSON"],
+])("%s is rejected, and changes nothing", async (line, message) => {
+  expect(await cli(line, 2)).toContain(message);
+  expect([await stateOf("scan-1"), await statusOf("us")]).toEqual(["waiting", "running"]);
+});
