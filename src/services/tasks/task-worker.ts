@@ -48,7 +48,10 @@ export interface TaskWorker extends AsyncDisposable {
    * @throws RequestRefusedError (`reason`: `UNKNOWN_TASK`, `NOT_ABLE`, `NO_ROOM`), WaitTimeoutError if the board has not answered within `timeoutMs`,
    * by default the host's `claimTimeoutMs`
    */
-  claim(id: string, options?: NextTaskOptions): Promise<ClaimedTask | null>;
+  claim(
+    id: string,
+    options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
+  ): Promise<ClaimedTask | null>;
   /** As `blocked` of a task, for what stops this worker outside of any task. The request for help outlives the worker. */
   blocked(options: BlockerOptions, wait?: HostWaitOptions): Promise<unknown>;
   /** Takes nothing new; resolves when what it has is ended. Idempotent. */
