@@ -12,13 +12,14 @@ const WRITTEN_BY_USERS =
   /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|StateManager)$/;
 
 /** Names that scripts and log queries depend on: commands, flags, variables and log events. */
-async function namesOf(checkout: string): Promise<Listing> {
+async function namesOf(checkout: string, only?: Listing): Promise<Listing> {
   const helpOf = async (...words: readonly string[]): Promise<string> => {
     const main = join(checkout, "dist/src/cli/main.js");
     return (await promisify(execFile)(process.execPath, [main, ...words, "--help"])).stdout;
   };
   const names = new Map<string, readonly string[]>();
   for (const command of matches(await helpOf(), /(?<=^ {2})[a-z-]+(?= {2})/gm)) {
+    if (only?.has(`command ${command}`) === false) continue;
     names.set(`command ${command}`, matches(await helpOf(command), /--[a-z][a-z-]+|\b(?:FRACTAL_TREE|NATS)_[A-Z_]+/g));
   }
   const files = (await readdir(join(checkout, "dist/src"), { recursive: true })).filter((file) => file.endsWith(".js"));
@@ -50,7 +51,7 @@ export function parseListing(text: string): Listing {
 /** Describes each way in which the checkout breaks a program written against the listing. */
 export async function breaksOf(listing: Listing, checkout: string): Promise<readonly string[]> {
   using types = new TypeSurface(checkout);
-  const names = await namesOf(checkout);
+  const names = await namesOf(checkout, listing);
   return [...listing].flatMap(([place, before]) => {
     const now = names.get(place) ?? types.stepsAt(place);
     if (now === undefined) return [`${place} is gone`];

@@ -111,8 +111,9 @@ export class TypeSurface implements Disposable {
 
   #read(type: Type): Steps {
     if (type.isUnionType() || type.isIntersectionType()) return this.#stepsOf(type.getTypes() ?? []);
-    if (type.isStringLiteralType()) return new Map([[`=${encodeURIComponent(type.value)}`, []]]);
     const steps: Steps = new Map();
+    // Programs compare against words, not against sentences or SQL.
+    if (type.isStringLiteralType() && !type.value.includes(" ")) add(steps, `=${encodeURIComponent(type.value)}`);
     if (!type.isObjectType()) return steps;
     if (type.isTypeReference() && CONTAINER.test(type.getSymbol()?.name ?? "")) {
       const [first, second] = this.#checker.getTypeArguments(type);
