@@ -6,7 +6,8 @@ const REAL = [
   "test/{benchmarks,cli,compat,dashboard,examples,nats,package,postgres}/**/*.test.ts",
   "test/supervision/separate-*.test.ts",
   "test/telemetry/traces.test.ts",
-  "test/time/{batch,timing-wheel}.test.ts",
+  "test/services/tasks/late-result.test.ts",
+  "test/time/{batch,long-timers,timing-wheel}.test.ts",
 ];
 
 /** Each wait within a test comes to its own end first, and says what it waited for. */
