@@ -62,7 +62,11 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
   );
   // WW2: what followed an undone step relied on its effect, so it is repeated whatever `downstream` says.
   const affected = [...reach(firsts, () => downstream), ...reach(undone, () => true)];
-  const records = resetRecords(next, new Set(affected), compared.changed, new Set(undone));
+  const records = [
+    ...resetRecords(next, new Set(affected), compared.changed, new Set(undone)),
+    // A step that completed in a cancelled branch cannot run again (WW1), and must not be undone a second time.
+    ...undone.filter(isCancelled).map(({ id }): StepRecord => ({ id, status: "cancelled" })),
+  ];
   const reset = new Set(records.map(({ id }) => id));
   const kept = [...next.byId.values()]
     .filter(({ id, record }) => hasEnded(record) && !reset.has(id))

@@ -107,6 +107,16 @@ describe("a cancellation", () => {
     expect(state.steps["unlock"]?.startedMs).toBeGreaterThanOrEqual(Number(state.steps["pay"]?.endedMs));
   });
 
+  it("undoes a step that finished in a cancelled branch once, even if a re-run fails again", async () => {
+    const { flows, world, begun, ended } = await orchestrated();
+    const id = await flows.start([work("pay", { undo: "work" }), { id: "bad" }]);
+    await world.run(10);
+    await flows.cancel(id, { branch: "pay" });
+    await ended(id);
+    await flows.rerun(id);
+    expect([statuses(await ended(id))["pay"], begun]).toEqual(["cancelled", ["pay", "pay[undo]"]]);
+  });
+
   it("lets an undo step be settled only in its turn", async () => {
     const { flows, world, ended } = await orchestrated();
     const id = await flows.start(
