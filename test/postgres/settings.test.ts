@@ -122,6 +122,27 @@ it("keeps the runs, definitions and orchestrators of two schemas apart", async (
   expect(await us.state.peers()).toHaveLength(1);
 });
 
+it("reads about as many pages for a survey among 20,000 sleeping runs as among one", async () => {
+  const { flows } = orchestrator({ pool: admin, schema: "idle" });
+  await flows.start([{ id: "nap", sleep: 86_400_000 }]);
+  await flows.close();
+  const pagesRead = async (): Promise<number> => {
+    const client = await poolWith({}).connect();
+    const survey = `explain (analyze, buffers, format json)
+      select idle.workflow_survey('me', '{"id":"me","types":["a"]}', 60000, ${Date.now()}, 500)`;
+    await client.query(survey); // plans its statements
+    const { Plan } = (await client.query(survey)).rows[0]["QUERY PLAN"][0] as { Plan: Record<string, number> };
+    client.release();
+    return Number(Plan["Shared Hit Blocks"]) + Number(Plan["Shared Read Blocks"]);
+  };
+  const few = await pagesRead();
+  await admin.query(`insert into idle.workflow_states
+    select (jsonb_populate_record(w, jsonb_build_object('workflow_id', 'copy' || n))).* from idle.workflow_states w, generate_series(1, 20000) n`);
+  const unanalyzed = await pagesRead();
+  await admin.query("analyze idle.workflow_states");
+  expect(Math.max(unanalyzed, await pagesRead())).toBeLessThan(2 * few);
+});
+
 describe("errors", () => {
   it.each([
     "postgresql://ada:hunter2@127.0.0.1:port/shop",

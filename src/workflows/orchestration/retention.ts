@@ -13,11 +13,21 @@ const ENDED: RunQuery = {
   limit: 5_000,
 };
 
-/** Its children first, so that none is left without a parent. False if one of them is at work, or has changed meanwhile. */
-export async function deleteRun(state: StateManager, run: RunSummary): Promise<boolean> {
-  if (!(hasEnded(run) || run.status === "pending") || run.dueMs !== null) return false;
+/** A failed undo waits for an operator, and the run is its only record. */
+const needsOperator = ({ undo }: RunSummary): boolean => undo === "failed";
+
+/**
+ * Deletes a run after its children, so that none is left without a parent. Returns false if one of them is at work, has
+ * changed meanwhile, or `isKept`.
+ */
+export async function deleteRun(
+  state: StateManager,
+  run: RunSummary,
+  isKept?: (run: RunSummary) => boolean,
+): Promise<boolean> {
+  if (!(hasEnded(run) || run.status === "pending") || run.dueMs !== null || isKept?.(run) === true) return false;
   for (const child of await state.list({ parent: run.id, limit: Number.MAX_SAFE_INTEGER })) {
-    if (!(await deleteRun(state, child))) return false;
+    if (!(await deleteRun(state, child, isKept))) return false;
   }
   return state.delete(run.id, run.version);
 }
@@ -56,14 +66,15 @@ const BATCH = 250;
 
 async function deleteAll(state: StateManager, query: RunQuery, signal: AbortSignal): Promise<number> {
   const listed = await state.list(query);
-  // A failed undo waits for an operator, and the run is its only record.
-  const runs = listed.filter(({ undo, dueMs }) => undo !== "failed" && dueMs === null);
+  const runs = listed.filter((run) => !needsOperator(run) && run.dueMs === null);
   let count = 0;
   for (let start = 0; start < runs.length; start += BATCH) {
     signal.throwIfAborted();
     const batch = runs.slice(start, start + BATCH);
     const deleted = new Set(await state.deleteChildless?.(batch));
-    const others = await Promise.all(batch.filter(({ id }) => !deleted.has(id)).map((run) => deleteRun(state, run)));
+    const others = await Promise.all(
+      batch.filter(({ id }) => !deleted.has(id)).map((run) => deleteRun(state, run, needsOperator)),
+    );
     count += deleted.size + others.filter(Boolean).length;
   }
   return count > 0 && listed.length === query.limit ? count + (await deleteAll(state, query, signal)) : count;

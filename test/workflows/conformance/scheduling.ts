@@ -202,6 +202,13 @@ function testUpkeep(open: OpenBackend): void {
     await expect.poll(async () => (await flows.list()).length, PATIENCE).toBeLessThanOrEqual(3);
   });
 
+  it("keeps a run whose child has a failed undo", async () => {
+    const { flows } = await openStage(open, { executors: { a: () => 1, bad: () => fail() } });
+    const child = sequential({ id: "a", undo: { type: "bad", retry: { maxAttempts: 1 } } }, "bad");
+    await expect(flows.run([{ id: "child", workflow: child }])).rejects.toThrow("failed");
+    expect([await flows.prune({ endedMax: 0 }), (await flows.list()).length]).toEqual([0, 2]);
+  });
+
   it("prunes before a short-lived process closes", async () => {
     const { flows, another } = await openStage(open, { runsMax: 0 });
     const job = await another("job", { retention: { endedMax: 1 }, pollMs: 200, executors: { a: () => 1 } });

@@ -37,7 +37,9 @@ export function runCore(seed: number): void {
   const maxParallel = pick(random, [1, 3, 10]);
   const limits = () => pick(random, [{}, {}, { timeoutMs: 300 }, { totalTimeoutMs: 900 }]);
   const newPlan = () => ({
-    definition: { steps: randomSteps(random).map((step) => Object.assign(step, limits())) },
+    definition: {
+      steps: randomSteps(random).map((step) => (step.sleep === undefined ? Object.assign(step, limits()) : step)),
+    },
     variables: {},
     context: {},
     maxParallel,
