@@ -35,11 +35,17 @@ export class Harm {
   /** The log has lost something. */
   hasLost = false;
   faults = 0;
+  /** Orderly stops that have not ended. A process that is killed meanwhile is started again without waiting. */
+  readonly #stopping = new Set<Place>();
   #isOver = false;
 
   constructor(port: HarmPort) {
     this.#port = port;
     this.#canLose = port.stage.random() < 0.2 && port.isLogSafe !== true;
+  }
+
+  get isStopping(): boolean {
+    return [...this.#stopping].some(({ host }) => host.isAlive);
   }
 
   begin(): void {
@@ -122,7 +128,9 @@ export class Harm {
   #deploy(place: Place, forMs: number, index: number): void {
     if (!place.host.isAlive) return;
     this.#note("stop in order", place, forMs);
+    this.#stopping.add(place);
     void this.#port.stop?.(place.host).then(() => {
+      this.#stopping.delete(place);
       if (place.path.includes(".") && !this.#isOver) this.#kill(place, forMs / 4, index);
       else if (place.path.includes(".") && this.#places[index] === place) this.#restart(index);
     });

@@ -112,6 +112,7 @@ export class ServicesRun implements Stage {
     }
     const healedMs = this.nowMs;
     this.#harm.end();
+    await this.#watch(RECOVERY_MS, () => !this.#harm.isStopping);
     const before = new Map(this.#served);
     const isServed = (users: Users): boolean => (this.#served.get(users) ?? 0) > (before.get(users) ?? 0);
     await this.#watch(RECOVERY_MS, () => this.#users.every(isServed));
