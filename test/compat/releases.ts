@@ -1,6 +1,6 @@
 /**
  * The package's entry points as one object, from this checkout or from a tarball in test/versions. A tarball uses this
- * checkout's node_modules, so a dependency that only it needs, such as write-file-atomic, stays as a devDependency.
+ * checkout's node_modules, so a dependency that only it needs must stay as a devDependency.
  */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp } from "node:fs/promises";
