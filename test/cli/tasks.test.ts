@@ -35,7 +35,7 @@ it("does the same with processes and JetStream, as one line of JSON, and leaves 
 
 it("takes the board's limits from the environment, and refuses what is no number", async () => {
   const few = await runCli(DEMO, { code: 1, env: { FRACTAL_TREE_MAX_WORKERS: "1" } });
-  expect(few.stderr).toContain("as many as may (maxWorkers)");
+  expect(few.stderr).toContain("which is the limit (maxWorkers)");
   const wrong = await runCli(DEMO, { code: 2, env: { FRACTAL_TREE_PUSH_TIMEOUT_MS: "soon" } });
   expect(wrong.stderr).toContain("FRACTAL_TREE_PUSH_TIMEOUT_MS must be an integer");
 });
