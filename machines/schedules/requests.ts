@@ -148,5 +148,10 @@ export interface ScheduleRefusal extends Refusal {
 
 /** The id of the task or run of a scheduled tick. */
 export function tickId(name: string, atMs: number): string {
-  return `${name}@${new Date(atMs).toISOString().replace(".000Z", "Z")}`;
+  return `${name}@${isoTime(atMs).replace(".000Z", "Z")}`;
+}
+
+export function isoTime(atMs: number): string {
+  // oxlint-disable-next-line no-restricted-globals -- formats the given time, and reads no clock
+  return new Date(atMs).toISOString();
 }

@@ -52,10 +52,25 @@ export class Scheduler {
       tables.delete("states", name);
       return tables.wakeSchedule(name, null);
     }
+    const problem = this.timingProblem(spec);
+    if (problem !== null) {
+      this.#fail(name, null, problem);
+      return this.#sleep(name);
+    }
     const tick = manual[0] ?? this.#dueTick(name, spec);
     if (tick !== null) return this.#fire(name, spec, tick);
     if (retry !== null) tables.update(name, { retry: null });
     this.#sleep(name);
+  }
+
+  /** A root may lack a time zone that a client or an earlier root knew. That must not hold up other schedules. */
+  timingProblem({ timing }: SpecRow): string | null {
+    try {
+      this.timetable.next(timing, this.tables.nowMs);
+      return null;
+    } catch (error) {
+      return `the root cannot compute the schedule's times: ${String(error)}`;
+    }
   }
 
   /** Takes back whatever depends on the schedule's present declaration. A run that is recorded is still started. */

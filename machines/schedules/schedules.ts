@@ -140,11 +140,8 @@ function declare(scheduler: Scheduler, request: Of<"schedule.declare">, caller: 
 /** The root may know other time zones than the client, and only the root knows the limit on a task's input. */
 function checkAtRoot(scheduler: Scheduler, name: string, spec: SpecRow): Outcome | null {
   const { nowMs } = scheduler.tables;
-  try {
-    scheduler.timetable.next(spec.timing, nowMs);
-  } catch (error) {
-    return refuse("INVALID_SCHEDULE", `the root cannot compute the times of schedule ${name}: ${String(error)}`);
-  }
+  const problem = scheduler.timingProblem(spec);
+  if (problem !== null) return refuse("INVALID_SCHEDULE", `cannot declare ${name}: ${problem}`);
   if (spec.target.kind !== "task") return null;
   const tick = { id: `${tickId(name, nowMs)}?`, atMs: nowMs, isManual: false };
   const refusal = scheduler.tasksOf(spec).create(name, spec.target.wish, tick, true);

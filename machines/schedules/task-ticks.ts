@@ -2,7 +2,7 @@
 import type { LinkedFacts, PeerOutcome } from "../state/linked-machine.js";
 import type { Refusal } from "../state/log-machine.js";
 import type { TaskAnswer, TaskRequest, TaskWish } from "../tasks/requests.js";
-import type { Tick } from "./requests.js";
+import { isoTime, type Tick } from "./requests.js";
 
 const ENDED_STATES: ReadonlySet<string> = new Set(["completed", "dead", "cancelled", "expired"]);
 
@@ -16,7 +16,7 @@ export class TaskTicks {
 
   /** Returns why the task was rejected, or null. */
   create(name: string, wish: TaskWish, { id, atMs }: Tick, isDryRun = false): Refusal | null {
-    const meta = { ...wish.meta, schedule: name, scheduledAt: new Date(atMs).toISOString() };
+    const meta = { ...wish.meta, schedule: name, scheduledAt: isoTime(atMs) };
     const outcome = this.#send({ type: "task.create", task: { ...wish, id, meta } }, isDryRun);
     return "refusal" in outcome ? outcome.refusal : null;
   }

@@ -37,7 +37,7 @@ export const BULK_RUN_ACTIONS = {
   }),
 
   "run.cancelMany": serviceAction(BULK, {
-    async check(source, { reason: _, ...filter }) {
+    async check(source, { reason: _reason, ...filter }) {
       if (Object.keys(queryOf(filter)).length === 0)
         throw new InvalidOptionError("filter", undefined, "at least one of status, name, tag, waitsFor and parent");
       await checkFilter(source, filter.status, CANCELLABLE);

@@ -96,7 +96,7 @@ export const TASK_ACTIONS = {
   /** Without `state`, the dead ones. */
   "task.retryMany": serviceAction(BULK, {
     check: statsOf,
-    async run({ endpoint }, { reason: _, ...filter }) {
+    async run({ endpoint }, { reason: _reason, ...filter }) {
       const { count } = await tasks(endpoint).redriveMany(selectionOf(filter));
       return { effect: `${counted(count, "task")} queued again`, count };
     },

@@ -8,7 +8,7 @@ import { Top } from "../../src/cli/terminal/top.js";
 import { TreePage } from "../../src/cli/terminal/tree-page.js";
 import { Observer } from "../../src/observe/observer.js";
 import { epochText } from "../../src/observe/words.js";
-import { barriers, elections, locks, tasks, workstreams } from "../../src/services.js";
+import { barriers, elections, locks, schedules, tasks, workstreams } from "../../src/services.js";
 import { workflows } from "../../src/workflows.js";
 import { forever } from "../node/kit.js";
 import { hostedTree } from "../services/kit.js";
@@ -245,4 +245,24 @@ test("leads into a group and into a run, down to one element of a mapped step", 
   expect(await press("j h y")).toContain("step work[0] of run r1 is held");
   expect(await press("escape escape j return")).toMatch(/work +2 running.*\nsum +pending +work/);
   expect(await press("escape j return")).toMatch(/step\.paused +work\[0\] +ada/);
+});
+
+test("pauses a schedule and a task type, and sends a signal with a value", async () => {
+  const { world, a, press } = await stage({ rows: 14 });
+  await world.settle(schedules(a).declare("nightly", { cron: "30 2 * * *", task: { type: "report" } }));
+  await world.settle(tasks(a).create({ type: "paint" }));
+  const flows = workflows(a, {});
+  await world.settle(flows.start([{ id: "decide", firstOf: ["yes", "no"] }], { id: "r" }));
+  expect(await press(": s c return")).toMatch(/nightly +30 2 \* \* \* \(UTC\) +task report +2023-11-15T02:30:00Z/);
+  expect(await press("h y")).toMatch(/task report +paused/);
+  await press(": q u e return");
+  expect(await press("h")).toContain("pause type paint? y/n");
+  await press("y");
+  expect(await press(": p a return")).toMatch(/paint .*ada/);
+  expect(await press("u y")).toContain("task type paint is resumed");
+  await press(": r return");
+  await press("return");
+  expect(await press("return")).toContain("1 signal yes  2 signal no");
+  await press("2 7 return y");
+  expect((await world.settle(flows.result("r"))).output).toEqual({ decide: { signal: "no", value: 7 } });
 });

@@ -76,9 +76,9 @@ async function startProvider() {
     if (body === null) return;
     const isFirst = !requests.includes(key);
     requests.push(key);
-    if (path === "/emails" && isFirst) return void response.writeHead(503).end();
-    if (!effects.has(key)) effects.set(key, { path, body });
-    if (!hanging.delete(path)) response.end();
+    const isDown = path === "/emails" && isFirst;
+    if (!isDown && !effects.has(key)) effects.set(key, { path, body });
+    if (isDown || !hanging.delete(path)) response.writeHead(isDown ? 503 : 200).end();
   });
   onTestFinished(() => server.close());
   const at = (path: string) => [...effects.values()].filter((each) => each.path === path).map(({ body }) => body);
@@ -140,12 +140,11 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
     expect(await stop(old, "SIGTERM")).toBe(0);
   };
   /** Kills the service after a provider has acted, and before the service has its answer. */
-  const crashAt = async (path: string, cause: () => Promise<unknown>, ...others: readonly Started[]): Promise<void> => {
+  const crashAt = async (path: string, cause: () => Promise<unknown>): Promise<void> => {
     provider.hanging.add(path);
     await cause();
     await expect.poll(() => provider.hanging.has(path)).toBe(false);
-    await Promise.all([service, ...others].map((each) => stop(each, "SIGKILL")));
-    if (others.length > 0) start([MAIN, "serve"], treeEnv);
+    await stop(service, "SIGKILL");
     service = await startService(v1, env);
   };
 
@@ -158,7 +157,11 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
   await decide("deployed");
   await crashAt("/charges", () => place("crashed"));
   await crashAt("/refunds", () => decide("rolled-back"));
-  await crashAt("/emails", () => decide("crashed"), root);
+  await crashAt("/emails", () => decide("crashed"));
+  await stop(root, "SIGKILL");
+  await place("rootless");
+  await decide("rootless");
+  start([MAIN, "serve"], treeEnv);
   await runCli(["schedule", "run", "nightly-report", "--timeout-ms", String(PATIENCE_MS)], { env: treeEnv });
 
   const [shipped, refunded] = [
@@ -170,7 +173,7 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
     await expect.poll(async () => (await service.explain(id)).status, { interval: 250 }).toBe(STATUS[fate]);
   const emails = [
     ...shipped.map(({ to }) => ({ to, text: "Your order has shipped" })),
-    { to: "owner@example.org", text: "12 orders" },
+    { to: "owner@example.org", text: "15 orders" },
   ];
   await expect.poll(() => sorted(provider.at("/emails"))).toEqual(sorted(emails));
   expect(sorted(provider.at("/charges"))).toEqual(sorted(placed.map(({ id, cents }) => ({ order: id, cents }))));

@@ -122,7 +122,7 @@ function queues(visit: Visit): Page {
       tone: isUnrunnable ? "bad" : "plain",
       ...waysOf(visit, "task", next),
       open: () => tasks(visit, { state: "waiting", type }),
-      actions: actionsOf(visit, [isPaused === true ? "task.resumeType" : "task.pauseType"], { type }),
+      actions: actionsOf(visit, [isPaused ? "task.resumeType" : "task.pauseType"], { type }),
       label: type,
     }),
   });

@@ -62,21 +62,21 @@ export class Dispatcher {
   async #join(): Promise<{ readonly over: Promise<void> }> {
     const lease = await this.#client.lease();
     const release = lease.keep();
-    let end = (): void => {};
     const over = new Promise<void>((resolve) => {
       const forget = onAbort(lease.signal, () => end());
-      this.#rejoin = end = () => {
+      const end = (): void => {
         forget();
         release();
         resolve();
       };
+      this.#rejoin = end;
     });
     try {
       await proposeUnder(lease, { type: "dispatcher.join", group: this.group });
       lease.signal.throwIfAborted();
       return { over };
     } catch (error) {
-      end();
+      this.#rejoin();
       throw error;
     }
   }

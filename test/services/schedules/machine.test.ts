@@ -118,6 +118,14 @@ describe("stored rows", () => {
     expect(host.deliveries).toMatchObject([{ lease: "9", work: { phase: "start", createdMs: 7 } }]);
   });
 
+  test("with a time zone that this root lacks show the problem, and hold up no other schedule", () => {
+    const host = MachineHost.from(FORMAT_1.replace("Europe/Berlin", "Mars/Olympus"));
+    declare(host, "other", { timing: { cron: "0 1 * * *", timeZone: "UTC" } });
+    host.advance(24 * HOUR);
+    expect(host.createdTasks).toEqual(["other@2027-01-02T01:00:00Z"]);
+    expect(JSON.stringify(host.decide({ type: "schedule.get", name: "report" }))).toContain("cannot compute");
+  });
+
   test("of a later format are neither fired nor changed", () => {
     const host = MachineHost.from(FORMAT_1.replaceAll('"format": 1', '"format": 2'));
     const rows = () =>

@@ -37,7 +37,7 @@ class ScheduleSimulation {
     this.#server.isCalm = true;
   }
 
-  /** Returns the ids of the tasks that were created, the runs that were left pending, and the schedules at the end. */
+  /** Returns the ids of the tasks that were created, and the schedules before and after the faults. */
   async run() {
     for (const name of ["root-a", "root-b", "app-a", "app-b"]) this.#start(name);
     await this.clock.advance(15_000);
@@ -153,7 +153,8 @@ class ScheduleSimulation {
     let isSettled = false;
     const note = (): void => void (isSettled = true);
     promise.then(note, note);
-    expect(await this.clock.runUntil(() => isSettled, { withinMs: 60_000 })).toBe(true);
+    if (!(await this.clock.runUntil(() => isSettled, { withinMs: 60_000 })))
+      throw new Error("the root does not answer");
     return promise;
   }
 }

@@ -52,7 +52,7 @@ function ActionDialog<Name extends ActionName>({ name, label, target, params, re
   };
   return (
     <Dialog title={`${label} ${target}`}>
-      <form class="stack" onInput={() => done && setState({})} onSubmit={(event) => void submit(event)}>
+      <form class="stack" onInput={() => (done ?? failure) && setState({})} onSubmit={(event) => void submit(event)}>
         {children}
         <p class="muted">Recorded as done by {session.value?.who}.</p>
         {(done ?? failure) && (

@@ -3,7 +3,7 @@ import { ActionButton, Field, ReasonField, reasonOf } from "./action.js";
 
 type Filter = Readonly<Record<string, string | undefined>>;
 
-const RETRYABLE_STATES = ["dead", "cancelled", "expired"];
+const RETRYABLE_STATES = new Set(["dead", "cancelled", "expired"]);
 
 function filterText(filter: Filter): string {
   const parts = Object.entries(filter).flatMap(([name, value]) => (value ? [`${name} ${value}`] : []));
@@ -14,7 +14,7 @@ function filterText(filter: Filter): string {
 export function BulkTasks({ filter }: { filter: Filter }) {
   const { state = "" } = filter;
   if (filterText(filter) === "" || state === "completed") return null;
-  const isRetry = RETRYABLE_STATES.includes(state);
+  const isRetry = RETRYABLE_STATES.has(state);
   return (
     <ActionButton
       name={isRetry ? "task.retryMany" : "task.cancelMany"}

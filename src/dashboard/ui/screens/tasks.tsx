@@ -99,7 +99,7 @@ function Queues() {
         ),
         "Waiting for": ({ sinceMs }) => age(sinceMs),
         Why: ({ explanation }) => <Prose>{explanation}</Prose>,
-        Actions: ({ type, isPaused }) => <PauseType type={type} isPaused={isPaused === true} />,
+        Actions: ({ type, isPaused }) => <PauseType type={type} isPaused={isPaused} />,
       }}
     />
   );
