@@ -49,9 +49,10 @@ export class ConfigFile {
 
   /** Describes a rejected setting, with its line if it is in this file. */
   explain(error: InvalidOptionError | InvalidPathError): string {
-    const { value, rule } = error;
+    const { rule } = error;
     const option = error instanceof InvalidOptionError ? error.option : error.field;
-    const field = this.#find(option, value);
+    const field = this.#find(option, error.value);
+    const value = field === undefined ? error.value : this.#valueAt(field.path);
     const name = field?.path.join(".") ?? option;
     const place = field === undefined ? "" : `${this.#name}, line ${field.line}: `;
     if (rule.startsWith(UNKNOWN_KEY_RULE)) return `${place}${keyName(name, value)} must be ${rule}`;
@@ -63,7 +64,8 @@ export class ConfigFile {
   #find(option: string, value: unknown): YamlField | undefined {
     const suffix = `.${option.replaceAll(/\[(\d+)\]/g, ".$1")}`;
     const named = this.#fields.filter(({ path }) => `.${path.join(".")}`.endsWith(suffix));
-    const isMasked = value === "(not shown)";
+    // The library puts a placeholder into its error about a secret.
+    const isMasked = SECRET_SETTINGS.test(option);
     return named.find(({ path }) => isMasked || Object.is(this.#valueAt(path), value));
   }
 
