@@ -103,6 +103,7 @@ function fromEnvironment({ services, pools }: Partial<ServeConfig>): { readonly 
       replicas: integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
       dir: raftFolder(),
       member: environment("FRACTAL_TREE_RAFT_MEMBER"),
+      cluster: environment("FRACTAL_TREE_RAFT_CLUSTER"),
       members: listVariable("FRACTAL_TREE_RAFT_MEMBERS"),
     },
     pools: Object.fromEntries(listVariable("FRACTAL_TREE_POOLS")?.map((id) => [id, pools?.[id] ?? {}]) ?? []),
