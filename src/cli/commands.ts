@@ -66,12 +66,20 @@ const OPERATING: Commands = {
     summary: "checks servers, permissions, clocks, limits and the tree, and says what to fix",
     load: async () => (await import("./doctor/command.js")).doctor,
   },
+  backup: {
+    summary: "writes a checksummed copy of a running log to a file",
+    load: async () => (await import("./backup/backup.js")).backup,
+  },
+  restore: {
+    summary: "loads a backup into an empty log on any engine",
+    load: async () => (await import("./backup/restore.js")).restore,
+  },
   machines: {
     summary: "exports the statecharts as JSON, Mermaid or SVG",
     load: async () => (await import("./machines/command.js")).machines,
   },
   raft: {
-    summary: "shows and changes the members of Raft: status, add, remove, replace, transfer",
+    summary: "operates a Raft cluster: status, add, remove, replace, transfer, init, recover",
     load: async () => (await import("./demos/consensus/command.js")).consensus,
   },
 };

@@ -1,6 +1,7 @@
 /** Why a member ends, each with what to do about it. */
 import { RaftMemberError } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
+import { describeCluster } from "./identity.js";
 
 export interface Whose {
   readonly member: string;
@@ -9,7 +10,7 @@ export interface Whose {
 
 /** The folder may hold the only copy of some decisions, so no message advises deleting it. */
 const replace = (member: string): string =>
-  `keep the folder as it is; if a majority of the other members runs, start a member with a new name and a new folder, then run "fractal-tree raft replace ${member} NEW"`;
+  `keep the folder as it is; if a majority of the other members runs, start a member with a new name and a new folder, then run "fractal-tree raft replace ${member} NEW"; if no majority is left, run "fractal-tree raft recover" on an intact folder, or restore a backup`;
 
 export const failures = {
   closed: ({ member }: Whose) => new RaftMemberError(member, "closed", "it was closed; make a new one with raftLog()"),
@@ -34,6 +35,18 @@ export const failures = {
       member,
       "wrongMembers",
       `${who} began with members ${JSON.stringify(founders)}; give exactly these as "members", also to a new member, and change the membership with add() and remove()`,
+    ),
+  otherCluster: ({ member, dir }: Whose, owner: string | null, given: string | null) =>
+    new RaftMemberError(
+      member,
+      "wrongFolder",
+      `${dir} belongs to ${describeCluster(owner)}, but the option "cluster" is ${given ?? "not set"}; correct the option or, if the cluster was recovered or restored, keep this folder and start the member with a new one`,
+    ),
+  noCluster: ({ member, dir }: Whose) =>
+    new RaftMemberError(
+      member,
+      "wrongFolder",
+      `${dir} holds no data, and this member may not create a cluster; check that its disk is mounted, restore a backup, or run "fractal-tree raft init" for a first start`,
     ),
   notAlone: ({ member }: Whose, others: readonly string[]) =>
     new RaftMemberError(member, "wrongMembers", `${others.join(", ")} are members, too; give it a transport`),

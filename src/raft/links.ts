@@ -14,7 +14,7 @@ import { Writer } from "../protocol/writer.js";
 import type { Subscription } from "../transport/transport.js";
 import { BODY, FLAG, NAME, wordOf } from "./codec.js";
 import { failures } from "./failures.js";
-import { diskOf, type Identity, IDENTITY } from "./identity.js";
+import { clusterOf, describeCluster, diskOf, foundersOf, type Identity, IDENTITY } from "./identity.js";
 import type { ResolvedRaftOptions } from "./options.js";
 
 export interface LinksPort {
@@ -144,14 +144,26 @@ export class Links {
   #admits(from: string, frame: Frame): boolean {
     if (this.#cards.get(from)?.equals(frame.card) === true) return true;
     const other = decode(frame.card, () => IDENTITY.read(reader));
-    if (other?.member !== from || !this.#hasSameFounders(other, frame) || !this.#hasSameDisks(other)) return false;
+    if (other?.member !== from || !this.#hasSameCluster(other)) return false;
+    if (!this.#hasSameFounders(other, frame) || !this.#hasSameDisks(other)) return false;
     this.#cards.set(from, Buffer.from(frame.card));
     this.#learn(other);
     return true;
   }
 
-  #hasSameFounders({ member, founders }: Identity, { isEstablished }: Frame): boolean {
-    if (areSame(founders, this.#identity.founders)) return true;
+  /** Checked first: what a member of another cluster knows of founders and disks must not end this member. */
+  #hasSameCluster(other: Identity): boolean {
+    const [own, theirs] = [clusterOf(this.#identity), clusterOf(other)];
+    if (own === theirs) return true;
+    this.#complain(
+      `of ${describeCluster(own)} rejects ${other.member} of ${describeCluster(theirs)}; stop the members of the older cluster, and keep their folders`,
+    );
+    return false;
+  }
+
+  #hasSameFounders(other: Identity, { isEstablished }: Frame): boolean {
+    const [member, founders] = [other.member, foundersOf(other)];
+    if (areSame(other.founders, this.#identity.founders)) return true;
     const givesUp = isEstablished && !this.#port.isEstablished;
     if (givesUp) this.#port.fail(failures.otherFounders(this.#port.options, `member ${member}`, founders));
     else this.#complain(`refuses ${member}, whose "members" are ${JSON.stringify(founders)}; give all the same list`);

@@ -24,15 +24,41 @@ export interface RaftOperator extends RaftOperations {
   status(options?: RaftWaitOptions): Promise<readonly RaftStatus[]>;
 }
 
-type Question = { readonly type: "status" } | { readonly type: "order"; readonly to: string; readonly order: Order };
+/** Asks for the bytes of a backup from `offset` on. The first request with an `id` has the member take the backup. */
+export interface BackupRequest {
+  readonly id: string;
+  readonly log: string;
+  readonly offset: number;
+}
+
+export interface BackupChunk {
+  readonly base64: string;
+  readonly totalBytes: number;
+}
+
+/** After a recovery, a member of the old cluster may have the same name. */
+interface Address {
+  readonly to: string;
+  readonly cluster?: string | undefined;
+}
+
+type Question =
+  | { readonly type: "status" }
+  | (Address & { readonly type: "order"; readonly order: Order })
+  /** It has no `to`, so members of earlier releases ignore it. */
+  | { readonly type: "backup"; readonly of: Address; readonly request: BackupRequest };
 
 interface Answer {
   readonly status?: RaftStatus;
   readonly refusal?: Refusal;
+  readonly chunk?: BackupChunk | null;
 }
 
 /** For a question and its answer, milliseconds. */
 const ROUND_TRIP_MS = 2_000;
+
+/** A request for a part of a backup is sent this many times, and each waits this long, in milliseconds. */
+const [BACKUP_ATTEMPTS, BACKUP_ANSWER_MS] = [4, 5_000];
 
 /**
  * Looks at the members of a tree's Raft, and changes them, from a process that is none; `fractal-tree raft` is this. Whatever goes
@@ -68,8 +94,9 @@ async function sendOrder(transport: Transport, order: Order, ended: readonly str
   const views = await gather(transport, { ...wait, timeoutMs: Math.min(timeoutMs, ROUND_TRIP_MS) }, (some) =>
     some.some(isFit),
   );
-  const to = (views.find(isFit) ?? views.find(({ leader }) => leader !== null) ?? views[0])?.member ?? "";
-  const question = { type: "order", to, order: { ...order, options: { ...options, timeoutMs } } } as const;
+  const { member: to = "", cluster } =
+    views.find(isFit) ?? views.find(({ leader }) => leader !== null) ?? views[0] ?? {};
+  const question = { type: "order", to, cluster, order: { ...order, options: { ...options, timeoutMs } } } as const;
   const [answer] = await ask(transport, question, {
     ...wait,
     timeoutMs: timeoutMs + ROUND_TRIP_MS,
@@ -82,6 +109,22 @@ async function sendOrder(transport: Transport, order: Order, ended: readonly str
   if (answer.refusal.code !== "RAFT_MEMBER_ENDED" || ended.includes(to) || leftMs <= 0)
     throw new RequestRefusedError(answer.refusal);
   await sendOrder(transport, { ...order, options: { ...order.options, timeoutMs: leftMs } }, [...ended, to]);
+}
+
+/** Returns null while the member is still taking the backup. @throws RequestRefusedError, WaitTimeoutError */
+export async function askForBackup(
+  transport: Transport,
+  { member, cluster }: RaftStatus,
+  { request, signal }: { readonly request: BackupRequest; readonly signal: AbortSignal },
+): Promise<BackupChunk | null> {
+  const question = { type: "backup", of: { to: member, cluster }, request } as const;
+  for (let attempt = 0; attempt < BACKUP_ATTEMPTS; attempt++) {
+    const [answer] = await ask(transport, question, { signal, timeoutMs: BACKUP_ANSWER_MS, isEnough: () => true });
+    if (answer?.refusal !== undefined) throw new RequestRefusedError(answer.refusal);
+    if (answer !== undefined) return answer.chunk ?? null;
+  }
+  const why = "it has stopped, or runs a release without backups; back up its folder instead";
+  throw new WaitTimeoutError(`an answer of Raft member ${member}`, BACKUP_ATTEMPTS * BACKUP_ANSWER_MS, why);
 }
 
 type Wait = RaftWaitOptions & { readonly timeoutMs: number };
@@ -134,7 +177,9 @@ async function ask(
 
 export interface Operated {
   readonly member: string;
+  readonly cluster: string | null;
   status(): Promise<RaftStatus>;
+  readBackup(request: BackupRequest): Promise<BackupChunk | null>;
   carryOut(order: Order): Promise<void>;
 }
 
@@ -144,15 +189,24 @@ export function answerOperators(transport: Transport, operated: Operated): Subsc
     const question = fromJson(bytes) as Question;
     const send = (reply: Uint8Array): void => transport.publish(raftAnswerSubject(transport, id), reply);
     if (question.type === "status") send(fitted(await operated.status(), transport.maxPayloadBytes));
-    else if (question.to === operated.member) send(toJson(await outcomeOf(operated, question.order)));
+    else if (!isFor(operated, question.type === "backup" ? question.of : question)) return;
+    else send(toJson(await outcomeOf(operated, question)));
   };
   const subject = raftOrderSubject(transport, "*");
   return transport.subscribe(subject, (bytes, asked) => void answer(bytes, lastToken(asked)).catch(() => {}));
 }
 
-async function outcomeOf(operated: Operated, order: Order): Promise<Answer> {
+function isFor({ member, cluster }: Operated, address: Address): boolean {
+  return address.to === member && (address.cluster === undefined || address.cluster === cluster);
+}
+
+async function outcomeOf(
+  operated: Operated,
+  question: Exclude<Question, { readonly type: "status" }>,
+): Promise<Answer> {
   try {
-    await operated.carryOut(checked(order));
+    if (question.type === "backup") return { chunk: await operated.readBackup(question.request) };
+    await operated.carryOut(checked(question.order));
     return {};
   } catch (error) {
     const code = codeOf(error) === "REQUEST_REFUSED" ? String(propertyOf(error, "reason")) : codeOf(error);

@@ -32,6 +32,16 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
    * is not among them waits until it is added. @default this member alone
    */
   readonly members?: readonly string[];
+  /**
+   * The cluster's id, from `fractal-tree raft init`, `raft recover` or `restore`. Members with another id are rejected, and
+   * `bootstrap` is off. @default none
+   */
+  readonly cluster?: string;
+  /**
+   * Whether founders with empty folders may form a new, empty cluster. With false they wait for a member that has data, so
+   * lost disks never look like a first start. @default true, or false with `cluster`
+   */
+  readonly bootstrap?: boolean;
   /** The way to other members, and for operators to this one; it stays the caller's. @default none: it is the only member */
   readonly transport?: Transport;
   /** Defaults of all times: `wan` has heartbeats of 100 ms, elections after 1 to 2 s, and a silence of 4 s. @default "lan" */
@@ -50,9 +60,10 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
 }
 
 export interface ResolvedRaftOptions extends Required<
-  Omit<RaftLogOptions, keyof RaftSettings | "transport" | "preset">
+  Omit<RaftLogOptions, keyof RaftSettings | "transport" | "preset" | "cluster">
 > {
   readonly transport: Transport | null;
+  readonly cluster: string | null;
   readonly settings: RaftSettings;
   readonly recordBytesMax: number;
 }
@@ -63,14 +74,14 @@ const TIMES = { lan: { silenceMs: 500, leaseMs: 10_000 }, wan: { silenceMs: 4_00
 const FRAME_OVERHEAD_BYTES = 8_192;
 /** That of a NATS server, so that a member which began alone can get company. */
 const PAYLOAD_BYTES = 1_048_576;
-const MEMBERS_MAX = 11;
+export const MEMBERS_MAX = 11;
 
 const OWN = ["dir", "member", "members", "transport", "preset", "silenceMs", "leaseMs", "checkpointBytes", "onWarning"];
 const SETTINGS = Object.keys(RAFT_PRESETS.lan) as (keyof RaftSettings)[];
 
 /** @throws InvalidOptionError, InvalidPathError */
 export function resolveRaftOptions(options: RaftLogOptions): ResolvedRaftOptions {
-  known("options", record("options", options), [...OWN, ...SETTINGS, "clock", "random"]);
+  known("options", record("options", options), [...OWN, "cluster", "bootstrap", ...SETTINGS, "clock", "random"]);
   const { dir, transport = null, preset = "lan", clock = realClock, random = Math.random } = options;
   if (typeof dir !== "string" || dir === "") throw new InvalidOptionError("dir", dir, "the path of a folder");
   const times = TIMES[oneOf("preset", preset, ["lan", "wan"])];
@@ -81,6 +92,7 @@ export function resolveRaftOptions(options: RaftLogOptions): ResolvedRaftOptions
   const onWarning = callable("onWarning", options.onWarning ?? ((warning: Error) => surface(warning, "raftLog")));
   return {
     ...resolveMembers(options, settings),
+    ...resolveCluster(options),
     dir: resolve(dir),
     transport,
     settings: { ...settings, batchBytes: Math.min(settings.batchBytes, recordBytesMax) },
@@ -114,6 +126,18 @@ function resolveMembers(options: RaftLogOptions, { membersMax }: RaftSettings) {
     throw new InvalidOptionError("transport", options.transport, "given where there are other members");
   }
   return { member, members };
+}
+
+function resolveCluster(options: RaftLogOptions): Pick<ResolvedRaftOptions, "cluster" | "bootstrap"> {
+  const { cluster, bootstrap = cluster === undefined } = options;
+  if (cluster !== undefined) assertToken("cluster", cluster);
+  if (flag("bootstrap", bootstrap) && cluster !== undefined)
+    throw new InvalidOptionError(
+      "bootstrap",
+      bootstrap,
+      'false with a cluster id; "fractal-tree raft init" creates the cluster',
+    );
+  return { cluster: cluster ?? null, bootstrap };
 }
 
 function resolveSettings(options: RaftLogOptions, preset: RaftSettings): RaftSettings {

@@ -10,6 +10,7 @@ import { operationsBy, type Order, type RaftOperations } from "./operations.js";
 import { answerOperators } from "./operator.js";
 import { type RaftLogOptions, resolveRaftOptions } from "./options.js";
 import { RaftMember } from "./raft-member.js";
+import { BackupSource } from "./recovery/backup-source.js";
 import { obstacleOf, type RaftStatus, statusOf } from "./status.js";
 import { Folder } from "./storage/folder.js";
 
@@ -58,8 +59,7 @@ export function raftLogOf(member: RaftMember): RaftLog {
   const { silenceMs, leaseMs, recordBytesMax } = member.options;
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= closeMember(member));
-  void member.started.then(() => attend(member));
-  return {
+  const log: RaftLog = {
     ...operationsBy((order) => carryOut(member, order)),
     vouches: true,
     silenceMs,
@@ -75,6 +75,8 @@ export function raftLogOf(member: RaftMember): RaftLog {
     close,
     [Symbol.asyncDispose]: close,
   };
+  void member.started.then(() => attend(member, log));
+  return log;
 }
 
 async function untilReady(member: RaftMember, options: RaftWaitOptions): Promise<void> {
@@ -97,12 +99,21 @@ function carryOut(member: RaftMember, { verb, member: name, options }: Order): P
 }
 
 /** Answers operators, and says why there is no leader. */
-function attend(member: RaftMember): void {
-  const { transport, member: name } = member.options;
+function attend(member: RaftMember, log: Log): void {
+  const { transport, member: name, cluster } = member.options;
   if (transport === null || !member.isRunning) return;
-  const operated = { member: name, status: () => status(member), carryOut: (order: Order) => carryOut(member, order) };
-  const subscription = answerOperators(transport, operated);
-  void member.ended.then(() => subscription.unsubscribe());
+  const backups = new BackupSource(member, log);
+  const subscription = answerOperators(transport, {
+    member: name,
+    cluster,
+    status: () => status(member),
+    carryOut: (order) => carryOut(member, order),
+    readBackup: (request) => backups.read(request),
+  });
+  void member.ended.then(() => {
+    subscription.unsubscribe();
+    backups.close();
+  });
   member.watchers.add(leaderWatch(member));
 }
 

@@ -1,5 +1,5 @@
 /** One member from its start to its end: wires its groups to one write-ahead log, one link to each peer and one timer. */
-import { configurationOf, hasVotersOf, membersOf } from "../../machines/raft/configuration.js";
+import { areSame, configurationOf, hasVotersOf, membersOf } from "../../machines/raft/configuration.js";
 import { founded, type Message, type Ready, type Saved } from "../../machines/raft/messages.js";
 import { type Presence, Roster, type RosterFact } from "../../machines/raft/roster.js";
 import type { RaftMemberError } from "../errors.js";
@@ -7,7 +7,7 @@ import type { LogReader } from "../log/log.js";
 import { codeOf } from "../mishaps.js";
 import { failures } from "./failures.js";
 import type { Group } from "./group.js";
-import { type Identity, randomNumber } from "./identity.js";
+import { type Identity, newIdentity } from "./identity.js";
 import { Links, type LinksPort } from "./links.js";
 import { LogGroup, type LogGroupPort } from "./log-group.js";
 import { OpenRaftLog, type OpenRaftLogPort } from "./open-raft-log.js";
@@ -101,6 +101,11 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
     return this.rosterGroup.raft.log.commit > 0;
   }
 
+  /** True while a member that may not create a cluster has received nothing. It asks for no votes, so it never leads. */
+  get isWaitingForData(): boolean {
+    return !this.options.bootstrap && this.rosterGroup.raft.log.lastIndex === 0;
+  }
+
   get areLogsInShape(): boolean {
     const { wanted } = this.rosterGroup.roster;
     return [...this.logs.values()].every(({ raft }) => hasVotersOf(raft.log.committedConfiguration, wanted));
@@ -144,7 +149,9 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
 
   carryOut(group: string, { write, messages, promises }: Ready): void {
     if (write !== null) this.wal.write(group, write);
-    for (const message of messages) this.links.send(group, message);
+    for (const message of messages) {
+      if (message.body.type !== "preVote" || !this.isWaitingForData) this.links.send(group, message);
+    }
     if (promises.length > 0) this.wal.whenDurable(() => this.#keep(group, promises)); // RA4
   }
 
@@ -177,6 +184,8 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
     this.rosterGroup = new RosterGroup(this, { saved: groups.get(ROSTER) as Saved, bootMs: this.#bootMs });
     const others = membersOf(this.rosterGroup.raft.log.configuration).filter((each) => each !== identity.member);
     if (this.options.transport === null && others.length > 0) throw failures.notAlone(this.options, others);
+    if (this.isWaitingForData && areSame(this.options.members, [identity.member]))
+      throw failures.noCluster(this.options);
     this.links = new Links(this, identity);
     this.#isRunning = true;
     for (const [name, saved] of groups) if (name !== ROSTER) this.#add(name, saved);
@@ -230,9 +239,9 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
   }
 }
 
-function freshContents({ member, members, random }: ResolvedRaftOptions): Contents {
+function freshContents(options: ResolvedRaftOptions): Contents {
   return {
-    identity: { member, founders: members, disks: [{ member, disk: randomNumber(random) }] },
-    groups: new Map([[ROSTER, founded(configurationOf(new Roster(members).wanted))]]),
+    identity: newIdentity(options),
+    groups: new Map([[ROSTER, founded(configurationOf(new Roster(options.members).wanted))]]),
   };
 }

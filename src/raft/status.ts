@@ -23,6 +23,8 @@ export interface RaftGroupStatus {
 /** One member's view. Role, leader and indexes are those of the roster: the group in which members agree on themselves. */
 export interface RaftStatus extends RaftGroupStatus {
   readonly member: string;
+  /** The id of its cluster, if that has one. */
+  readonly cluster?: string;
   /** Members whose process runs, as a majority agreed last. */
   readonly present: readonly string[];
   /** A change of members is under way. */
@@ -34,6 +36,7 @@ export interface RaftStatus extends RaftGroupStatus {
 export function statusOf({ rosterGroup, options, wal, logs }: RaftMember): RaftStatus {
   return {
     member: options.member,
+    ...(options.cluster !== null && { cluster: options.cluster }),
     ...groupStatusOf(rosterGroup),
     present: membersOf(rosterGroup.raft.log.configuration).filter((each) => rosterGroup.roster.isPresent(each)),
     isChanging: !rosterGroup.isInShape,
@@ -50,12 +53,15 @@ function groupStatusOf({ raft: { role, leader, term, log, wakeAtMs } }: Group): 
 }
 
 /** What keeps a member from agreeing with others, and what to do; empty for nothing. */
-export function obstacleOf({ isRunning, options, rosterGroup, links }: RaftMember): string {
+export function obstacleOf(member: RaftMember): string {
+  const { isRunning, options, rosterGroup, links } = member;
   if (!isRunning) return `it has not read ${options.dir} yet`;
   const { id, leader, log } = rosterGroup.raft;
   if (leader !== null) return "";
   if (options.transport?.connected === false) return "its transport is not connected";
   if (!membersOf(log.configuration).includes(id)) return `it is no member yet; run "fractal-tree raft add ${id}"`;
+  if (member.isWaitingForData)
+    return `${options.dir} holds no data, and no member with data has made contact; start one, or run "fractal-tree raft init" for a first start, or "fractal-tree raft recover" if the majority is lost`;
   const { voters } = groupStatusOf(rosterGroup);
   const sinceMs = options.clock.now() - 4 * options.settings.electionMaxMs;
   const silent = voters.filter((each) => each !== id && links.heardMs(each) < sinceMs);

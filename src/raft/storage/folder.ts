@@ -3,6 +3,7 @@ import { constants, fstatSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import writeAtomically from "write-file-atomic";
+import { syncFolder } from "../../log/backup/file.js";
 import { codeOf } from "../../mishaps.js";
 import type { Names } from "../../protocol/subjects.js";
 import { decodeText } from "../../text-input.js";
@@ -112,11 +113,4 @@ async function makeFolder(dir: string): Promise<void> {
   const first = await mkdir(dir, { recursive: true });
   if (first === undefined) return;
   for (let made = dir; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made));
-}
-
-/** A name is durable when its folder is. */
-async function syncFolder(dir: string): Promise<void> {
-  if (process.platform === "win32") return;
-  const folder = await open(dir, "r");
-  await folder.sync().finally(() => folder.close());
 }

@@ -55,6 +55,13 @@ const SLICE_BYTES = 524_288;
 
 const writer = new Writer();
 
+/** True for the folder of a member that has stored no entry, cast no vote and met no other member. */
+export function isBlank({ identity, groups }: Contents): boolean {
+  const isUnused = ({ hardState, snapshot, entries }: Saved): boolean =>
+    hardState.term === 0 && snapshot.index === 0 && entries.length === 0;
+  return identity.disks.length === 1 && [...groups.values()].every(isUnused);
+}
+
 export function encodeWalRecord(record: WalRecord): Uint8Array {
   RECORD.write(writer, record);
   return writer.take();

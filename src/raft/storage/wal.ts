@@ -7,9 +7,9 @@ import { areSame } from "../../../machines/raft/configuration.js";
 import type { Write } from "../../../machines/raft/messages.js";
 import type { RaftMemberError } from "../../errors.js";
 import { failures, type Whose } from "../failures.js";
-import type { Identity } from "../identity.js";
+import { clusterOf, foundersOf, type Identity } from "../identity.js";
 import type { Disk } from "./disk.js";
-import { blockOf, checkpointOf, type Contents, encodeWalRecord, recordsOf, recover } from "./wal-format.js";
+import { blockOf, checkpointOf, type Contents, encodeWalRecord, isBlank, recordsOf, recover } from "./wal-format.js";
 
 export interface WalPort {
   readonly disk: Disk;
@@ -44,7 +44,7 @@ export class Wal {
   async open(fresh: Contents): Promise<Contents> {
     const file = await this.#port.disk.open();
     if (file === null) await this.#checkpoint(fresh);
-    const contents = file === null ? fresh : await this.#recover(file, fresh.identity);
+    const contents = file === null ? fresh : await this.#recover(file, fresh);
     this.#isSound = true;
     return contents;
   }
@@ -80,12 +80,19 @@ export class Wal {
     }
   }
 
-  async #recover(file: Uint8Array, expected: Identity): Promise<Contents> {
+  async #recover(file: Uint8Array, fresh: Contents): Promise<Contents> {
     const { disk, options } = this.#port;
     const recovered = recover(file, options);
-    const { member, founders } = recovered.identity;
-    if (member !== expected.member) throw failures.otherMember(options, member);
-    if (!areSame(founders, expected.founders)) throw failures.otherFounders(options, options.dir, founders);
+    const [found, expected] = [recovered.identity, fresh.identity];
+    if (found.member !== expected.member) throw failures.otherMember(options, found.member);
+    if (clusterOf(found) !== clusterOf(expected)) {
+      if (!isBlank(recovered)) throw failures.otherCluster(options, clusterOf(found), clusterOf(expected));
+      // The member only waited, with an id that has since been corrected.
+      await this.#checkpoint(fresh);
+      return fresh;
+    }
+    if (!areSame(found.founders, expected.founders))
+      throw failures.otherFounders(options, options.dir, foundersOf(found));
     // What a killed process wrote last may have been read from the system's cache.
     await disk.keep(recovered.length);
     this.#length = recovered.length;

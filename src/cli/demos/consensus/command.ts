@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Story } from "../agreement/story.js";
+import { FOLDER_HELP, FOLDER_USAGE, init, recover } from "../../backup/raft-folder.js";
 import { interruptible } from "../../interruption.js";
 import { startNatsServer } from "../nats-server.js";
 import { parseOptions } from "../../usage.js";
@@ -15,12 +16,15 @@ const USAGE = "usage: fractal-tree consensus [--processes] [--json] [--help]";
 
 const HELP = `${USAGE}
 ${OPERATOR_USAGE}
+${FOLDER_USAGE}
 
 Without a verb, a demo: three members of Raft elect a leader and replicate writes. The leader is killed while it has a lock, which
 goes to another one. It comes back from its folder, and all meet at a barrier.
 
   --processes       each member as a process over a real nats-server, which must be installed. Default: one process
   --json            prints the result as one JSON line, and nothing else on stdout
+
+${FOLDER_HELP}
 
 ${OPERATOR_HELP}
 
@@ -34,6 +38,8 @@ export async function consensus(args: readonly string[]): Promise<number> {
     console.log(HELP);
     return 0;
   }
+  if (args[0] === "init") return init(args.slice(1));
+  if (args[0] === "recover") return recover(args.slice(1));
   if (args[0]?.startsWith("-") === false) return operate(args);
   const { processes, json } = parseOptions(args, OPTIONS, USAGE);
   const { signal, exitCode, end } = interruptible();

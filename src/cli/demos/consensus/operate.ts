@@ -7,7 +7,7 @@ import { parseOptions, UsageError } from "../../usage.js";
 export const OPERATOR_USAGE =
   "usage: fractal-tree raft status | add MEMBER | remove MEMBER | replace OLD NEW | transfer MEMBER  --tree NAME [options]";
 
-export const OPERATOR_HELP = `With a verb, it talks to the members that run in a tree:
+export const OPERATOR_HELP = `With one of these verbs, it talks to the members that run in a tree:
 
   status            each member's role, and who leads which log
   add MEMBER        makes a process that runs a voter; with --learner, a member without a vote
@@ -81,7 +81,9 @@ function show(members: readonly RaftStatus[], { json }: Arguments): number {
   return ok ? 0 : 1;
 }
 
-function toText(views: readonly RaftStatus[], { voters, learners, logs, role, isChanging }: RaftStatus): string {
+function toText(all: readonly RaftStatus[], { voters, learners, logs, role, isChanging, cluster }: RaftStatus): string {
+  const views = all.filter((view) => view.cluster === cluster);
+  const foreign = all.filter((view) => view.cluster !== cluster).map(({ member }) => member);
   const members = Array.from(new Set([...voters, ...learners, ...views.map(({ member }) => member)]), (name) => {
     const view = views.find(({ member }) => member === name);
     const kind = voters.includes(name) ? "voter" : learners.includes(name) ? "learner" : "not added";
@@ -97,6 +99,8 @@ function toText(views: readonly RaftStatus[], { voters, learners, logs, role, is
     formatTable([["MEMBER", "IS", "ROLE", "RAFT TERM", "ON DISK"], ...members]),
     ...(groups.length === 0 ? [] : [formatTable([["LOG", "LEADER", "RAFT TERM", "COMMITTED"], ...groups])]),
     ...(role === "leader" ? [] : [`There is no leader: a majority of ${voters.join(", ")} must run.`]),
-    ...(isChanging ? ["A change of members is under way."] : []),
+    ...(isChanging ? ["A change of members is in progress."] : []),
+    ...(cluster === undefined ? [] : [`The cluster's id is ${cluster}.`]),
+    ...(foreign.length === 0 ? [] : [`Members of another cluster run in this tree: ${foreign.join(", ")}.`]),
   ].join("\n\n");
 }

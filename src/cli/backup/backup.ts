@@ -1,0 +1,110 @@
+/** `fractal-tree backup`: writes a copy of a running log to a file, or checks such a file. */
+import { backupLog, unknownLog } from "../../log/backup/backup.js";
+import { type BackupFileOptions, verifyBackup } from "../../log/backup/file.js";
+import type { BackupInfo } from "../../log/backup/format.js";
+import { JetStreamApi, type JetStreamConnection } from "../../log/jet-stream-api.js";
+import { jetStreamLog } from "../../nats.js";
+import { assertPath } from "../../protocol/path.js";
+import { backupRaftLog, inspectRaftFolder } from "../../raft.js";
+import { realClock } from "../../time/real-clock.js";
+import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
+import type { Transport } from "../../transport/transport.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
+import { environment } from "../environment.js";
+import { parseArguments, UsageError } from "../usage.js";
+import {
+  COMMON_OPTIONS,
+  describeBackup,
+  engineOf,
+  EXIT_CODES,
+  FLAG,
+  JET_STREAM_OPTIONS,
+  jetStreamAddressOf,
+  rejectFlags,
+  runOperation,
+  TEXT,
+} from "./shared.js";
+
+const USAGE =
+  "usage: fractal-tree backup FILE (--tree NAME [--engine jetstream|raft] | --dir FOLDER | --verify) [options]";
+
+const HELP = `${USAGE}
+
+Writes a consistent, checksummed copy of a log to FILE while the log stays in service. Progress goes to stderr.
+See docs/operations/backup.md.
+
+  --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
+  --dir FOLDER                                 reads a Raft folder instead, whether or not its member runs
+  --log NAME           FRACTAL_TREE_ROOT       the log, named after its root. Default: the tree's name, or a folder's only log
+  --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
+  --overwrite                                  replaces FILE if it exists
+  --verify                                     checks FILE and describes it, without writing anything
+  --timeout-ms N                               default: 600000
+  --json                                       prints the result as one line of JSON
+
+${CONNECTION_HELP}
+
+${EXIT_CODES}`;
+
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  ...COMMON_OPTIONS,
+  ...JET_STREAM_OPTIONS,
+  engine: TEXT,
+  log: TEXT,
+  overwrite: FLAG,
+  verify: FLAG,
+};
+
+type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function backup(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 1 });
+  if (flags.help === true) {
+    console.log(HELP);
+    return 0;
+  }
+  const [file] = words;
+  if (file === undefined) throw new UsageError("the name of the backup file is missing", USAGE);
+  return runOperation(flags, USAGE, async (wait) => {
+    const { verify = false, overwrite = false } = flags;
+    const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
+    const text = `${file} ${verify ? "is intact, and holds" : "now holds"} ${describeBackup(info)}`;
+    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info }) : text);
+    return 0;
+  });
+}
+
+async function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
+  const { dir, log = environment("FRACTAL_TREE_ROOT") } = flags;
+  if (dir !== undefined) {
+    rejectFlags(flags, Object.keys(JET_STREAM_OPTIONS), "with --dir", USAGE);
+    if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which reads a Raft folder", USAGE);
+    return backupRaftLog(log ?? flags.tree ?? (await onlyLogIn(dir)), { ...options, dir });
+  }
+  const engine = engineOf(flags.engine, USAGE);
+  await using transport = await openTransport(flags, USAGE);
+  const name = log ?? transport.tree;
+  assertPath("--log", name);
+  if (engine === "raft") return await backupRaftLog(name, { ...options, transport });
+  const address = jetStreamAddressOf(flags);
+  const jetStream = jetStreamLog(transport, address);
+  await assertStreamExists(transport, name, address);
+  return await backupLog(name, { ...options, log: jetStream });
+}
+
+async function onlyLogIn(dir: string): Promise<string> {
+  const names = (await inspectRaftFolder(dir)).logs.map(({ name }) => name);
+  if (names.length === 1) return names[0] as string;
+  throw new UsageError(`--log is missing: ${dir} holds ${names.length} logs (${names.slice(0, 20).join(", ")})`, USAGE);
+}
+
+/** Opening a missing log would create its stream, without the options that its root is going to ask for. */
+async function assertStreamExists(transport: Transport, name: string, address: JetStreamAddress): Promise<void> {
+  const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
+  const apiPrefix = apiPrefixOf(address);
+  const api = new JetStreamApi({ name, transport, connection, apiPrefix, clock: realClock, random: Math.random });
+  // The backup itself waits out a temporary failure, and reports a lasting one.
+  if ((await api.inspect().catch(() => "unknown")) === null) throw unknownLog(name);
+}

@@ -1,0 +1,110 @@
+/** `fractal-tree restore`: loads backups into empty logs on JetStream, or into a new Raft folder. */
+import { verifyBackup } from "../../log/backup/file.js";
+import type { BackupInfo } from "../../log/backup/format.js";
+import { restoreLog, type RestoreOptions } from "../../log/backup/restore.js";
+import { jetStreamLog } from "../../nats.js";
+import { restoreRaftFolder } from "../../raft.js";
+import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
+import { integerVariable, present } from "../environment.js";
+import { parseArguments, UsageError } from "../usage.js";
+import {
+  CLUSTER_OPTIONS,
+  clusterOptionsOf,
+  COMMON_OPTIONS,
+  describeBackup,
+  describeStart,
+  engineOf,
+  EXIT_CODES,
+  integerFlag,
+  JET_STREAM_OPTIONS,
+  jetStreamAddressOf,
+  rejectFlags,
+  runOperation,
+  TEXT,
+} from "./shared.js";
+
+const USAGE =
+  "usage: fractal-tree restore FILE… (--tree NAME | --dir FOLDER [--member NAME --members NAMES]) [options]";
+
+const HELP = `${USAGE}
+
+Loads each backup into an empty log, on any engine. A damaged file or a log with data is rejected, and nothing changes.
+Stop the old root first, and start the new one afterwards. See docs/operations/backup.md.
+
+Into JetStream (the default)
+  --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 1
+  --stream-bytes-max N                         the size limit of the stream, which hosted accounts require
+  --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
+
+Into Raft
+  --dir FOLDER                                 a new folder: a log of its own, or the first member of a new cluster
+  --member NAME                                the member that will run in it. Default: main
+  --members NAMES                              all members of the new cluster, separated by commas
+  --cluster ID                                 the id of the new cluster. Default: a random one, with --members
+
+  --log NAME                                   the name of the new log. Default: the name in the backup
+  --clock-skew-ms N                            how far the old hosts' clocks may be ahead of this one. Default: 60000
+  --timeout-ms N                               default: 600000
+  --json                                       prints the result as one line of JSON
+
+${CONNECTION_HELP}
+
+${EXIT_CODES}`;
+
+const STREAM_OPTIONS = { ...JET_STREAM_OPTIONS, replicas: TEXT, "stream-bytes-max": TEXT } as const;
+const OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  ...COMMON_OPTIONS,
+  ...CLUSTER_OPTIONS,
+  ...STREAM_OPTIONS,
+  engine: TEXT,
+  log: TEXT,
+  "clock-skew-ms": TEXT,
+};
+
+type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
+type Options = Omit<RestoreOptions, "log">;
+
+/** Resolves to the exit code. @throws UsageError, Error */
+export async function restore(args: readonly string[]): Promise<number> {
+  const { flags, words: files } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: Infinity });
+  if (flags.help === true) {
+    console.log(HELP);
+    return 0;
+  }
+  if (files.length === 0) throw new UsageError("the name of the backup file is missing", USAGE);
+  if (files.length > 1) rejectFlags(flags, ["log"], "with several files", USAGE);
+  const own = present({ name: flags.log, clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE) });
+  return runOperation(flags, USAGE, async (wait) => {
+    const { dir } = flags;
+    const options = { ...wait, ...own };
+    if (dir === undefined) return print(flags, { backups: await intoJetStream(files, flags, options) }, []);
+    rejectFlags(flags, Object.keys(STREAM_OPTIONS), "with --dir", USAGE);
+    if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which writes a Raft folder", USAGE);
+    const restored = await restoreRaftFolder(files, { ...options, ...clusterOptionsOf(flags), dir });
+    return print(flags, restored, [describeStart(restored, dir)]);
+  });
+}
+
+async function intoJetStream(files: readonly string[], flags: Flags, options: Options): Promise<readonly BackupInfo[]> {
+  if (engineOf(flags.engine, USAGE) === "raft")
+    throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
+  rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
+  const stream = present({
+    replicas: integerFlag("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
+    streamBytesMax: integerFlag("stream-bytes-max", flags["stream-bytes-max"], USAGE),
+  });
+  // A damaged later file must not leave the earlier ones restored.
+  for (const file of files.slice(1)) await verifyBackup(file);
+  await using transport = await openTransport(flags, USAGE);
+  const log = jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) });
+  const backups: BackupInfo[] = [];
+  for (const file of files) backups.push(await restoreLog(file, { ...options, log }));
+  return backups;
+}
+
+function print({ json }: Flags, result: { readonly backups: readonly BackupInfo[] }, advice: readonly string[]): 0 {
+  const lines = result.backups.map((each) => `Restored ${describeBackup(each)}.`);
+  console.log(json === true ? JSON.stringify({ ok: true, ...result }) : [lines.join("\n"), ...advice].join("\n\n"));
+  return 0;
+}

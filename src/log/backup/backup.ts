@@ -1,0 +1,56 @@
+/** Takes a backup of a running log on any engine. */
+import { RESTORING } from "../../../machines/log/restored-state.js";
+import { RequestRefusedError } from "../../errors.js";
+import { withMethods } from "../../option-checks.js";
+import { assertPath } from "../../protocol/path.js";
+import { realClock } from "../../time/real-clock.js";
+import type { Log } from "../log.js";
+import { type BackupFileOptions, saveBackup } from "./file.js";
+import { type BackupInfo, encodeBackup, type EncodedBackup } from "./format.js";
+import { type LogImage, replayLog } from "./image.js";
+import { beginOperation, type Operation } from "./progress.js";
+
+export interface BackupOptions extends BackupFileOptions {
+  /** The engine that keeps the log. */
+  readonly log: Log;
+}
+
+/**
+ * Writes a consistent, checksummed copy of a log to a file, while the log stays in service. The copy has every write that
+ * was acknowledged before the call. The log of a root is named after the root's path.
+ *
+ * @throws RequestRefusedError with the reason `UNKNOWN_LOG`, `RESTORE_INCOMPLETE` or `BACKUP_EXISTS`
+ * @throws InvalidOptionError, InvalidPathError, WaitTimeoutError, and whatever keeps this process from reading the log
+ * @example
+ * ```ts
+ * async function nightly(log: Log): Promise<void> {
+ *   const { position } = await backupLog("shop", { log, file: "shop.backup", overwrite: true });
+ *   console.log(`saved up to revision ${position.token}`);
+ * }
+ * ```
+ */
+export async function backupLog(name: string, options: BackupOptions): Promise<BackupInfo> {
+  assertPath("name", name);
+  using operation = beginOperation(`the backup of the log ${name}`, options, ["log", "file", "overwrite"]);
+  const log = withMethods("log", options.log, ["open"]);
+  return await saveBackup(options, operation, () => takeBackup(log, name, operation));
+}
+
+export async function takeBackup(log: Log, name: string, { deadline, report }: Operation): Promise<EncodedBackup> {
+  const onRead = (bytes: number): void => report({ phase: "reading", bytes, totalBytes: null });
+  const replay = await replayLog(log, name, { deadline, onRead });
+  return encodeBackup(worthSaving(replay.image(realClock.wallNow())), deadline.signal);
+}
+
+/** Rejects a log whose backup would look good but restore nothing. @throws RequestRefusedError */
+export function worthSaving(image: LogImage): LogImage {
+  if (image.position.index === 0) throw unknownLog(image.name);
+  if (image.tables.size(RESTORING) === 0) return image;
+  const message = `a restore into the log ${image.name} has not finished; let it finish, or run it again`;
+  throw new RequestRefusedError({ code: "RESTORE_INCOMPLETE", message });
+}
+
+export function unknownLog(name: string, known?: readonly string[]): RequestRefusedError {
+  const hint = known?.length ? `the logs here are ${known.slice(0, 20).join(", ")}` : "check its name and its engine";
+  return new RequestRefusedError({ code: "UNKNOWN_LOG", message: `nothing was written to a log ${name}; ${hint}` });
+}

@@ -1,0 +1,68 @@
+/** Writes and reads backup files. A file appears under its name only when it is complete and synced. */
+import { existsSync } from "node:fs";
+import { mkdir, open, readFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import writeAtomically from "write-file-atomic";
+import { RequestRefusedError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
+import { flag } from "../../option-checks.js";
+import { type BackupInfo, decodeBackup, type EncodedBackup } from "./format.js";
+import { beginOperation, filePath, type Operation, type ProgressOptions } from "./progress.js";
+
+export interface BackupFileOptions extends ProgressOptions {
+  /** The file to write. Missing folders are created, and only its owner may read it. */
+  readonly file: string;
+  /** Replaces an existing file, once the new backup is complete. @default false */
+  readonly overwrite?: boolean;
+}
+
+/** Checks the target, takes a backup with `take`, and writes it. @throws InvalidOptionError, RequestRefusedError */
+export async function saveBackup(
+  { file, overwrite = false }: BackupFileOptions,
+  { deadline, report }: Operation,
+  take: () => Promise<EncodedBackup>,
+): Promise<BackupInfo> {
+  if (existsSync(filePath("file", file)) && !flag("overwrite", overwrite)) {
+    const message = `${file} exists; choose another name, or use the option overwrite`;
+    throw new RequestRefusedError({ code: "BACKUP_EXISTS", message });
+  }
+  const { info, bytes } = await take();
+  deadline.signal.throwIfAborted();
+  report({ phase: "writing", bytes: 0, totalBytes: bytes.length });
+  await mkdir(dirname(file), { recursive: true });
+  await writeAtomically(file, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), { mode: 0o600 });
+  await syncFolder(dirname(file));
+  report({ phase: "writing", bytes: bytes.length, totalBytes: bytes.length });
+  return info;
+}
+
+/** Reads and checks a whole backup. @throws InvalidOptionError, RequestRefusedError */
+export async function loadBackup(
+  file: string,
+  { deadline, report }: Operation,
+): Promise<ReturnType<typeof decodeBackup>> {
+  const reading = readFile(filePath("file", file)).catch((error: unknown) => {
+    const message = `the backup ${file} cannot be read: ${codeOf(error)}`;
+    throw new RequestRefusedError({ code: "BACKUP_UNREADABLE", message });
+  });
+  const bytes = await deadline.race(reading);
+  report({ phase: "reading", bytes: bytes.length, totalBytes: bytes.length });
+  return decodeBackup(bytes, file);
+}
+
+/**
+ * Checks a backup file's checksum and decodes all of its rows, without restoring it.
+ *
+ * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW` or `BACKUP_UNREADABLE`
+ */
+export async function verifyBackup(file: string, options: ProgressOptions = {}): Promise<BackupInfo> {
+  using operation = beginOperation("the check of a backup", options, []);
+  return (await loadBackup(file, operation)).info;
+}
+
+/** Makes the names in a folder durable. */
+export async function syncFolder(dir: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const folder = await open(dir, "r");
+  await folder.sync().finally(() => folder.close());
+}

@@ -1,0 +1,71 @@
+/**
+ * Turns a saved state into the records that put it into an empty log.
+ *
+ * RS3. All rows are one decision, which counts only with its last record, so no reader ever sees some of them. The record
+ *      before that decision marks the log as incomplete, and the decision removes the mark.
+ */
+import type { Place } from "../../../machines/log/record.js";
+import { claimForRestore, disownLeases, RESTORING } from "../../../machines/log/restored-state.js";
+import { PayloadTooLargeError } from "../../errors.js";
+import { delayOrNone } from "../../option-checks.js";
+import { encodePayload } from "../../protocol/payload.js";
+import { randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+import type { Run } from "../change-runs.js";
+import { encodeRecord } from "../record-codec.js";
+import { CONTINUED } from "../replica.js";
+import { encodeRows } from "./format.js";
+import type { LogImage } from "./image.js";
+
+export interface ClockSkewOptions {
+  /**
+   * How far the clocks of the original's leaders may have been ahead of this machine's, in milliseconds. Terms and fencing
+   * tokens start above that. A difference that the backup itself shows is added. @default 60_000
+   */
+  readonly clockSkewMs?: number;
+}
+
+export interface RestoreRecords {
+  /** The writer's id. */
+  readonly by: string;
+  /** A claim, the mark, the rows, the removal of the mark, and a resignation. */
+  readonly records: readonly Uint8Array[];
+}
+
+/** Begins the writer id of a restore. A candidate's name cannot contain its first character. */
+export const RESTORER = "$restore:";
+
+/** @throws InvalidOptionError */
+export function clockSkewOf({ clockSkewMs = 60_000 }: ClockSkewOptions): number {
+  return delayOrNone("clockSkewMs", clockSkewMs);
+}
+
+/** Disowns the leases in `image`, and returns the records that follow `place`. @throws PayloadTooLargeError */
+export function restoreRecords(
+  { tables, position, createdAtMs }: LogImage,
+  target: { readonly place: Place; readonly recordBytesMax: number; readonly clockSkewMs: number },
+): RestoreRecords {
+  const { place, recordBytesMax, clockSkewMs } = target;
+  for (const change of disownLeases(tables)) tables.apply(change, 0);
+  const by = `${RESTORER}${randomId(Math.random, 12)}`;
+  const lead = claimForRestore(place, by, { position, createdAtMs, nowMs: realClock.wallNow(), clockSkewMs });
+  const { term, token, wallMs } = lead;
+  const records = [encodeRecord(lead)];
+  const write = (...decisions: readonly Uint8Array[]): void => {
+    const after = place.index + records.length;
+    const bytes = encodeRecord({ kind: "write", by, term, after, token, wallMs }, { decisions, snapshot: null });
+    if (bytes.length > recordBytesMax) throw new PayloadTooLargeError(bytes.length, recordBytesMax);
+    records.push(bytes);
+  };
+  const isIncomplete = tables.size(RESTORING) > 0;
+  write(encodeRun([RESTORING, "", true]));
+  for (const rows of encodeRows(tables, recordBytesMax)) write(rows, CONTINUED); // RS3
+  // A recovery copies every log of a folder, also one whose own restore had not finished.
+  write(encodeRun(isIncomplete ? [RESTORING, "", true] : [RESTORING, [""]]));
+  records.push(encodeRecord({ kind: "resign", by, term, after: place.index + records.length, heir: "" }));
+  return { by, records };
+}
+
+function encodeRun(run: Run): Uint8Array {
+  return encodePayload([run], "changes");
+}

@@ -1,0 +1,122 @@
+/** Rebuilds a cluster from the folder of one surviving member, after its majority is lost for good. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import writeAtomically from "write-file-atomic";
+import type { LogPosition } from "../../../machines/log/restored-state.js";
+import { union, without } from "../../../machines/raft/configuration.js";
+import type { Saved } from "../../../machines/raft/messages.js";
+import type { WaitOptions } from "../../async/deadline.js";
+import { InvalidOptionError } from "../../errors.js";
+import { syncFolder } from "../../log/backup/file.js";
+import { countRows } from "../../log/backup/format.js";
+import type { LogImage } from "../../log/backup/image.js";
+import { beginOperation, filePath } from "../../log/backup/progress.js";
+import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-records.js";
+import { clusterOf } from "../identity.js";
+import { Folder } from "../storage/folder.js";
+import { type Contents, isBlank } from "../storage/wal-format.js";
+import { checkSettings, firstWal, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
+import { contentsOf, imageOf, logNamesOf, noData, readFolder, rosterOf } from "./saved-folder.js";
+
+/** What a recovery keeps of one log. Later writes, which only other members have, are lost. */
+export interface SurvivingLog {
+  readonly name: string;
+  readonly position: LogPosition;
+  readonly rows: number;
+  /** The entries at the end that the folder does not show as committed. They are kept, since they may have been acknowledged. */
+  readonly unconfirmedEntries: number;
+}
+
+/** What one member's folder holds. */
+export interface RaftSurvivor {
+  readonly member: string;
+  /** Null if the cluster has no id. */
+  readonly cluster: string | null;
+  /** The voters as this member last knew them. */
+  readonly voters: readonly string[];
+  readonly logs: readonly SurvivingLog[];
+}
+
+export interface RecoverRaftOptions extends WaitOptions, ClockSkewOptions {
+  /** The members of the new cluster, including the survivor. The others start with empty folders. @default the old voters */
+  readonly members?: readonly string[];
+  /** The id of the new cluster. Never use the id of an earlier one. @default a random id */
+  readonly cluster?: string;
+}
+
+export interface RecoveredRaftCluster extends Required<RaftClusterSettings> {
+  readonly survivor: RaftSurvivor;
+  /** The file that holds the write-ahead log as it was before the recovery. */
+  readonly keptFile: string;
+}
+
+/**
+ * Reports what `recoverRaftCluster` would keep of a member's folder. It changes nothing, and the member may be running.
+ *
+ * @throws RequestRefusedError with the reason `FOLDER_EMPTY`; RaftMemberError if the folder is damaged
+ */
+export async function inspectRaftFolder(dir: string, options: WaitOptions = {}): Promise<RaftSurvivor> {
+  using operation = beginOperation("the inspection of a Raft folder", options, []);
+  return survey(await operation.deadline.race(readFolder(filePath("dir", dir))), dir).survivor;
+}
+
+/**
+ * Turns the folder of a stopped member into the first folder of a new cluster, which rejects all members of the old one.
+ * Writes that this member had not received are lost: call `inspectRaftFolder` first. Tokens and leases are treated as by
+ * `restoreLog`. The old write-ahead log is kept in the folder.
+ *
+ * @throws RequestRefusedError with the reason `FOLDER_EMPTY`; RaftMemberError if the folder is in use or damaged
+ * @throws InvalidOptionError, InvalidPathError
+ */
+export async function recoverRaftCluster(
+  path: string,
+  options: RecoverRaftOptions = {},
+): Promise<RecoveredRaftCluster> {
+  using operation = beginOperation("the recovery of a cluster", options, ["members", "cluster", "clockSkewMs"]);
+  const dir = resolve(filePath("dir", path));
+  const { member } = (await readFolder(dir)).identity;
+  const folder = new Folder({ member, dir });
+  try {
+    const wal = await folder.open();
+    if (wal === null) throw noData(dir);
+    const { survivor, images } = survey(contentsOf(wal, dir), dir);
+    const { cluster = newClusterId() } = options;
+    const { members } = checkSettings({
+      member,
+      members: options.members ?? union(survivor.voters, [member]),
+      cluster,
+    });
+    const keptFile = join(dir, `wal.before-${cluster}`);
+    if (cluster === survivor.cluster || existsSync(keptFile))
+      throw new InvalidOptionError("cluster", cluster, "an id that this folder has not had before");
+    const blocks = firstWal({ member, members, cluster }, images, clockSkewOf(options));
+    operation.deadline.signal.throwIfAborted();
+    await writeAtomically(keptFile, Buffer.from(wal.buffer, wal.byteOffset, wal.length), { mode: 0o600 });
+    await syncFolder(dir);
+    await folder.replace(blocks);
+    return { member, members, cluster, survivor, keptFile };
+  } finally {
+    await folder.close();
+  }
+}
+
+/** Returns the members whose disks may hold writes that the survivor lacks. */
+export function othersOf({ voters, member }: RaftSurvivor): readonly string[] {
+  return without(voters, [member]);
+}
+
+function survey(
+  contents: Contents,
+  dir: string,
+): { readonly survivor: RaftSurvivor; readonly images: readonly LogImage[] } {
+  if (isBlank(contents)) throw noData(dir);
+  const { identity, groups } = contents;
+  const images = logNamesOf(contents).map((name) => imageOf(name, groups.get(name) as Saved));
+  const logs = images.map(({ name, position, tables }) => {
+    const { entries, hardState } = groups.get(name) as Saved;
+    const unconfirmedEntries = entries.filter(({ index }) => index > hardState.commit).length;
+    return { name, position, rows: countRows(tables), unconfirmedEntries };
+  });
+  const { voters } = rosterOf(contents).wanted;
+  return { survivor: { member: identity.member, cluster: clusterOf(identity), voters, logs }, images };
+}
