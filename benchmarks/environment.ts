@@ -74,7 +74,7 @@ async function packageVersions(): Promise<readonly string[]> {
 /** What the benchmarks write themselves is no change. */
 async function commit(): Promise<string> {
   try {
-    const generated = ["RESULTS.md", "results", "charts"].map((name) => `:!benchmarks/${name}`);
+    const generated = [":!docs/reference/performance.md", ":!benchmarks/results", ":!benchmarks/charts"];
     const changes = await output("git", "status", "--porcelain", "--", ".", ...generated);
     return `${await output("git", "rev-parse", "--short", "HEAD")}${changes === "" ? "" : "+"}`;
   } catch {

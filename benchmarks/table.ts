@@ -10,10 +10,6 @@ export function toTable(rows: readonly Row[]): string {
   return lines.map((cells) => cells.join("  ").trimEnd()).join("\n");
 }
 
-export function toMarkdown(rows: readonly Row[]): string {
-  return markdownTable(COLUMNS, rows.map(toCells), RIGHT);
-}
-
 export function markdownTable(
   header: readonly string[],
   rows: readonly (readonly string[])[],
@@ -55,7 +51,7 @@ export function times(ratio: number | null): string {
 const SHARE_OF_FLOOR = 0.9;
 
 /** Whether a goal that is not met is beyond what is possible here, of which enough was reached. */
-export function isAtFloor({ met, ofFloor }: Pick<Row, "met" | "ofFloor">): boolean {
+function isAtFloor({ met, ofFloor }: Pick<Row, "met" | "ofFloor">): boolean {
   return met === false && ofFloor !== undefined && ofFloor >= SHARE_OF_FLOOR;
 }
 

@@ -37,7 +37,7 @@ export class Guides {
       for (const name of [...first.split(" ").map((each) => `${each}.md`), ...all])
         this.#add(`docs/${folder}/${name}`, title);
     }
-    for (const file of ["benchmarks/RESULTS.md", "CHANGELOG.md", "CONTRIBUTING.md"]) this.#add(file, "More");
+    for (const file of ["CHANGELOG.md", "CONTRIBUTING.md"]) this.#add(file, "More");
     // The map grows by what is linked meanwhile.
     for (const [file, page] of this.pages) this.#write(file, page);
   }

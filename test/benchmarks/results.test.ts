@@ -1,13 +1,18 @@
 /** What is made of stored measurements: the report, the charts, and that those in the repository are made so. */
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it } from "vitest";
 import { toChart } from "../../benchmarks/chart.js";
-import { readResults, type Result, saveResult, toReport, writeReport } from "../../benchmarks/results.js";
+import { isReliable, toReport } from "../../benchmarks/report.js";
+import { TOPICS } from "../../benchmarks/report-topics.js";
+import { readResults, type Result, saveResult, writeReport } from "../../benchmarks/results.js";
 import { type Row, toRows } from "../../benchmarks/rows.js";
 
 const BENCHMARKS = new URL("../../benchmarks/", import.meta.url);
+const PAGE = "../docs/reference/performance.md";
+const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);
+const NAMES = SUMMARIES.map(({ name }) => name);
 
 const ENVIRONMENT = {
   machine: "2 × CPU",
@@ -42,9 +47,32 @@ function result(name: string): Result {
   };
 }
 
-describe("the report", () => {
-  it("says goals first, then each benchmark with its origin, chart, table and notes", () => {
-    expect(toReport([result("x")])).toMatchSnapshot();
+/** A saved result of the `commands` benchmark, with one figure of ours and one of a peer. */
+function commands(load: number): Result {
+  const values = { "node.command()": 20_000, Moleculer: 10_000 };
+  const readings = Object.entries(values).map(([variant, value]) => ({
+    variant,
+    case: "128 in flight, rate",
+    unit: "1/s",
+    value,
+  }));
+  const measured = toRows({ name: "commands", baseline: null, goals: {} }, readings);
+  return { ...result("commands"), environment: { ...ENVIRONMENT, load }, rows: measured };
+}
+
+describe("the performance page", () => {
+  it("gives a figure with its comparison, command, commit, date and hardware", () => {
+    const page = toReport([commands(0.1)]).replaceAll(/\s+/g, " ");
+    expect(page).toContain("| 20,000/s | 20,000 | Moleculer: 10,000/s |");
+    expect(page).toContain("`npm run bench -- commands --runs 1`");
+    expect(page).toContain("2026-11-21 at commit abcdef0 on set-up 1");
+    expect(page).toContain("1. 2 × CPU; Node 20.0.0, nats-server 2.9.10.");
+  });
+
+  it("leaves out figures from an overloaded machine, and says how to measure them", () => {
+    const page = toReport([commands(31)]).replaceAll(/\s+/g, " ");
+    expect(page).not.toContain("20,000");
+    expect(page).toMatch(/`npm run bench -- commands`[^`]*(?:`[^`]*`[^`]*)*?load average of 31/);
   });
 });
 
@@ -67,26 +95,38 @@ describe("results", () => {
   it("are kept one by one, and make the whole report", async () => {
     const folder = await mkdtemp(`${tmpdir()}/fractal-tree-results-`);
     try {
-      const url = pathToFileURL(`${folder}/`);
+      const url = pathToFileURL(`${folder}/benchmarks/`);
+      await mkdir(`${folder}/docs/reference`, { recursive: true });
       await saveResult(result("x"), url);
       await saveResult(result("y"), url);
       const results = await readResults(["y", "never measured", "x"], url);
       expect(results).toEqual([result("y"), result("x")]);
       await writeReport(results, url);
       expect(await readdir(new URL("charts/", url))).toEqual(["x.svg", "y.svg"]);
-      expect(await readFile(new URL("RESULTS.md", url), "utf8")).toBe(toReport(results));
+      expect(await readFile(new URL(PAGE, url), "utf8")).toBe(toReport(results));
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
   });
 
+  it("in the repository are all on the page, and have every row that it quotes", async () => {
+    const results = await readResults(NAMES, BENCHMARKS);
+    const files = await readdir(new URL("results/", BENCHMARKS));
+    expect(results.map(({ name }) => `${name}.json`).toSorted()).toEqual(files.toSorted());
+    for (const saved of results) {
+      const quoted = SUMMARIES.find(({ name }) => name === saved.name)?.figures.map(([, row]) => row) ?? [];
+      const absent = quoted.filter((label) => !saved.rows.some((row) => row.case === label));
+      expect(absent, `rows of ${saved.name}`).toEqual([]);
+    }
+  });
+
   it("in the repository are not written by hand", async () => {
-    const report = await readFile(new URL("RESULTS.md", BENCHMARKS), "utf8");
-    const names = [...report.matchAll(/^## ([a-z]+)$/gm)].map(([, name]) => name ?? "");
-    const results = await readResults(names, BENCHMARKS);
+    const report = await readFile(new URL(PAGE, BENCHMARKS), "utf8");
+    const results = await readResults(NAMES, BENCHMARKS);
+    expect(report.split("\n").length).toBeLessThanOrEqual(250);
     expect(report, "run `npm run bench -- report`").toBe(toReport(results));
     const charts = await readdir(new URL("charts/", BENCHMARKS));
-    const drawn = results.filter((each) => toChart(each) !== null);
+    const drawn = results.filter((each) => isReliable(each) && toChart(each) !== null);
     expect(charts).toEqual(drawn.map(({ name }) => `${name}.svg`).toSorted());
     for (const each of drawn) {
       expect(await readFile(new URL(`charts/${each.name}.svg`, BENCHMARKS), "utf8")).toBe(toChart(each));

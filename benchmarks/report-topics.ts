@@ -1,0 +1,338 @@
+/** The content of the performance page: each benchmark's method in brief, and the rows that the page quotes. */
+
+/** A label for readers, the `case` of a saved row, and the cases that it is compared with, by their labels. */
+export type Figure = readonly [label: string, row: string, others?: Readonly<Record<string, string>>];
+
+export interface Summary {
+  /** The benchmark's name on the command line. */
+  readonly name: string;
+  readonly method: string;
+  readonly figures: readonly Figure[];
+}
+
+export interface Topic {
+  readonly title: string;
+  readonly benchmarks: readonly Summary[];
+}
+
+export const TOPICS: readonly Topic[] = [
+  {
+    title: "Calls",
+    benchmarks: [
+      {
+        name: "commands",
+        method:
+          "A parent calls a child in another process over NATS. It is compared with `request()` of the same NATS client, and with Moleculer using JSON.",
+        figures: [
+          [
+            "Latency, 1 in flight, p50",
+            "node.command(), 1 in flight, p50",
+            { "NATS request": "request(), 1 in flight, p50", Moleculer: "Moleculer, 1 in flight, p50" },
+          ],
+          [
+            "Calls, 128 in flight",
+            "node.command(), 128 in flight, rate",
+            { "NATS request": "request(), 128 in flight, rate", Moleculer: "Moleculer, 128 in flight, rate" },
+          ],
+          [
+            "Calls, 1,024 in flight",
+            "node.command(), 1024 in flight, rate",
+            { "NATS request": "request(), 1024 in flight, rate", Moleculer: "Moleculer, 1024 in flight, rate" },
+          ],
+        ],
+      },
+      {
+        name: "services",
+        method: "A call to a sibling passes through the parent's process, so it takes four messages instead of two.",
+        figures: [
+          [
+            "Latency of a call to a sibling, p50",
+            "call to a sibling, 1 in flight, p50",
+            { "call to a child": "command to a child, 1 in flight, p50" },
+          ],
+        ],
+      },
+      {
+        name: "deep",
+        method: "One call at a time travels down a chain of nodes. Over NATS, each level is a separate process.",
+        figures: [
+          [
+            "Latency through 4 levels over NATS, p50",
+            "4 levels, NATS, p50",
+            { "NATS requests": "4 levels, plain request(), p50" },
+          ],
+          ["Latency through 4 levels in memory, p50", "4 levels, memory, p50"],
+        ],
+      },
+      {
+        name: "fanout",
+        method: "A parent sends one call to all of its children, and each child answers separately.",
+        figures: [
+          ["Answers from 10,000 children over NATS", "NATS, broadcast, 10000 children, completions"],
+          ["Answers from 10,000 children in memory", "memory, broadcast, 10000 children, completions"],
+        ],
+      },
+      {
+        name: "pools",
+        method:
+          "The pool's members share one process. The deploy test replaces 80 processes under 1,000 calls a second.",
+        figures: [
+          [
+            "Calls to a pool of 8, 128 in flight",
+            "pool of 8, NATS, 128 in flight, rate",
+            { "one child": "one child, NATS, 128 in flight, rate" },
+          ],
+          ["Calls lost in 20 rolling deploys", "20 rolling deploys, calls lost"],
+        ],
+      },
+      {
+        name: "overhead",
+        method: "Sixteen nodes in four processes each run one handler at a time, which waits for a fixed time.",
+        figures: [
+          [
+            "Time for a call whose handler waits 10 ms",
+            "as commands, 10 ms tasks, time for each",
+            { "function call": "called directly, 10 ms tasks, time for each" },
+          ],
+        ],
+      },
+      {
+        name: "overload",
+        method: "A child is offered ten times as many calls as it can handle, for a minute.",
+        figures: [
+          ["Throughput under overload, relative to capacity", "waiting handlers, completed, of its capacity"],
+          ["Accepted calls that were lost", "waiting handlers, accepted and lost"],
+        ],
+      },
+      {
+        name: "soak",
+        method: "Calls run for a long time at half of the peak rate.",
+        figures: [
+          ["Calls lost", "lost commands"],
+          ["Caller's heap, last third relative to first third", "heap of the caller, last third of first"],
+        ],
+      },
+      {
+        name: "codec",
+        method: "One message is encoded, decoded and validated.",
+        figures: [["Time for one call message", "fractal-tree, command.run, alone"]],
+      },
+      {
+        name: "telemetry",
+        method:
+          "Calls to an empty handler run with 128 in flight. Spans pass through the OpenTelemetry SDK to an exporter that drops them.",
+        figures: [
+          [
+            "Calls with Prometheus metrics",
+            "Prometheus metrics, 128 in flight, rate",
+            { "no telemetry": "no telemetry, 128 in flight, rate" },
+          ],
+          ["Calls with 1% of them traced", "traces, sampleRatio 0.01, 128 in flight, rate"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "Tasks, workflows and workstreams",
+    benchmarks: [
+      {
+        name: "tasks",
+        method:
+          "The queue is stored in JetStream and has its default options. BullMQ has one worker with a concurrency of 100, and gets its jobs through `addBulk`.",
+        figures: [
+          [
+            "Tasks created, claimed and completed",
+            "board, create + claim + complete, rate",
+            { BullMQ: "BullMQ on Redis, create + claim + complete, rate" },
+          ],
+          ["Latency of a claim among 10,000 workers, p50", "claim among 10,000 workers, 1 in flight, p50"],
+          [
+            "Overhead on tasks of 10 ms",
+            "board, 10 ms tasks on 16 workers, overhead",
+            { "with prefetch 2": "board, 10 ms tasks on 16 workers, prefetch 2, overhead" },
+          ],
+        ],
+      },
+      {
+        name: "workflows",
+        method:
+          "Each run has ten empty steps, and 100 runs are in flight. PostgreSQL has its default settings, including fsync. pg-boss is driven in batches, without its polling pauses.",
+        figures: [
+          [
+            "Steps in a chain, in PostgreSQL",
+            "PostgreSQL, chains",
+            { DBOS: "DBOS, chains", "pg-boss": "pg-boss, chains" },
+          ],
+          [
+            "Steps with 8 in parallel, in PostgreSQL",
+            "PostgreSQL, diamonds",
+            { DBOS: "DBOS, diamonds", "pg-boss": "pg-boss, diamonds" },
+          ],
+          ["Steps in a chain, in the root's store", "store, chains"],
+          ["One run with 9,999 mapped steps, 100 at a time", "PostgreSQL, 1 → 9,999 → 1, maxParallel 100"],
+        ],
+      },
+      {
+        name: "schedules",
+        method: "A root holds 10,000 schedules, none of which is due.",
+        figures: [
+          [
+            "CPU with 10,000 idle schedules",
+            "10,000 schedules, idle, CPU time",
+            { "no schedules": "no schedules, idle, CPU time" },
+          ],
+        ],
+      },
+      {
+        name: "workstreams",
+        method: "A group is timed from its opening to its results, with the log in JetStream.",
+        figures: [
+          ["Overhead on 16 streams of 1 s", "JetStream, 16 streams of 1 s, overhead"],
+          ["Time for 4 workspaces of 500 files", "JetStream, 4 workspaces of 500 files"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "Locks and Raft",
+    benchmarks: [
+      {
+        name: "agreement",
+        method:
+          "A child acquires and releases locks over NATS. JetStream has one replica on files and does not sync each write.",
+        figures: [
+          ["Latency to acquire and release a lock, p50", "lock on JetStream, 1 in flight, p50"],
+          ["Separate locks, 128 in flight", "lock on JetStream, 128 in flight, rate"],
+          ["One lock, 8 competing clients", "lock on JetStream, 8 contend, rate"],
+        ],
+      },
+      {
+        name: "consensus",
+        method:
+          "Three Raft members store values of 256 bytes, and each commit waits for two disks. For failover, the leader's process is killed.",
+        figures: [
+          ["Latency of a change, p50", "Raft decisions, 1 in flight, p50"],
+          ["Changes, 128 in flight", "Raft decisions, 128 in flight, rate"],
+          ["From a kill to the next commit, p50", "Raft, kill to first commit, p50"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "Failure detection and recovery",
+    benchmarks: [
+      {
+        name: "detection",
+        method:
+          "Detection is simulated in virtual time. The same traces are judged by a fixed 5-second timeout and by models of Moleculer's and Apache Pekko's default rules. A false death is a live child that is declared dead, and a child-hour is one child observed for an hour. Recovery, until the parent is `SYNCHRONIZED` again, is measured in real time.",
+        figures: [
+          [
+            "From a kill to suspicion, p99",
+            "fractal-tree, loss 0 %, 1-5 ms, no stalls: kill to suspect, p99",
+            { Pekko: "Pekko φ 8, loss 0 %, 1-5 ms, no stalls: kill to suspect, p99" },
+          ],
+          [
+            "From a kill to declared death, p99",
+            "fractal-tree, loss 0 %, 1-5 ms, no stalls: kill to dead, p99",
+            {
+              "fixed timeout": "fixed 1 s / 5 s, loss 0 %, 1-5 ms, no stalls: kill to dead, p99",
+              Moleculer: "Moleculer 10 s / 30 s, loss 0 %, 1-5 ms, no stalls: kill to dead, p99",
+              Pekko: "Pekko φ 8, loss 0 %, 1-5 ms, no stalls: kill to dead, p99",
+            },
+          ],
+          [
+            "The same with 20% loss and 6 s pauses of all processes",
+            "fractal-tree, loss 20 %, 1-5 ms, stalls 6 s of all: kill to dead, p99",
+            {
+              "fixed timeout": "fixed 1 s / 5 s, loss 20 %, 1-5 ms, stalls 6 s of all: kill to dead, p99",
+              Moleculer: "Moleculer 10 s / 30 s, loss 20 %, 1-5 ms, stalls 6 s of all: kill to dead, p99",
+              Pekko: "Pekko φ 8, loss 20 %, 1-5 ms, stalls 6 s of all: kill to dead, p99",
+            },
+          ],
+          [
+            "False deaths with 20% message loss",
+            "fractal-tree, loss 20 %, 1-5 ms, no stalls: false deaths",
+            {
+              "fixed timeout": "fixed 1 s / 5 s, loss 20 %, 1-5 ms, no stalls: false deaths",
+              Moleculer: "Moleculer 10 s / 30 s, loss 20 %, 1-5 ms, no stalls: false deaths",
+              Pekko: "Pekko φ 8, loss 20 %, 1-5 ms, no stalls: false deaths",
+            },
+          ],
+          [
+            "False deaths with 5 s pauses",
+            "fractal-tree, loss 0 %, 1-5 ms, stalls 5 s: false deaths",
+            {
+              "fixed timeout": "fixed 1 s / 5 s, loss 0 %, 1-5 ms, stalls 5 s: false deaths",
+              Moleculer: "Moleculer 10 s / 30 s, loss 0 %, 1-5 ms, stalls 5 s: false deaths",
+              Pekko: "Pekko φ 8, loss 0 %, 1-5 ms, stalls 5 s: false deaths",
+            },
+          ],
+          [
+            "False deaths with 20% loss and 6 s pauses of all processes",
+            "fractal-tree, loss 20 %, 1-5 ms, stalls 6 s of all: false deaths",
+            {
+              "fixed timeout": "fixed 1 s / 5 s, loss 20 %, 1-5 ms, stalls 6 s of all: false deaths",
+              Moleculer: "Moleculer 10 s / 30 s, loss 20 %, 1-5 ms, stalls 6 s of all: false deaths",
+              Pekko: "Pekko φ 8, loss 20 %, 1-5 ms, stalls 6 s of all: false deaths",
+            },
+          ],
+          [
+            "False suspicions with 5 s pauses",
+            "fractal-tree, loss 0 %, 1-5 ms, stalls 5 s: false suspicions",
+            { Pekko: "Pekko φ 8, loss 0 %, 1-5 ms, stalls 5 s: false suspicions" },
+          ],
+          ["Recovery of a killed child in the parent's thread, p99", "in process, kill to SYNCHRONIZED, p99"],
+          ["Recovery of a killed worker thread, p99", "worker thread, kill to SYNCHRONIZED, p99"],
+          ["Recovery of a killed child process, p99", "process, kill to SYNCHRONIZED, p99"],
+          ["Recovery of a killed remote child that is restarted at once, p99", "remote, kill to SYNCHRONIZED, p99"],
+        ],
+      },
+      {
+        name: "recovery",
+        method: "One of a parent's two child processes is killed, with default options, over NATS.",
+        figures: [["From a crash until the parent is DEGRADED", "NATS, crash to DEGRADED, settled link"]],
+      },
+      {
+        name: "heartbeats",
+        method:
+          "Messages are counted in a simulation of 20 children. CPU time is measured on 2,500 connections in one process.",
+        figures: [
+          ["Heartbeats on an idle connection", "adaptive, quiet links, signs of life"],
+          ["Heartbeats on a busy connection", "adaptive, busy links, signs of life"],
+          ["CPU for 10,000 idle connections", "adaptive, quiet links, CPU per 10,000"],
+        ],
+      },
+    ],
+  },
+  {
+    title: "Large trees and the dashboard",
+    benchmarks: [
+      {
+        name: "nodes",
+        method:
+          "A tree is started in one process on the memory transport. The heap per leaf includes its share of the nodes above it.",
+        figures: [
+          ["Heap per leaf, 100,000 leaves", "100,000 leaves, heap per leaf"],
+          ["Time until 100,000 leaves are ready", "100,000 leaves, creation to SYNCHRONIZED"],
+          ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree over 60 s"],
+        ],
+      },
+      {
+        name: "dashboard",
+        method: "Chromium, without a GPU, shows a tree of 10,101 nodes that is connected over NATS.",
+        figures: [
+          ["Time to the first view", "over NATS, first view"],
+          ["Extra CPU in the tree while the page is open", "over NATS, more CPU while somebody looks"],
+        ],
+      },
+      {
+        name: "readings",
+        method: "The root reads everything that one dashboard screen shows, once a second.",
+        figures: [
+          ["First view of a queue of 100,000 tasks", "board, first answer"],
+          ["First view of a run of 10,000 steps", "run, first answer"],
+        ],
+      },
+    ],
+  },
+];
