@@ -1,4 +1,5 @@
 /** Users of pause, debounce, replace, retries without a delay and bulk operations, and what must be true of them in the end. */
+import { whenAborted } from "../../../../src/async/abort.js";
 import { tasks, type TrailEntry } from "../../../../src/services.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 
@@ -19,17 +20,21 @@ export class FlowUsers {
   }
 
   work(leaf: Leaf): Promise<unknown> {
-    return tasks(leaf.node).work({
-      index: ({ input }) => {
-        const [key, edit] = input as [string, number];
-        this.#indexed.set(key, Math.max(edit, this.#indexed.get(key) ?? 0));
-        return leaf.pause(300);
+    return tasks(leaf.node).work(
+      {
+        index: ({ input }) => {
+          const [key, edit] = input as [string, number];
+          this.#indexed.set(key, Math.max(edit, this.#indexed.get(key) ?? 0));
+          return leaf.pause(300);
+        },
+        watch: ({ signal }) => new Promise<void>((resolve) => whenAborted(signal, resolve)),
       },
-    });
+      { capabilities: { process: leaf.name } },
+    );
   }
 
   act(leaf: Leaf): Promise<unknown> {
-    const acts = [this.#pause, this.#debounce, this.#replace, this.#retryAtOnce] as const;
+    const acts = [this.#pause, this.#debounce, this.#replace, this.#retryAtOnce, this.#cancelAtOnce] as const;
     return pick(this.#stage.random, ...acts)(leaf);
   }
 
@@ -64,9 +69,16 @@ export class FlowUsers {
     await second?.complete();
   };
 
-  /** A process may have died between its pause and its resume. */
+  /** The claim comes with the answer, which its revocation may overtake. Nothing else ends this handler. */
+  readonly #cancelAtOnce = async ({ node, name }: Leaf): Promise<void> => {
+    const id = `watch ${(this.#edits += 1)}`;
+    const created = tasks(node).create({ type: "watch", id, prefers: { process: name } });
+    await Promise.all([created, tasks(node).cancelMany({ type: "watch" })]);
+  };
+
+  /** A process may have died between its pause and its resume, or its creation and its cancellation. */
   async settle({ node }: Leaf): Promise<void> {
-    await tasks(node).resume("job");
+    await Promise.all([tasks(node).resume("job"), tasks(node).cancelMany({ type: "watch" })]);
   }
 
   async faults({ node }: Leaf): Promise<readonly string[]> {
