@@ -2,6 +2,7 @@
  * A machine's functions as decisions of a log's holder: what several machines keep in one log stays apart, and their alarms
  * are kept in it, too, so that the next holder knows of them.
  */
+import { RESTORING } from "../../machines/log/restored-state.js";
 import {
   type AlarmChange,
   type Change,
@@ -51,6 +52,8 @@ export class MachineSteps<Request, Answer, Told> {
    * @throws LogUnavailableError when an earlier one has, and the machine cannot read them
    */
   begin(log: string, tables: Tables, { nowMs }: Facts): Decided<readonly AlarmChange[]> {
+    if (tables.size(RESTORING) > 0)
+      throw new LogUnavailableError(log, "a restore into it has not finished", 'run "fractal-tree restore" again');
     const { name, version, latestVersion = version } = this.#machine;
     const present = Number(tables.get(VERSIONS, name) ?? 0);
     if (present > latestVersion) throw new LogTooNewError(log, name, present);
