@@ -58,10 +58,10 @@ const BENCHES: readonly Bench[] = [
 
 const USAGE = `Usage: npm run bench -- NAME [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers]
        npm run bench -- all      measures and saves everything, but what is marked * only with --long
-       npm run bench -- report   writes benchmarks/RESULTS.md and the charts anew from what was saved
+       npm run bench -- report   regenerates docs/reference/performance.md and the charts from the saved results
 
   --json          one line with an array of rows, instead of a table
-  --save          replaces the benchmark's part of benchmarks/RESULTS.md, and its chart
+  --save          saves the result, and updates docs/reference/performance.md and its chart
   --runs          how often each variant is measured
   --operations    how much one measurement does: less is faster and noisier
   --long          for "all": measures also what is marked *, which takes minutes each
