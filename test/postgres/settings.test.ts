@@ -68,7 +68,7 @@ describe("the heartbeat", () => {
 });
 
 it("runs with type parsers that leave every value as text", async () => {
-  const pool = poolWith({ types: { getTypeParser: () => (text: string) => text } as never });
+  const pool = poolWith({ types: { getTypeParser: () => (text: string) => text } });
   const { flows, errors } = orchestrator({ pool, schema: "parsers" });
   await flows.define({ name: "order", steps: sequential("a", "b") });
   const { id, output } = await flows.run("order", { writes: [{ text: "select 1" }] });

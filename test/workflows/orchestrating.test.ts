@@ -1,6 +1,8 @@
 /** Stops, stalls, queues at nodes and steps that crash their process, in virtual time. */
 import { expect, it, vi } from "vitest";
-import { stores } from "../../src/services.js";
+import { createNode, memoryLog } from "../../src/index.js";
+import { hosting, stores } from "../../src/services.js";
+import { SimulatedWorld } from "../../src/testing/index.js";
 import {
   type Executors,
   parallel,
@@ -50,6 +52,23 @@ it("counts a result that comes after its process stalled for longer than its lea
   await world.run(12_000);
   world.processOf(a).continue();
   expect([(await flows.result(id)).status, begun]).toEqual(["completed", ["a"]]);
+});
+
+it("ends a day's sleep in a simulated world without simulating the day", async () => {
+  const world = new SimulatedWorld({ seed: 1 });
+  const shop = world.process("shop", (here) =>
+    createNode({ path: "shop", ...here, ...hosting(memoryLog({ clock: here.clock })) }),
+  );
+  await world.run(1_000);
+  let status = "running";
+  void workflows(shop)
+    .run([{ id: "nap", sleep: 86_400_000 }])
+    .then((state) => (status = state.status));
+  await world.run(5_000);
+  expect(status).toBe("running");
+  world.clock.skip(86_400_000);
+  await world.run(1_000);
+  expect(status).toBe("completed");
 });
 
 it("does not count the time that a step waits in a node's queue", async () => {

@@ -65,14 +65,16 @@ async function tell(port: ParentsPort, { id, owner, isParked, waitsFor }: RunSum
   if (owner !== null) return owner === port.id && port.childHasEnded(id);
   // The next owner of a run that is not parked checks its children anyway.
   if (isParked !== true || (waitsFor.length < 100 && !waitsFor.includes("workflow"))) return true;
-  const apply = (run: Run): boolean => {
-    if (run.summary.isParked === true) run.note({ type: "child.ended" });
-    return run.summary.isParked === true;
-  };
   try {
-    await port.write(id, { apply });
+    await port.write(id, { apply: unpark });
     return true;
   } catch (error) {
     return codeOf(error) === "WORKFLOW_NOT_FOUND";
   }
+}
+
+/** Any new version ends the parking. */
+function unpark(run: Run): boolean {
+  if (run.summary.isParked === true) run.note({ type: "child.ended" });
+  return run.summary.isParked === true;
 }

@@ -256,7 +256,6 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
 
   /** Attempts at this process or at a node end with their owner; tasks and child workflows do not. */
   #hasAttachedAttempts({ steps }: Run): boolean {
-    const isAttached = (step: Step | undefined): boolean => step?.isAtWork === true && !step.isDetached;
     return (
       this.#decision.started.some(isAttached) ||
       [...this.#attempts.byStep.keys()].some((id) => isAttached(steps.byId.get(id)))
@@ -314,6 +313,10 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     if (areRunning) this.#parkableVersion = version;
     this.writer.wake();
   }
+}
+
+function isAttached(step: Step | undefined): boolean {
+  return step?.isAtWork === true && !step.isDetached;
 }
 
 function isDueSoon(dueMs: number | null, nowMs: number): boolean {

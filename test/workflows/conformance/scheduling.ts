@@ -13,11 +13,21 @@ const untilParked = (flows: Workflows, id: string) =>
   expect.poll(() => flows.get(id), PATIENCE).toMatchObject({ owner: null, isParked: true });
 
 export function testScheduling(open: OpenBackend): void {
-  describe("order and room", () => testOrder(open));
-  describe("waiting runs", () => testWaiting(open));
-  describe("timeouts", () => testTimeouts(open));
-  describe("deploys", () => testDeploys(open));
-  describe("failures and retention", () => testUpkeep(open));
+  describe("order and room", () => {
+    testOrder(open);
+  });
+  describe("waiting runs", () => {
+    testWaiting(open);
+  });
+  describe("timeouts", () => {
+    testTimeouts(open);
+  });
+  describe("deploys", () => {
+    testDeploys(open);
+  });
+  describe("failures and retention", () => {
+    testUpkeep(open);
+  });
 }
 
 function testOrder(open: OpenBackend): void {

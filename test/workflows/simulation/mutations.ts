@@ -117,7 +117,7 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "lost-wake-up",
     "the end of a child does not wake its parent",
     `${ORCHESTRATION}/parking.ts`,
-    "await port.write(id, { apply });",
+    "await port.write(id, { apply: unpark });",
     "",
   ],
   ["slow-retention", "retention falls behind", `${ORCHESTRATION}/retention.ts`, "this.#ends += 1;", ""],

@@ -56,9 +56,13 @@ export class SchedulingRun {
     const world = (this.#world = new World({ seed }));
     this.#root = world.node({ path: "shop", ...hosting(memoryLog({ clock: world.clock }), { leaseMs: 1_500 }) });
     this.#api = workflows(this.#root, { runsMax: 0, pollMs: POLL_MS });
-    const scenes = [this.#deploys, this.#queue, this.#withdrawal, this.#waiting, this.#poison].map((scene) =>
-      scene.bind(this),
-    );
+    const scenes = [
+      () => this.#deploys(),
+      () => this.#queue(),
+      () => this.#withdrawal(),
+      () => this.#waiting(),
+      () => this.#poison(),
+    ];
     this.#scene = scenes[seed % scenes.length] as () => Promise<void>;
   }
 
