@@ -21,11 +21,11 @@ export interface ChildCounts {
   readonly criticalFailed: number;
   /** Critical children that are not ready, whatever the reason. */
   readonly criticalUnavailable: number;
-  /** Joined children that were ready and are not. Nobody declared that they are to be there: they degrade a node at most. @default 0 */
-  readonly joinedMissing?: number;
+  /** Joined children that were ready and are not. Nobody declared that they are to be there: they degrade a node at most. */
+  readonly joinedMissing: number;
 }
 
-export const NO_CHILDREN: Required<ChildCounts> = {
+export const NO_CHILDREN: ChildCounts = {
   expected: 0,
   ready: 0,
   failed: 0,
@@ -42,7 +42,10 @@ export function reaches(threshold: Threshold, missing: number, expected: number)
 }
 
 /** So few are missing that the node counts as complete. */
-export function isComplete(counts: ChildCounts, thresholds: Thresholds): boolean {
+export function isComplete(
+  counts: Omit<ChildCounts, "joinedMissing"> & { readonly joinedMissing?: number },
+  thresholds: Thresholds,
+): boolean {
   const known = counts.expected + (counts.joinedMissing ?? 0);
   return counts.criticalUnavailable === 0 && !reaches(thresholds.degraded, known - counts.ready, known);
 }
