@@ -40,6 +40,16 @@ export {
   WrongStateError,
 } from "./errors.js";
 export { HandlerError, type HandlerErrorOptions } from "./node/options/handler-error.js";
+export { backupLog } from "./log/backup/backup.js";
+export { verifyBackup } from "./log/backup/file.js";
+export { restoreLog } from "./log/backup/restore.js";
+export type { LogPosition } from "../machines/log/restored-state.js";
+export type { BackupOptions } from "./log/backup/backup.js";
+export type { BackupFileOptions } from "./log/backup/file.js";
+export type { BackupInfo } from "./log/backup/format.js";
+export type { BackupProgress, ProgressOptions } from "./log/backup/progress.js";
+export type { RestoreOptions } from "./log/backup/restore.js";
+export type { ClockSkewOptions } from "./log/backup/restore-records.js";
 export { elect } from "./log/elect.js";
 export { hostMachine } from "./log/host-machine.js";
 export { watchLeader } from "./log/leader.js";
