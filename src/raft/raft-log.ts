@@ -110,10 +110,8 @@ function attend(member: RaftMember, log: Log): void {
     carryOut: (order) => carryOut(member, order),
     readBackup: (request) => backups.read(request),
   });
-  void member.ended.then(() => {
-    subscription.unsubscribe();
-    backups.close();
-  });
+  void member.ended.then(() => subscription.unsubscribe());
+  void member.ended.then(() => backups.close());
   member.watchers.add(leaderWatch(member));
 }
 

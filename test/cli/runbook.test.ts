@@ -1,7 +1,9 @@
 /** Performs docs/operations/backup.md with real processes, while a client keeps writing to the store. */
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, rmSync, truncateSync, writeFileSync, existsSync, copyFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";
 import { createClient } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
@@ -10,6 +12,14 @@ import { scratchFolder } from "../raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { runCli, startCli } from "./run-cli.js";
+
+/** The fields that the commands print with `--json`; each has some of them. */
+interface Printed {
+  readonly cluster: string;
+  readonly members: readonly unknown[];
+  readonly position: { readonly token: number };
+  readonly survivor: { readonly logs: readonly [{ readonly rows: number; readonly position: Printed["position"] }] };
+}
 
 const MEMBERS = ["a", "b", "c"];
 
@@ -32,14 +42,15 @@ async function setUp() {
     folder[Symbol.dispose]();
   });
   const cli = (...args: string[]) => runCli(args, { env });
-  const json = async (...args: string[]): Promise<any> => JSON.parse((await cli(...args, "--json")).stdout);
+  const json = async (...args: string[]): Promise<Printed> =>
+    JSON.parse((await cli(...args, "--json")).stdout) as Printed;
   /** Resolves when the process has begun to log. */
   const serve = async (name: string, log: object): Promise<void> => {
     writeFileSync(path(`${name}.json`), JSON.stringify({ log, services: { leaseMs: 5_000 } }));
     const process = startCli(["serve", "--config", path(`${name}.json`)], { env });
     running.set(name, process);
     const failed = process.ended.then(({ stderr }) => stderr);
-    expect(await Promise.race([once(process.child.stdout!, "data").then(() => ""), failed])).toBe("");
+    expect(await Promise.race([once(process.child.stdout as Readable, "data").then(() => ""), failed])).toBe("");
   };
   const serveCluster = async (cluster: string, prefix: string): Promise<void> => {
     const log = { engine: "raft", members: MEMBERS, cluster, preset: "wan" };
@@ -84,8 +95,8 @@ class Load {
     };
     const writers = [write(), write()];
     try {
-      await eventually(() => expect(this.#revisions.size).toBeGreaterThan(start + 50));
-      expect(lowest, "revisions exceed all that were issued before").toBeGreaterThan(floor);
+      await eventually(() => assert.ok(this.#revisions.size > start + 50, "writes are acknowledged"));
+      assert.ok(lowest > floor, "revisions exceed all that were issued before");
       const before = this.#highest;
       return { result: await act(), before };
     } finally {
@@ -101,8 +112,9 @@ class Load {
     const found = new Map<string, number>();
     for (const { key, revision } of (await stores(client).list("key/")).entries) found.set(key, revision);
     const expected = [...this.#revisions].filter(([, revision]) => revision <= token);
-    expect(expected.filter(([key, revision]) => found.get(key) !== revision)).toEqual([]);
-    expect([...found].filter(([, revision]) => revision > token)).toEqual([]);
+    const missing = expected.filter(([key, revision]) => found.get(key) !== revision);
+    const later = [...found].filter(([, revision]) => revision > token);
+    assert.deepEqual({ missing, later }, { missing: [], later: [] });
     this.#revisions = new Map(expected);
   }
 }
@@ -111,7 +123,7 @@ it("moves a log under load from one folder to a Raft cluster, to JetStream and b
   const { path, cli, json, serve, serveCluster, killAll, load, env } = await setUp();
   const backUp = async (file: string, ...source: string[]): Promise<number> => {
     const { result, before } = await load.during(() => cli("backup", path(file), ...source, "--json"));
-    const { position } = JSON.parse(result.stdout);
+    const { position } = JSON.parse(result.stdout) as Printed;
     expect(result.stderr).toMatch(/^reading: .*^writing: /ms);
     expect(position.token).toBeGreaterThanOrEqual(before);
     await killAll();

@@ -41,10 +41,10 @@ function raft(members: readonly string[]): Log {
   return logs[0] as Log;
 }
 
-const ENGINES: Readonly<Record<string, () => Log | Promise<Log>>> = {
-  memory: () => memoryLog(),
-  folder: () => raft(["main"]),
-  cluster: () => raft(["a", "b", "c"]),
+const ENGINES = {
+  memory: async () => memoryLog(),
+  folder: async () => raft(["main"]),
+  cluster: async () => raft(["a", "b", "c"]),
   jetstream: () => jetStream(),
 };
 
@@ -86,21 +86,21 @@ it.each([
   ["jetstream", "cluster"],
   ["cluster", "folder"],
   ["folder", "memory"],
-])("restores a backup taken under load on %s into %s", async (from, to) => {
-  const [source, target, file] = [await ENGINES[from]!(), await ENGINES[to]!(), scratch()];
+] as const)("restores a backup taken under load on %s into %s", async (from, to) => {
+  const [source, target, file] = [await ENGINES[from](), await ENGINES[to](), scratch()];
   const acknowledged: number[] = [];
   const { position, before, number } = await lead(source, async (term) => {
-    let isWriting = true;
+    const stop = new AbortController();
     const write = async (): Promise<void> => {
       do acknowledged.push(await append(term, "v".repeat(500)));
-      while (isWriting);
+      while (!stop.signal.aborted);
     };
     const writers = [write(), write(), write()];
     await eventually(() => expect(acknowledged.length).toBeGreaterThan(400));
     const latest = Math.max(...acknowledged);
     const info = await backupLog("shop", { log: source, file });
     await append(term);
-    isWriting = false;
+    stop.abort();
     await Promise.all(writers);
     return { ...info, before: latest, number: term.number };
   });
@@ -147,12 +147,16 @@ describe("a backup file", () => {
     const file = await backupOf(1);
     const good = readFileSync(file);
     const newer = Buffer.from(good.subarray(0, -32)).fill(2, 15, 16);
-    const causes = {
-      gzip: gzipSync(good),
-      "as text": Buffer.from(good.toString(), "utf16le"),
-      "format 2": Buffer.concat([newer, createHash("sha256").update(newer).digest()]),
-    };
-    for (const [cause, bytes] of Object.entries(causes)) {
+    const causes = [
+      ["gzip", gzipSync(good)],
+      ["as text", Buffer.from(good.toString())],
+      ["as text", Buffer.from(`\uFEFF${good.toString()}`, "utf16le")],
+      ["as text", Buffer.from(good.toString("latin1").replaceAll("\n", "\r\n"), "latin1")],
+      ["as text", Buffer.from(good.toString("latin1").replaceAll("\r\n", "\n"), "latin1")],
+      ["checksum", Buffer.concat([good, Buffer.from("\n")])],
+      ["format 2", Buffer.concat([newer, createHash("sha256").update(newer).digest()])],
+    ] as const;
+    for (const [cause, bytes] of causes) {
       writeFileSync(file, bytes);
       await expect(verifyBackup(file)).rejects.toThrow(cause);
     }

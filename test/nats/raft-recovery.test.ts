@@ -14,6 +14,7 @@ import {
   recoverRaftCluster,
   restoreRaftFolder,
 } from "../../src/raft.js";
+import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { scratchFolder } from "../raft/folders.js";
 import { get, put } from "../raft/kit.js";
@@ -129,6 +130,17 @@ it("recovers every log from one survivor, and rejects the old members", async ()
   expect(await lead(b, async (term) => [await get(term), term.token > oldToken])).toEqual([50, true]);
   expect(await lead(c, get, "y")).toBe("other");
   expect(await old.status()).toMatchObject({ leader: null });
+});
+
+it("recovers a folder of the previous release, which then stands back from it", async () => {
+  const { path, start } = setUp();
+  const previous = await loadRelease("previous");
+  const old = previous.raftLog({ dir: path("main") });
+  await lead(old, (term) => put(term, "old")).finally(() => old.close());
+  const { cluster } = await recoverRaftCluster(path("main"));
+  await using outdated = previous.raftLog({ dir: path("main"), onWarning: () => {} });
+  expect(await outdated.ended).toMatchObject({ reason: "wrongMembers" });
+  expect(await lead(start("main", { members: ["main"], cluster }), get)).toBe("old");
 });
 
 it("rejects the recovery of a folder without data", async () => {

@@ -14,6 +14,8 @@ it("an order goes to another member when the first one ends over it", async () =
   for (const member of ["a", "c"]) {
     answerOperators(transport, {
       member,
+      cluster: null,
+      readBackup: async () => null,
       status: async () => ({ ...view, member, leader: "b" }),
       carryOut: async () => {
         asked.push(member);

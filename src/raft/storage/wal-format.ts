@@ -57,9 +57,11 @@ const writer = new Writer();
 
 /** True for the folder of a member that has stored no entry, cast no vote and met no other member. */
 export function isBlank({ identity, groups }: Contents): boolean {
-  const isUnused = ({ hardState, snapshot, entries }: Saved): boolean =>
-    hardState.term === 0 && snapshot.index === 0 && entries.length === 0;
   return identity.disks.length === 1 && [...groups.values()].every(isUnused);
+}
+
+function isUnused({ hardState, snapshot, entries }: Saved): boolean {
+  return hardState.term === 0 && snapshot.index === 0 && entries.length === 0;
 }
 
 export function encodeWalRecord(record: WalRecord): Uint8Array {
