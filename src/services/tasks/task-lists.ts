@@ -8,7 +8,7 @@ import { oneOf, positiveInteger } from "../../option-checks.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
-import { typeOf } from "./task-definition.js";
+import { type DeclaredTask, typeOf } from "./task-definition.js";
 import { taskName } from "./task-names.js";
 import { waitIn } from "./task-waits.js";
 
@@ -24,8 +24,8 @@ export interface ListOptions extends HostWaitOptions {
 export interface TaskSelection {
   /** @default any */
   readonly state?: TaskState | undefined;
-  /** @default any */
-  readonly type?: string | undefined;
+  /** A type's name or declaration. @default any */
+  readonly type?: string | DeclaredTask<never, unknown> | undefined;
   /** A label that the task's `needs` name. @default any */
   readonly capability?: string | undefined;
 }
