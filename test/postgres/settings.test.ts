@@ -214,6 +214,15 @@ describe("a run in the caller's transaction", () => {
     },
   );
 
+  it("rejects a client that has not begun a transaction", async () => {
+    const { flows } = orchestrator({ pool: admin, schema: "caller_idle" });
+    const transaction = await admin.connect();
+    await expect(flows.start(parallel("a"), { transaction }).finally(() => transaction.release())).rejects.toThrow(
+      "BEGIN",
+    );
+    expect(await flows.list()).toEqual([]);
+  });
+
   it("rejects a pool, which would commit each statement by itself", async () => {
     const { flows } = orchestrator({ pool: admin, schema: "caller_pool" });
     await expect(flows.start(parallel("a"), { transaction: admin })).rejects.toThrow("not a pool");

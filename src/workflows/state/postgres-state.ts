@@ -2,7 +2,7 @@
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
+import { codeOf, propertyOf } from "../../mishaps.js";
 import { atLeast, delay, known, record } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { GroupCommit } from "../../postgres/group-commit.js";
@@ -133,6 +133,7 @@ class StateInPostgres implements PostgresState {
   }
 
   async inTransaction(session: SqlSession): Promise<TransactionState> {
+    await requireTransaction(session);
     await this.#database.openOn(session);
     const catalog = new PostgresDefinitions(this.#s, (statement, values) => queryJson(session, statement, values));
     return {
@@ -268,6 +269,16 @@ const AT_VERSIONS = "workflow_id = any($1) and version = ($2::integer[])[array_p
 
 function versionsOf(runs: readonly { readonly id: string; readonly version: number }[]): unknown[] {
   return [runs.map(({ id }) => id), runs.map(({ version }) => version)];
+}
+
+/** Without BEGIN the run would be committed at once. The server allows a savepoint only in a transaction. */
+async function requireTransaction(session: SqlSession): Promise<void> {
+  try {
+    await session.query("savepoint fractal_tree; release savepoint fractal_tree");
+  } catch (error) {
+    if (codeOf(error) !== "25P01") throw error;
+    throw new InvalidOptionError("transaction", session, "a client of pg on which you have run BEGIN");
+  }
 }
 
 async function makeWrites(session: SqlSession, { writes }: Commit): Promise<void> {
