@@ -16,20 +16,22 @@ export type BarrierEvent =
 
 export const barrierMachine = setup({ types: { events: {} as BarrierEvent } }).createMachine({
   id: "barrier",
-  description: "One generation of a barrier. The next one begins when it ends.",
+  description: "One generation (round) of a barrier. The next generation begins when this one ends.",
   initial: "waiting",
   states: {
     waiting: {
-      description: "Participants arrive; they are not enough yet.",
+      description: "Not enough participants have arrived yet.",
       on: { "barrier.completed": "complete", "barrier.broken": "broken" },
     },
     complete: {
-      description:
-        "Enough have arrived. The barrier itself is an arrival at its parent, if it has one, and waits there.",
+      description: "Enough participants have arrived. A barrier that has a parent now waits there as one participant.",
       on: { "barrier.released": "released", "barrier.reopened": "waiting", "barrier.broken": "broken" },
     },
-    released: { type: "final", description: "All who had arrived go on; who comes later goes on at once." },
-    broken: { type: "final", description: "All who had arrived are told why; they can arrive again." },
+    released: { type: "final", description: "The waiting participants continue, and later arrivals pass immediately." },
+    broken: {
+      type: "final",
+      description: "The waiting participants get an error with the reason, and can arrive again.",
+    },
   },
 });
 

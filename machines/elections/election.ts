@@ -16,15 +16,17 @@ export const electionMachine = setup({ types: { events: {} as ElectionEvent } })
   initial: "absent",
   states: {
     absent: {
-      description: "Does not stand.",
+      description: "The node is not a candidate.",
       on: { "candidate.queued": "standing", "election.won": "leading" },
     },
     standing: {
-      description: "Waits for its turn: as an heir, by its priority, or for having stood longest.",
+      description:
+        "The candidate waits. A designated successor goes first, then the highest priority, then the longest wait.",
       on: { "election.won": "leading", "candidate.withdrawn": "absent", "lease.ended": "absent" },
     },
     leading: {
-      description: "Leads, by a token that is above all earlier ones. No other candidate deposes it.",
+      description:
+        "The candidate leads, with a token that is higher than all earlier ones. No other candidate displaces it.",
       on: { "candidate.withdrawn": "absent", "lease.ended": "absent" },
     },
   },

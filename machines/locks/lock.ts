@@ -24,23 +24,23 @@ export const lockMachine = setup({ types: { events: {} as LockEvent } }).createM
   initial: "unlocked",
   states: {
     unlocked: {
-      description: "This owner neither holds it nor waits for it.",
+      description: "This owner neither holds the lock nor waits for it.",
       on: { "lock.granted": "locked", "lock.queued": "queued" },
     },
     queued: {
-      description: "Waits in the order of arrival.",
+      description: "The owner waits for the lock, in order of arrival.",
       on: { "lock.granted": "locked", "lock.withdrawn": "unlocked", "lease.ended": "unlocked" },
     },
     locked: {
-      description: "Holds it, by a token that is above all earlier ones.",
+      description: "The owner holds the lock, with a token that is higher than all earlier ones.",
       on: { "lock.granted": "locked", "lock.released": "released", "lease.ended": "expired" },
     },
     released: {
-      description: "Given back; the host has not yet decided so.",
+      description: "The owner has released the lock, but the host has not recorded that yet.",
       on: { "lock.freed": "unlocked", "lease.ended": "expired" },
     },
     expired: {
-      description: "Lost with the lease; others get it after the lock delay, if there is one.",
+      description: "The owner's lease has expired. Another owner can get the lock after the lock delay, if one is set.",
       on: { "lock.freed": "unlocked" },
     },
   },

@@ -40,15 +40,15 @@ export type CandidacyEvent =
 
 export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } }).createMachine({
   id: "candidacy",
-  description: "One process that reads a log and stands ready to hold it.",
+  description: "One process that reads a log and is a candidate to lead it.",
   initial: "reading",
   states: {
     reading: {
-      description: "Reads what the log holds.",
+      description: "The process reads the log's existing records.",
       on: { "log.read": "following" },
     },
     following: {
-      description: "Has read everything, and hears of each decision of the holder, if there is one.",
+      description: "The process has caught up, and receives each decision of the leader, if there is one.",
       on: {
         "log.reset": "reading",
         "holder.silent": "asking",
@@ -57,7 +57,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     asking: {
-      description: "The holder is silent: asks through the log whether there is one.",
+      description: "The leader is silent, so the process writes a record that asks whether there is a leader.",
       on: {
         "log.reset": "reading",
         "ask.returned": "waiting",
@@ -66,7 +66,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     waiting: {
-      description: "The question came back: gives the holder, and other candidates, time to answer.",
+      description: "The process has read its own question, and gives the leader and other candidates time to answer.",
       on: {
         "log.reset": "reading",
         "wait.over": "claiming",
@@ -75,7 +75,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     claiming: {
-      description: "Has written that it leads; if nobody else was first, that will count.",
+      description: "The process has written a claim to lead, which succeeds unless another claim came first.",
       on: {
         "log.reset": "reading",
         "claim.late": "asking",
@@ -84,8 +84,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     unsure: {
-      description:
-        "Holds the log as far as it knows, but others may have taken over: it decides nothing that anybody hears of.",
+      description: "Leadership is not confirmed, and another process may have taken over. No decision becomes visible.",
       on: {
         "log.reset": "reading",
         "record.returned": "leading",
@@ -94,7 +93,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     leading: {
-      description: "Holds the log; nobody else can.",
+      description: "The process is the confirmed and only leader.",
       on: {
         "log.reset": "reading",
         "surety.over": "unsure",
@@ -103,7 +102,7 @@ export const candidacyMachine = setup({ types: { events: {} as CandidacyEvent } 
       },
     },
     resigning: {
-      description: "Has given the log back, and waits until that counts.",
+      description: "The process has resigned, and waits until its resignation takes effect.",
       on: { "log.reset": "reading", "holder.heard": "following", resigned: "following" },
     },
   },

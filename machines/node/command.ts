@@ -36,8 +36,8 @@ const finals = {
   failed: { type: "final", description: "The handler threw." },
   cancelled: { type: "final", description: "The caller stopped it." },
   timedOut: { type: "final", description: "The deadline passed first." },
-  notStarted: { type: "final", description: "It certainly did not begin." },
-  unknown: { type: "final", description: "The executor was lost after it may have begun." },
+  notStarted: { type: "final", description: "The handler certainly did not start." },
+  unknown: { type: "final", description: "The target node was lost, and the handler may have started." },
 } as const;
 
 export const commandMachine = setup({ types: { events: {} as CommandEvent } }).createMachine({
@@ -47,7 +47,7 @@ export const commandMachine = setup({ types: { events: {} as CommandEvent } }).c
   states: {
     queued: {
       description:
-        "Accepted by the caller's node, waiting for the child or for its credit: it certainly did not begin.",
+        "The command waits at the caller's node until the child is ready and has capacity. It has not started.",
       on: {
         "command.sent": "sent",
         "command.cancel": "notStarted",
@@ -56,7 +56,7 @@ export const commandMachine = setup({ types: { events: {} as CommandEvent } }).c
       },
     },
     sent: {
-      description: "On its way to the executor or running there.",
+      description: "The command is on its way to the target node, or is running there.",
       on: {
         "command.completed": "completed",
         "command.failed": "failed",
@@ -71,7 +71,7 @@ export const commandMachine = setup({ types: { events: {} as CommandEvent } }).c
     },
     waiting: {
       description:
-        "It may have begun and was not answered: it is sent again, under the same id, when there is an executor.",
+        "The command may have started, but got no answer. It is resent with the same id once the target is back.",
       on: {
         "command.sent": "sent",
         "command.cancel": "cancelling",
@@ -82,7 +82,7 @@ export const commandMachine = setup({ types: { events: {} as CommandEvent } }).c
       },
     },
     cancelling: {
-      description: "The executor is to stop it: it is told, now or when it is there again.",
+      description: "The target node is told to stop the command, now or when it reconnects.",
       on: {
         "command.completed": "completed",
         "command.failed": "failed",

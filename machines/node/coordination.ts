@@ -173,14 +173,14 @@ const BEFORE = { counts: NO_CHILDREN, uplinkOpen: false, initBudgetMs: 0, retryI
 /** Shared by all nodes of a process: providing implementations per node would cost 20 kB each. */
 export const coordinationMachine = machineSetup.createMachine({
   id: "coordination",
-  description: "The life of one node: child of one parent, parent of its children.",
+  description: "The lifecycle of one node, as the child of its parent and the parent of its children.",
   initial: "DISCONNECTED",
   context: ({ input }) => ({ ...input, ...BEFORE }),
   states: {
     // C1
     DISCONNECTED: {
       description:
-        "No active coordination. A child announces itself and waits for COORD_INIT; a root waits for its start.",
+        "Not connected. A child announces itself and waits for its parent's COORD_INIT; a root waits to be started.",
       entry: { type: "enter", params: { state: "DISCONNECTED" } },
       on: {
         "coordination.requested": { target: "CONNECTING", actions: ["stopRetryTimer", "noteRequest"] },
@@ -190,7 +190,7 @@ export const coordinationMachine = machineSetup.createMachine({
       },
     },
     CONNECTING: {
-      description: "Establishing coordination: the children are called and must become ready before the init timeout.",
+      description: "The node probes its children, which must become ready before the init timeout.",
       entry: [{ type: "enter", params: { state: "CONNECTING" } }, "callChildren"],
       always: [
         { guard: "criticalFailed", target: "FAILED", actions: "noteTooManyFailures" },
@@ -211,7 +211,7 @@ export const coordinationMachine = machineSetup.createMachine({
       },
     },
     SYNCHRONIZED: {
-      description: "Active coordination: the parent is there and enough children are ready.",
+      description: "The parent is connected, and enough children are ready.",
       entry: [{ type: "enter", params: { state: "SYNCHRONIZED" } }, "reportUp"],
       always: [
         { guard: "tooManyFailures", target: "FAILED", actions: "noteTooManyFailures" },
@@ -225,7 +225,7 @@ export const coordinationMachine = machineSetup.createMachine({
       },
     },
     DEGRADED: {
-      description: "Partial coordination: children are missing or the parent is; the node goes on with what is left.",
+      description: "Children or the parent are missing. The node keeps working without them.",
       entry: [{ type: "enter", params: { state: "DEGRADED" } }, "reportUp"],
       always: [
         { guard: "tooManyFailures", target: "FAILED", actions: "noteTooManyFailures" },
@@ -247,7 +247,7 @@ export const coordinationMachine = machineSetup.createMachine({
       },
     },
     FAILED: {
-      description: "Coordination failed: the parent is told, sessions are ended, then the node may try again.",
+      description: "The node has failed. It notifies its parent and ends its sessions, and may then try again.",
       entry: [{ type: "enter", params: { state: "FAILED" } }, "cleanUp"],
       on: {
         "cleanup.done": { target: "DISCONNECTED", actions: ["forget", "noteRetry", "startRetryTimer"] },

@@ -32,7 +32,7 @@ export const linkMachine = setup({ types: { events: {} as LinkEvent } }).createM
   initial: "absent",
   states: {
     absent: {
-      description: "Expected, but not heard of since the parent began to coordinate.",
+      description: "The child is expected, but has not contacted this parent yet.",
       on: { "session.opened": "opening" },
     },
     opening: {
@@ -46,7 +46,7 @@ export const linkMachine = setup({ types: { events: {} as LinkEvent } }).createM
       },
     },
     alive: {
-      description: "Ready and heard of in time.",
+      description: "The child is ready, and its heartbeats arrive on time.",
       on: {
         "session.opened": "opening",
         "child.silent": "suspect",
@@ -56,7 +56,7 @@ export const linkMachine = setup({ types: { events: {} as LinkEvent } }).createM
       },
     },
     suspect: {
-      description: "Silent; its session and commands are kept.",
+      description: "The child is silent. The parent keeps its session and commands.",
       on: {
         "session.opened": "opening",
         "child.heard": "alive",
@@ -70,11 +70,11 @@ export const linkMachine = setup({ types: { events: {} as LinkEvent } }).createM
       on: { "session.opened": "opening", "child.expected": "absent" },
     },
     failed: {
-      description: "Reported failure; it recovers by itself and announces itself again.",
+      description: "The child reported a failure. It recovers by itself and announces itself again.",
       on: { "session.opened": "opening", "child.left": "left", "child.died": "dead", "child.expected": "absent" },
     },
     left: {
-      description: "Gone in order; a redeployed one announces itself again.",
+      description: "The child left gracefully. After a deploy, its new process announces itself.",
       on: { "session.opened": "opening" },
     },
   },

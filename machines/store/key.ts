@@ -18,14 +18,14 @@ export const keyMachine = setup({ types: { events: {} as KeyEvent } }).createMac
   description: "One key of the store.",
   initial: "unknown",
   states: {
-    unknown: { description: "The store knows nothing of it.", on: PUTS },
-    kept: { description: "Has a value until somebody deletes it.", on: { ...PUTS, "key.deleted": "deleted" } },
+    unknown: { description: "The store has no record of the key.", on: PUTS },
+    kept: { description: "The key has a value until it is deleted.", on: { ...PUTS, "key.deleted": "deleted" } },
     leased: {
-      description: "Has a value as long as the process that put it is heard.",
+      description: "The key has a value for as long as the process that wrote it keeps its lease.",
       on: { ...PUTS, "key.deleted": "deleted", "lease.ended": "deleted" },
     },
     deleted: {
-      description: "Has no value; its history and its token are remembered.",
+      description: "The key has no value, but the store keeps its history and its token.",
       on: { ...PUTS, "history.passed": "unknown" },
     },
   },

@@ -31,7 +31,7 @@ export const supervisedChildMachine = setup({ types: { events: {} as SupervisedE
   initial: "stopped",
   states: {
     stopped: {
-      description: "No incarnation lives: not started yet, its turn has not come, or it ended for good.",
+      description: "The child is not running: it was never started, waits for its turn, or has ended permanently.",
       on: {
         "child.start": "starting",
         "child.adopted": "running",
@@ -40,23 +40,23 @@ export const supervisedChildMachine = setup({ types: { events: {} as SupervisedE
       },
     },
     starting: {
-      description: "An incarnation was started; its subtree is not ready yet.",
+      description: "The child was started, but its subtree is not ready yet.",
       on: { "child.ready": "running", "child.stop": "stopping", "child.exited": "stopped" },
     },
     running: {
-      description: "The incarnation is ready, or was.",
+      description: "The child has become ready since its latest start.",
       on: { "child.stop": "stopping", "child.exited": "stopped" },
     },
     stopping: {
-      description: "The incarnation is ending; it is killed when it takes too long.",
+      description: "The child is stopping, and is killed if that takes too long.",
       on: { "child.exited": "stopped" },
     },
     restarting: {
-      description: "Waits for the end of its delay before the next incarnation.",
+      description: "The supervisor waits for the backoff delay before it starts the child again.",
       on: { "child.start": "starting", "child.adopted": "running", "restart.withdrawn": "stopped" },
     },
     cooling: {
-      description: "Failed too often; tried again after the cooldown.",
+      description: "The child failed too often, and is started again after the cooldown.",
       on: { "child.start": "starting", "child.adopted": "running", "restart.withdrawn": "stopped" },
     },
   },

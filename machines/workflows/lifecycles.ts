@@ -16,11 +16,11 @@ const ENDS = {
 export const stepMachine = setup({ types: { events: {} as { readonly type: StepEvent } } }).createMachine({
   id: "step",
   description:
-    "One step of a workflow's run. A re-run or a rollback puts a new one in its place, unless it was cancelled.",
+    "One step of a workflow run. A re-run or a rollback replaces it with a new step, unless it was cancelled.",
   initial: "pending",
   states: {
     pending: {
-      description: "Waits for its dependencies, for room, or to be resumed.",
+      description: "The step waits for its dependencies, for a free slot, or to be resumed.",
       on: {
         "step.started": "running",
         "step.awaited": "waiting",
@@ -30,7 +30,7 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
       },
     },
     running: {
-      description: "One attempt is under way, by a token of its own; of a mapped step, its elements are.",
+      description: "One attempt is running, with its own token. For a mapped step, the elements are running.",
       on: {
         "step.delayed": "retrying",
         "step.stranded": "unrunnable",
@@ -41,12 +41,15 @@ export const stepMachine = setup({ types: { events: {} as { readonly type: StepE
     },
     waiting: { description: "Waits for a signal, or sleeps.", on: ENDS },
     retrying: { description: "Between two attempts.", on: { "step.returned": "pending", ...ENDS } },
-    unrunnable: { description: "Nobody has its executor.", on: { "step.returned": "pending", ...ENDS } },
-    completed: { description: "It has its result.", type: "final" },
+    unrunnable: {
+      description: "No process has an executor for the step.",
+      on: { "step.returned": "pending", ...ENDS },
+    },
+    completed: { description: "The step has a result.", type: "final" },
     failed: { description: "Its attempts or its time are used up.", type: "final" },
     skipped: { description: "Its trigger rule or its executor says that it is not needed.", type: "final" },
     upstream_failed: { description: "Its trigger rule cannot hold, for a failure before it.", type: "final" },
-    cancelled: { description: "Somebody has called it off, for good.", type: "final" },
+    cancelled: { description: "The step was cancelled, and never runs again.", type: "final" },
   },
 });
 
@@ -71,19 +74,19 @@ export const runMachine = setup({ types: { events: {} as { readonly type: RunEve
   states: {
     pending: { description: "Created, and not started.", on: OPEN },
     running: {
-      description: "Its steps begin as soon as they can.",
+      description: "The run's steps start as soon as they can.",
       on: { ...OPEN, "run.completed": "completed", "run.failed": "failed" },
     },
-    paused: { description: "No step begins; those that run go on.", on: OPEN },
+    paused: { description: "No new step starts. Running steps continue.", on: OPEN },
     cancelling: {
       description: "Waits for the attempts in flight, then runs its clean-up and undo steps.",
       on: { "run.cancelled": "cancelling", "run.completed": "cancelled", "run.failed": "cancelled" },
     },
     completed: {
-      description: "All steps have ended, and none has failed that must not.",
+      description: "All steps have ended, and any failures were allowed.",
       on: { ...ENDED, "run.undoing": "cancelling" },
     },
-    failed: { description: "All steps have ended, and one has failed that must not.", on: ENDED },
+    failed: { description: "All steps have ended, and at least one failure was not allowed.", on: ENDED },
     cancelled: {
       description: "Its steps never run again; only a failed undo can be retried.",
       on: { "run.undoing": "cancelling" },

@@ -39,7 +39,7 @@ const AT_WORK = { ...HANDLER_ENDS, "stream.interrupted": "queued", "stream.abort
 
 export const workstreamMachine = setup({ types: { events: {} as WorkstreamEvent } }).createMachine({
   id: "workstream",
-  description: "One workstream, from its registration to its convergence.",
+  description: "One workstream, from its registration until its result is merged.",
   initial: "pending",
   states: {
     pending: {
@@ -56,19 +56,25 @@ export const workstreamMachine = setup({ types: { events: {} as WorkstreamEvent 
       },
     },
     running: {
-      description: "One handler works on it.",
+      description: "One handler is running the stream.",
       on: { ...AT_WORK, "stream.questioned": "questioned", "stream.paused": "paused" },
     },
     questioned: {
-      description: "Soft recovery: the guardian has asked for its status.",
+      description: "Soft recovery: the guardian (the group's watchdog) has asked for the stream's status.",
       on: { ...AT_WORK, "stream.recovered": "running" },
     },
-    paused: { description: "Waits for the others at a checkpoint.", on: { ...AT_WORK, "stream.resumed": "running" } },
+    paused: {
+      description: "The stream waits for the other streams at a checkpoint.",
+      on: { ...AT_WORK, "stream.resumed": "running" },
+    },
     stopping: {
-      description: "Its handler is told to end; it keeps its locks and resources until then.",
+      description: "The handler was told to stop. The stream keeps its locks and resources until the handler ends.",
       on: { ...HANDLER_ENDS, "stream.interrupted": "queued", "stream.cancelled": "cancelled" },
     },
-    arrived: { description: "Has its result, and waits at the convergence.", on: { "stream.converged": "converged" } },
+    arrived: {
+      description: "The stream has a result, and waits for it to be merged.",
+      on: { "stream.converged": "converged" },
+    },
     converged: { description: "Its result is published, and its files are in the target.", type: "final" },
     failed: { description: "Retries and fallback are used up; its partial result is kept.", type: "final" },
     cancelled: { description: "Its group was ended, or a dependency has failed.", type: "final" },
