@@ -1,5 +1,5 @@
 /** The types of `workflows(node).of(declaration)`. */
-import type { SignalOptions, StepUpdate } from "../../../machines/workflows/control.js";
+import type { CancelOptions, SignalOptions, StepUpdate } from "../../../machines/workflows/control.js";
 import type { RerunDifference } from "../../../machines/workflows/rewind.js";
 import type { StepState, WorkflowState } from "../../../machines/workflows/views.js";
 import type { WaitOptions } from "../../async/deadline.js";
@@ -59,6 +59,8 @@ export interface TypedRuns<Types extends WorkflowTypes> {
     update: Omit<StepUpdate, "result"> &
       ChangeOptions & { readonly result?: Id extends StepId<Types> ? Types["results"][Id] : unknown },
   ): Promise<void>;
+  /** Cancels a run, as `Workflows.cancel` does. */
+  cancel(id: string, options?: CancelOptions & ChangeOptions): Promise<void>;
   /** `variables` replace stored variables, so the input schema does not see them. */
   rerun(
     id: string,

@@ -1,5 +1,5 @@
 /** The runs of one declared workflow: the calls of `Workflows`, with its types and schemas. */
-import type { StepUpdate } from "../../../machines/workflows/control.js";
+import type { CancelOptions, StepUpdate } from "../../../machines/workflows/control.js";
 import type { WorkflowDefinition } from "../../../machines/workflows/definition.js";
 import type { Values } from "../../../machines/workflows/records.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
@@ -52,6 +52,7 @@ export function typedRuns<Types extends WorkflowTypes>(
     signal: async (id: string, signal: string, value?: unknown, options?: ChangeOptions) =>
       flows.signal(id, signal, await validateArgument("value", declared.signals.get(signal) ?? null, value), options),
     updateStep: (id: string, stepId: string, update: StepUpdate) => flows.updateStep(id, stepId, update),
+    cancel: (id: string, options?: CancelOptions & ChangeOptions) => flows.cancel(id, options),
     rerun: (id: string, options?: RerunOptions) => flows.rerun(id, options),
     failureOf: (error: unknown) => failureOf(name, error),
   };
