@@ -1,7 +1,7 @@
 /** Rejects a huge value before anything copies or encodes it. */
 
 /** Deeper than any encoder accepts. The encoder reports such a value, which is usually a cycle. */
-const DEPTH_MAX = 256;
+const SIZED_DEPTH_MAX = 256;
 
 /**
  * Whether a value certainly takes more than `bytesMax` as JSON or as a payload.
@@ -18,7 +18,7 @@ function bytesLeft(value: unknown, budget: number, depth: number): number {
   if (typeof value === "string") return budget - 1 - value.length;
   if (typeof value !== "object" || value === null) return budget - 1;
   if (ArrayBuffer.isView(value)) return budget - 1 - value.byteLength;
-  if (depth > DEPTH_MAX) return Number.NaN;
+  if (depth > SIZED_DEPTH_MAX) return Number.NaN;
   let left = budget - 1;
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length && left >= 0; index += 1) left = bytesLeft(value[index], left, depth + 1);

@@ -13,7 +13,7 @@ const NAME_MAX = 100;
 const BUDGET = 3_000;
 /** What each error or field is charged in addition to its strings. */
 const ITEM_COST = 16;
-const DEPTH_MAX = 6;
+const ERROR_DEPTH_MAX = 6;
 const PARTS_MAX = 8;
 const OMITTED = "…";
 const SECRET_FIELD = /passw(or)?d|secret|authorization|cookie|credential|(api|private).?key|token$/i;
@@ -55,7 +55,7 @@ function convert(thrown: unknown, nested: Budget, outer: readonly unknown[]): St
   if (isNested) nested.left -= ITEM_COST + own.message.length + (own.stack?.length ?? 0);
   const path = [...outer, thrown];
   const fits = (inner: unknown): boolean =>
-    inner !== undefined && inner !== null && nested.left > 0 && path.length < DEPTH_MAX && !path.includes(inner);
+    inner !== undefined && inner !== null && nested.left > 0 && path.length < ERROR_DEPTH_MAX && !path.includes(inner);
   const inner = propertyOf(thrown, "cause");
   const cause = fits(inner) ? convert(inner, nested, path) : undefined;
   const errors = partsOf(thrown).flatMap((part) => (fits(part) ? [convert(part, nested, path)] : []));
@@ -106,7 +106,7 @@ function copyOf(value: unknown, budget: Budget, depth: number): unknown {
     budget.left -= text.length;
     return text;
   }
-  if (depth >= DEPTH_MAX || ArrayBuffer.isView(value)) return OMITTED;
+  if (depth >= ERROR_DEPTH_MAX || ArrayBuffer.isView(value)) return OMITTED;
   if (isDate(value)) return value.toJSON();
   return unlessItThrows(() => (Array.isArray(value) ? copyList : copyFields)(value as never, budget, depth + 1));
 }
