@@ -106,8 +106,9 @@ export class InvalidOptionError extends FractalTreeError {
   readonly value: unknown;
   readonly rule: string;
 
-  constructor(option: string, value: unknown, rule: string) {
-    super("INVALID_OPTION", `${option} must be ${rule}, got ${describe(value)}`);
+  /** `problem` replaces the quoted value in the message. */
+  constructor(option: string, value: unknown, rule: string, problem = `got ${describe(value)}`) {
+    super("INVALID_OPTION", `${option} must be ${rule}, ${problem}`);
     this.option = option;
     this.value = value;
     this.rule = rule;
@@ -781,5 +782,5 @@ function describe(value: unknown): string {
     return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
   }
   if (typeof value === "object" && value !== null) return Array.isArray(value) ? "an array" : "an object";
-  return String(value);
+  return typeof value === "function" ? "a function" : String(value);
 }

@@ -1,6 +1,7 @@
 /** The rules that single options obey. Each check names the option, its value and the rule. */
 import type { Threshold } from "../machines/node/thresholds.js";
 import { InvalidOptionError } from "./errors.js";
+import { surface } from "./mishaps.js";
 import { isAbortSignal, isDate } from "./realms.js";
 
 /** Timer delays above this wrap around in Node. */
@@ -110,7 +111,26 @@ export function known(option: string, value: object, names: readonly string[]): 
     name,
     (value as Record<string, unknown>)[unknown],
     `one of the options ${names.join(", ")}`,
+    // The value is left out: under a misspelt name, it may be a password.
+    `but that name is unknown${suggestionFor(unknown, names)}`,
   );
+}
+
+/** Suggests the name that differs only in case, the order of letters, or a suffix such as a unit. */
+function suggestionFor(unknown: string, names: readonly string[]): string {
+  const lettersOf = (name: string): string => name.toLowerCase().split("").toSorted().join("");
+  const similar =
+    names.find((name) => lettersOf(name) === lettersOf(unknown)) ?? names.find((name) => name.startsWith(unknown));
+  return similar === undefined ? "" : `; did you mean ${similar}?`;
+}
+
+/** Like `known`, but emits a warning: for calls that an earlier release accepted with unknown options. */
+export function warnUnlessKnown(call: string, value: object, names: readonly string[]): void {
+  try {
+    known("options", value, names);
+  } catch (error) {
+    surface(error, `${call} ignores an option`);
+  }
 }
 
 export function assertThreshold(option: string, threshold: Threshold): void {

@@ -4,7 +4,7 @@ import { formatEpoch } from "../../machines/node/epoch.js";
 import { unlessAborted } from "../async/abort.js";
 import { withDeadline } from "../async/deadline.js";
 import { CommandError, InvalidOptionError, NodeEndedError, PayloadTooLargeError, WrongStateError } from "../errors.js";
-import { abortSignal, atLeast, callable, delay, flag, known, record } from "../option-checks.js";
+import { abortSignal, atLeast, callable, delay, flag, known, record, warnUnlessKnown } from "../option-checks.js";
 import { sendableText } from "../protocol/fields.js";
 import { encodePayload } from "../protocol/payload.js";
 import type { Clock } from "../time/clock.js";
@@ -300,6 +300,7 @@ export class RunningNode implements Node {
   }
 
   until(state: CoordinationState, options: WaitOptions = {}): Promise<void> {
+    warnUnlessKnown("until()", options, ["timeoutMs", "signal"]);
     return untilState(this.#runtime, state, options);
   }
 

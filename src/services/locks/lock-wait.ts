@@ -18,6 +18,8 @@ import { answerOf } from "../client/answers.js";
 import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
 
+const IF_DEAD = "if that process has died, the lock is freed when its lease expires";
+
 export const LOCKS = "locks";
 
 /** @throws DeadlockError, RequestRefusedError, LeaseLostError, … */
@@ -73,7 +75,7 @@ export class LockWait {
     if (this.#blocker === null) return "its host has not answered";
     const { lock, isHolder, sinceMs } = this.#blocker;
     const since = new Date(sinceMs).toISOString();
-    return `when it was asked for, ${nameOf(this.#blocker)} ${isHolder ? "held" : "waited for"} ${lock} since ${since}`;
+    return `when it was asked for, ${nameOf(this.#blocker)} ${isHolder ? "held" : "waited for"} ${lock} since ${since}; ${IF_DEAD}`;
   }
 
   async #ask(): Promise<void> {

@@ -2,13 +2,13 @@
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import type { Assignment } from "../../../machines/tasks/requests.js";
 import { toError } from "../../mishaps.js";
-import { loggerOf } from "../../node/options/endpoint-logger.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 
 export function logFailure(node: Endpoint, assignment: Assignment, thrown: unknown, { message }: StoredError): void {
   const { id, type, attempt, worker } = assignment;
   const err = toError(thrown) === thrown ? thrown : new Error(message);
-  const logger = loggerOf(node);
+  const logger = coreOf(node)?.log;
   logger?.error(
     { event: "task.failed", path: node.path, task: id, type, attempt, worker, err },
     `attempt ${attempt} of task ${id} (${type}) failed: ${message}`,

@@ -3,7 +3,7 @@ import type { RunChange, StepRecord } from "../../../machines/workflows/records.
 import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Endpoint } from "../../node/node.js";
-import { loggerOf } from "../../node/options/endpoint-logger.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
 
 /** A step keeps its error until an attempt succeeds, so later changes carry the same object again. */
 const logged = new WeakSet<StepError>();
@@ -33,7 +33,7 @@ function log(node: Endpoint, runId: string, { id: stepId, status, failures = 1 }
   const err = Object.assign(new Error(error.message), { stack: `${error.name}: ${error.message}` }, error);
   const fields = { path: node.path, runId, stepId, attempt: failures, willRetry, err };
   const message = `step ${stepId} of run ${runId} failed: ${error.message}`;
-  const logger = loggerOf(node);
+  const logger = coreOf(node)?.log;
   if (willRetry) logger?.warn({ event: "step.failed", ...fields }, message);
   else logger?.error({ event: "step.failed", ...fields }, message);
 }

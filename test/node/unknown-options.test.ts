@@ -1,0 +1,23 @@
+import { expect, test, vi } from "vitest";
+import { known } from "../../src/option-checks.js";
+import { World } from "./kit.js";
+
+test.for([
+  ["timezone", "timeZone"],
+  ["childern", "children"],
+  ["timeout", "timeoutMs"],
+])("the error for the unknown option %s suggests %s, and does not quote the value", ([given = "", meant]) => {
+  const check = (): void => known("options", { [given]: "hunter2" }, ["timeZone", "children", "timeoutMs"]);
+  expect(check).toThrow(`but that name is unknown; did you mean ${meant}?`);
+  expect(check).not.toThrow("hunter2");
+});
+
+test("until() warns about an unknown option, and still waits", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const world = new World();
+  const shop = world.node({ path: "shop" });
+  await shop.start();
+  await world.settle(shop.until("SYNCHRONIZED", { timeout: 100 } as never));
+  expect(String(warn.mock.calls[0]?.[0])).toContain("until() ignores an option: timeout must be one of");
+  warn.mockRestore();
+});
