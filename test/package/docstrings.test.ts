@@ -21,7 +21,10 @@ import { memberPath, nodeOperations, pool, poolAt, serveHealth } from "fractal-t
 import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { parseTemplate, workstreams } from "fractal-tree/services";
+import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
+import { backupLog, type Log, restoreLog } from "fractal-tree";
+import { SkippingClock } from "fractal-tree/testing";
+import { stepType, workflow } from "fractal-tree/workflows";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 declare const node: Node;
 declare const commands: Commands;
