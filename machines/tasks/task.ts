@@ -25,7 +25,7 @@ export type TaskEvent =
 
 export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createMachine({
   id: "task",
-  description: "One task on the board, from its creation to its end.",
+  description: "One task in the queue, from its creation to its end.",
   initial: "delayed",
   states: {
     delayed: {
@@ -49,7 +49,7 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
       },
     },
     waiting: {
-      description: "Waits for a worker that can run it and has room.",
+      description: "The task waits for a suitable worker with a free slot.",
       on: {
         "task.limited": "limited",
         "task.claimed": "running",
@@ -59,7 +59,7 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
       },
     },
     running: {
-      description: "One worker has it, by a token of its own.",
+      description: "One worker has claimed the task, with a new token.",
       on: {
         "task.completed": "completed",
         "task.returned": "delayed",
@@ -69,11 +69,11 @@ export const taskMachine = setup({ types: { events: {} as TaskEvent } }).createM
     },
     completed: { description: "Its result is kept for a while.", type: "final" },
     dead: {
-      description: "Its attempts or interruptions are used up; what went wrong is kept.",
+      description: "The task has no attempts or interruptions left. Its failures are kept.",
       on: { "task.redriven": "delayed" },
     },
-    cancelled: { description: "Nobody needs it any more.", on: { "task.redriven": "delayed" } },
-    expired: { description: "It waited for longer than it was to.", on: { "task.redriven": "delayed" } },
+    cancelled: { description: "The task was cancelled or replaced.", on: { "task.redriven": "delayed" } },
+    expired: { description: "The task waited longer than its waitMs.", on: { "task.redriven": "delayed" } },
   },
 });
 
