@@ -118,10 +118,13 @@ export function known(option: string, value: object, names: readonly string[]): 
 
 /** Suggests the name that differs only in case, the order of letters, or a suffix such as a unit. */
 function suggestionFor(unknown: string, names: readonly string[]): string {
-  const lettersOf = (name: string): string => name.toLowerCase().split("").toSorted().join("");
   const similar =
     names.find((name) => lettersOf(name) === lettersOf(unknown)) ?? names.find((name) => name.startsWith(unknown));
   return similar === undefined ? "" : `; did you mean ${similar}?`;
+}
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().split("").toSorted().join("");
 }
 
 /** Like `known`, but emits a warning: for calls that an earlier release accepted with unknown options. */

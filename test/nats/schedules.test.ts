@@ -47,7 +47,7 @@ test("each tick starts one run in PostgreSQL while the root and the application 
   const stopFirstApp = await startApp();
   await threeMoreTicks();
   await firstRoot.stop();
-  await using _ = await startRoot();
+  await using _root = await startRoot();
   await threeMoreTicks();
   await stopFirstApp();
   const stopSecondApp = await startApp();
@@ -83,7 +83,7 @@ test("a root of the previous release says that it has no schedules, and leaves t
   await expect(schedules(app).declare("report", options)).rejects.toThrow("upgrade the root");
   await previous.stop();
 
-  await using _ = await startRoot(current);
+  await using _root = await startRoot(current);
   const lastMs = Date.now();
   await expect.poll(async () => (await schedules(app).get("report"))?.nextMs).toBeGreaterThan(lastMs);
   const times = (await tasks(app).list({ limit: 10_000 })).map(({ id }) => Date.parse(id.slice("report@".length)));

@@ -133,7 +133,7 @@ export class UsedLease {
    */
   proposeLate(asked: Asked): Promise<Outcome> {
     const outcome = this.state === "lost" ? this.#addLate(asked) : this.#proposeOrLate(asked);
-    this.#lateAnswered = Promise.all([this.#lateAnswered, outcome.catch(() => {})]).then(() => {});
+    this.#lateAnswered = Promise.allSettled([this.#lateAnswered, outcome]).then(() => null);
     return outcome;
   }
 
