@@ -369,16 +369,16 @@ export class TermOverError extends FractalTreeError {
   readonly status: "notStarted" | "unknown" | null;
 
   constructor(log: string, status: "notStarted" | "unknown" | null = null) {
-    super("TERM_OVER", `this process may not hold the log ${log} any more${TERM_OVER[status ?? "none"]}`);
+    super("TERM_OVER", `this process may no longer be the leader of the log ${log}${TERM_OVER[status ?? "none"]}`);
     this.log = log;
     this.status = status;
   }
 }
 
 const TERM_OVER = {
-  none: "; end what only its holder may do",
-  notStarted: ": this was certainly not decided; ask whoever holds it now",
-  unknown: ": nobody can say whether this was decided; ask whoever holds it now",
+  none: "; stop the work that only the leader may do",
+  notStarted: ": the request was not applied; send it to the current leader",
+  unknown: ": the request may or may not have been applied; read the state at the current leader",
 } as const;
 
 /** A machine that a log keeps refuses a request: it changed nothing. */
@@ -401,7 +401,10 @@ export class LogBusyError extends FractalTreeError {
   readonly log: string;
 
   constructor(log: string, waiting: number) {
-    super("LOG_BUSY", `${waiting} decisions wait for the log ${log}, which takes no more; try again when it answers`);
+    super(
+      "LOG_BUSY",
+      `${waiting} decisions wait for the log ${log}, which accepts no more; try again when it responds`,
+    );
     this.log = log;
   }
 }
@@ -484,7 +487,10 @@ export class LeaseLostError extends FractalTreeError {
   readonly path: string;
 
   constructor(path: string, why: string) {
-    super("LEASE_LOST", `${path} may not hold anything any more: ${why}; stop what only a holder may do, and ask anew`);
+    super(
+      "LEASE_LOST",
+      `${path} has lost its lease: ${why}; stop the work that needs its locks or claims, and acquire them again`,
+    );
     this.path = path;
   }
 }
@@ -499,7 +505,7 @@ export class StaleTokenError extends FractalTreeError {
   constructor(resource: string, token: number) {
     super(
       "STALE_TOKEN",
-      `${resource} was written by a later holder than that of token ${token}; acquire the lock anew, and read again`,
+      `${resource} was written by a later holder than that of token ${token}; acquire the lock again, and reread the value`,
     );
     this.resource = resource;
     this.token = token;
@@ -701,7 +707,7 @@ export class DependencyError extends OrchestrationError {
   constructor({ reason, path }: GraphFault) {
     const messages = {
       duplicate: `two steps have the id ${path[0]}`,
-      unknown: `step ${path[0]} depends on ${path[1]}, which is no step of the workflow`,
+      unknown: `step ${path[0]} depends on ${path[1]}, which is not a step of the workflow`,
       self: `step ${path[0]} depends on itself`,
       cycle: `steps depend on each other in a cycle: ${path.join(" → ")}`,
     };

@@ -25,7 +25,7 @@ export function callUser<Argument>(
 }
 
 /** Tells of an error as a warning of the process, whose `cause` it is. */
-export function surface(thrown: unknown, where = "an error that nobody caught"): void {
+export function surface(thrown: unknown, where = "an uncaught error"): void {
   const cause = toError(thrown);
   const warning = new Error(`${where}: ${cause.message}`, { cause });
   // Node prints the detail below the message, and a stack only where it is asked to.

@@ -162,11 +162,11 @@ function refuse(
     return { code: "INVALID_ELECTION", message };
   }
   if (roll.get(`stand ${name}`, keyOf(candidate)) !== undefined) {
-    const message = `${candidate.candidate} stands for ${name} already: give each candidate of a process an id of its own`;
+    const message = `${candidate.candidate} is already a candidate for ${name}: give each candidate of a process an id of its own`;
     return { code: "ALREADY_STANDING", message };
   }
   if (roll.size(`stand ${name}`) >= candidatesMax) {
-    const message = `${candidatesMax} stand for ${name}, as many as may (candidatesMax): watch it instead, or raise the limit at the host`;
+    const message = `${name} has the maximum of ${candidatesMax} candidates (candidatesMax): watch it instead, or raise the limit at the host`;
     return { code: "TOO_MANY_CANDIDATES", message };
   }
   if (roll.leader(name) !== null || roll.size("leaders") < electionsMax) return null;

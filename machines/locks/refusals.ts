@@ -63,7 +63,7 @@ export function refuseDeadlock(cycle: Cycle): LockRefusal {
 export function refuseTooMany(locksMax: number): LockRefusal {
   return {
     code: "TOO_MANY_LOCKS",
-    message: `${locksMax} locks are in use at most (locksMax): release some, or raise the limit at the host`,
+    message: `the maximum of ${locksMax} locks is in use (locksMax): release some, or raise the limit at the host`,
     details: { locksMax },
   };
 }
@@ -71,7 +71,7 @@ export function refuseTooMany(locksMax: number): LockRefusal {
 export function refuseFullQueue(name: string, queueMax: number): LockRefusal {
   return {
     code: "QUEUE_FULL",
-    message: `${queueMax} wait for ${name}, as many as may (queueMax): try again later, or raise the limit at the host`,
+    message: `${name} has the maximum of ${queueMax} waiters (queueMax): try again later, or raise the limit at the host`,
     details: { name, queueMax },
   };
 }
@@ -88,10 +88,10 @@ export function refuseToken(book: Book, owner: LockOwner, { name, token }: LockT
   }
   const later = holders.find((each) => each.token > token);
   if (later !== undefined) {
-    const message = `${name} was granted anew with token ${later.token} to ${nameOf(later)}: token ${token} has ended, write nothing under it`;
+    const message = `${name} was granted again with token ${later.token} to ${nameOf(later)}: token ${token} has ended, write nothing under it`;
     return { code: "STALE_TOKEN", message, details };
   }
-  const message = `nobody holds ${name} with token ${token}: it was released before, or its lease has ended; acquire it anew`;
+  const message = `${name} is not held with token ${token}: it was released before, or its lease has ended; acquire it again`;
   return { code: "UNKNOWN_TOKEN", message, details };
 }
 

@@ -50,6 +50,6 @@ export function formatEpoch(epoch: Epoch): string {
 
 function parseEpoch(text: string): Epoch {
   if (text === "") return [];
-  if (!/^\d+(\.\d+)*$/.test(text)) throw new TypeError(`${JSON.stringify(text)} is no epoch`);
+  if (!/^\d+(\.\d+)*$/.test(text)) throw new TypeError(`${JSON.stringify(text)} is not an epoch`);
   return text.split(".").map(Number);
 }

@@ -107,7 +107,12 @@ export function refuseToken(ledger: Ledger, key: string, token: number): StoreRe
 /** Nobody knows what came next to it (SV3). */
 export function refuseRevision({ oldest, revision }: Progress, after: number): StoreRefusal {
   const rule = `must be a revision of this store from ${oldest} to ${revision}`;
-  return refuse("REVISION_GONE", { field: "after", value: after, rule, advice: "list the keys, and go on from there" });
+  return refuse("REVISION_GONE", {
+    field: "after",
+    value: after,
+    rule,
+    advice: "list the keys, and watch from that revision",
+  });
 }
 
 export function refuseWatches(count: number, watchesMax: number): StoreRefusal {

@@ -360,7 +360,7 @@ export class Supervisor {
   #endedAsTold(child: SupervisedChild, exit: SupervisedExit, nowMs: number): void {
     // With a sibling, or with a supervisor that has begun anew meanwhile.
     const isToStart = child.wanted && !this.#order.isHalted;
-    const reason = child.cycling ? "a sibling failed" : (child.renewedFor ?? "the supervisor started anew");
+    const reason = child.cycling ? "a sibling failed" : (child.renewedFor ?? "the supervisor restarted");
     child.renewedFor = null;
     child.cycling = false;
     this.#order.sort(child);

@@ -76,7 +76,7 @@ function stopRunning(board: Board, { id, runMs }: Task, { sinceMs }: Stand): voi
     board.drop("overdue", id);
   }
   for (const { blocker } of board.blockers(id)) {
-    const message = `nobody waits for it any more: task ${id} is not at the worker that was blocked`;
+    const message = `it is no longer needed: task ${id} is not at the worker that was blocked`;
     endEarly(board, blocker, { state: "cancelled", message });
   }
 }

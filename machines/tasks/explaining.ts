@@ -57,7 +57,7 @@ export function explain(board: Board, id: string): string {
 
 /** Why the board cannot tell whether the handler still runs. */
 function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: Stand): string {
-  const elsewhere = "unless that process ends the task, it goes on elsewhere when its lease ends (leaseMs)";
+  const elsewhere = "unless that process ends the task, it moves to another worker when the lease ends (leaseMs)";
   if (board.isDoubted(lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
   const isOverdue = board.get("overdue", id) !== undefined;

@@ -165,7 +165,7 @@ export function snapshotOf(changes: readonly RunChange[]): Snapshot {
   return { plan, steps: [...steps.values()], recalls: changes.at(-1)?.recalls ?? [] };
 }
 
-export const NAME_RULE = "a text of 1 to 200 characters, without control characters";
+export const NAME_RULE = "a string of 1 to 200 characters, without control characters";
 
 /** Fit for a key of the store and a text column. */
 export function isName(value: unknown): value is string {

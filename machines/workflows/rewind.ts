@@ -55,7 +55,7 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
   }
   const named = [...(from ?? failuresOf(run, "error").map(({ id }) => id)), ...compared.changed, ...compared.added];
   const isSame = named.length === 0 && isSameData(run.plan, plan);
-  if (isSame) return "no step has failed and nothing is changed: say by `from` what is to run again";
+  if (isSame) return "no step has failed and nothing is changed: name the steps to repeat in `from`";
   const firsts = named.flatMap((id) => next.byId.get(id) ?? []);
   const undone = undos.flatMap(
     ({ record }) => (record.status === "completed" && next.byId.get(record.undoes ?? "")) || [],

@@ -153,7 +153,7 @@ function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orche
   if (dueMs === null || dueMs > nowMs || orchestrators.includes(owner ?? "")) return "";
   if (orchestrators.length === 0) return "; no orchestrator is alive: start one";
   return owner === null
-    ? "; it waits for an orchestrator with room (runsMax)"
+    ? "; it waits for an orchestrator with capacity (runsMax)"
     : `; ${owner} is gone, and another orchestrator is to take over`;
 }
 
@@ -170,7 +170,7 @@ function explainStep(run: Run, step: Step): string {
     return `was ${status}${by === undefined ? "" : ` by ${by}`}${reason === undefined ? "" : `: ${reason}`}`;
   }
   if (step.isPaused) return "is paused: resume it";
-  if (status === "unrunnable") return `cannot run: ${reason}; it goes on when its executor is there`;
+  if (status === "unrunnable") return `cannot run: ${reason}; it continues once its executor is available`;
   if (status === "waiting" && step.signal === undefined) return explainWait(step);
   if (status === "retrying")
     return `is tried again in ${Math.max(0, dueMs - run.nowMs)} ms; attempt ${failures} failed: ${error?.message}`;
@@ -181,7 +181,7 @@ function explainStep(run: Run, step: Step): string {
   }
   if (run.status !== "running" && run.status !== "cancelling")
     return `waits until the run is ${run.status === "pending" ? "executed" : "resumed"}`;
-  return `is ready, and waits for room: ${run.steps.running} steps run (maxParallel)`;
+  return `is ready, and waits for a free slot: ${run.steps.running} steps run (maxParallel)`;
 }
 
 function explainRuledOut(run: Run, step: Step): string {

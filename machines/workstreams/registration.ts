@@ -108,7 +108,7 @@ function refuseMore(desk: Desk, group: string, count: number): Refused | null {
   const { protocols, convergence } = desk.settings(group);
   const [present, { streamsMax }] = [desk.size(`streams ${group}`), desk.limits];
   if (state !== "running" || ending !== null || isTidying || (convergence === "barrier" && merging !== null)) {
-    return refuse("GROUP_ENDED", `group ${name} has ended, and takes no more streams; open another one`);
+    return refuse("GROUP_ENDED", `group ${name} has ended, and accepts no more streams; open another one`);
   }
   if (present > 0 && !protocols.includes("registration")) {
     return refuse("REGISTRATION_OFF", `group ${name} takes its streams at once: its protocols lack "registration"`);

@@ -33,7 +33,7 @@ function explainGroup(desk: Desk, group: string): string {
   const late = isCheckpointDue ? lateForCheckpoint(desk, group) : [];
   if (late.length > 0) return `its checkpoint waits for ${late.join(", ")}`;
   const missing = desk.streams(group).filter((stream) => !hasResult(stream) && !isLost(stream));
-  if (missing.length === 0) return "it is open for more streams until somebody asks it to converge";
+  if (missing.length === 0) return "it is open for more streams until converge() is called";
   const pace = isSequential ? "; it runs one stream at a time, since one has used up its retries" : "";
   return `it waits for ${missing.map((stream) => `${stream.id} (${stream.state})`).join(", ")}${pace}`;
 }

@@ -444,7 +444,7 @@ function isLeaving({ status, code }: Outcome): boolean {
 /** Over one link calls are told apart by their ids alone. */
 function keyInUse({ id, target }: OutgoingCall): Outcome {
   const where = target === "" ? "the child on its way" : `${target} behind the same child`;
-  return refused("UNAVAILABLE", `a call with the id ${id} is under way to ${where}: give this one another`);
+  return refused("UNAVAILABLE", `a call with the id ${id} is already in flight to ${where}: use another id`);
 }
 
 function callerOf({ callers }: CallEntry, sink: CallSink): OutgoingCall | undefined {

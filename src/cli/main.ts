@@ -14,7 +14,7 @@ const HELP = [
   ...Object.entries(SECTIONS).map(([heading, commands]) =>
     [heading, ...Object.entries(commands).map(([name, { summary }]) => `  ${name.padEnd(12)}${summary}`)].join("\n"),
   ),
-  "fractal-tree COMMAND --help tells more of each.",
+  "fractal-tree COMMAND --help describes each command.",
 ].join("\n\n");
 
 const COMMANDS = new Map(Object.values(SECTIONS).flatMap((commands) => Object.entries(commands)));

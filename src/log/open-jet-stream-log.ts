@@ -264,7 +264,7 @@ export class OpenJetStreamLog implements OpenLog {
   #findStrange(): void {
     this.#isStrange = true;
     this.#start = null;
-    this.#resetReason = "the stream was made anew, restored, or shortened before it was read";
+    this.#resetReason = "the stream was recreated, restored, or shortened before it was read";
   }
 
   #beginAnew(reason: string, last: number): void {

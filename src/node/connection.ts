@@ -48,7 +48,11 @@ function connectionChanged(node: ConnectionPort, connected: boolean): void {
 function tell(node: ConnectionPort, connected: boolean): void {
   const { log, path, emitter } = node.core;
   if (connected) log.info({ event: "transport.reconnected", path }, "the transport is connected again");
-  else log.warn({ event: "transport.disconnected", path }, "the transport is disconnected; nobody is judged meanwhile");
+  else
+    log.warn(
+      { event: "transport.disconnected", path },
+      "the transport is disconnected; no peer is declared dead meanwhile",
+    );
   if (node.uplink === null) witnessRootConnection(node, { connected });
   node.incidents?.tellSoon();
   emitter.emit("transport.changed", { connected });

@@ -147,7 +147,7 @@ export class Work implements Workload {
   parentOpened({ sameParent }: { readonly sameParent: boolean }): void {
     if (!sameParent) {
       this.#synchronizer?.forgetVersion();
-      this.#router?.closeParking("another parent counts its documents anew");
+      this.#router?.closeParking("a new parent has restarted the document versions");
     }
     this.#router?.newSession();
     this.#requests?.calls.opened({ sameExecutor: sameParent });

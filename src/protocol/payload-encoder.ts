@@ -76,7 +76,7 @@ function write(writer: Writer, value: unknown, depth: number): Fault | null {
 }
 
 function writeRare(writer: Writer, value: unknown): Fault | null {
-  if (typeof value === "number") return fault(`is ${value}, which is no JSON number`);
+  if (typeof value === "number") return fault(`is ${value}, which is not a JSON number`);
   if (typeof value !== "bigint") return fault(`is of type ${typeof value}, which cannot travel`);
   if (value < INT64_MIN || value > UINT64_MAX) return fault("exceeds 64 bits");
   writer.raw(packr.pack(value));

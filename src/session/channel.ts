@@ -459,7 +459,7 @@ export class Channel implements AlarmPort, SequenceSenderPort {
 export function silenceOf(peer: string, channel: Channel | null): string {
   const silentMs = channel?.unansweredMs ?? 0;
   if (silentMs === 0) return "";
-  return `${peer} has not been heard for ${silentMs} ms: it or this process stood still, or nothing gets through between them`;
+  return `${peer} has not been heard for ${silentMs} ms: it or this process stalled, or the network between them is down`;
 }
 
 /** The number that follows in the same sequence. */

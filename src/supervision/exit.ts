@@ -48,7 +48,7 @@ const KINDS: ReadonlySet<unknown> = new Set<ExitKind>(["normal", "shutdown", "fa
 export function exitOfTold(told: unknown): ChildExit {
   const kind = propertyOf(told, "kind");
   const reason = sendableText(textOf(propertyOf(told, "reason")));
-  if (!KINDS.has(kind)) return { kind: "failed", reason: "its starter did not tell how it ended" };
+  if (!KINDS.has(kind)) return { kind: "failed", reason: "its starter did not report how it ended" };
   return { kind: kind as ExitKind, reason, ...toldBy(told), error: propertyOf(told, "error") };
 }
 

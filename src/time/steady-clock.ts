@@ -91,6 +91,6 @@ class SteadyClock implements Clock {
 }
 
 function finite(ms: number): number {
-  if (!Number.isFinite(ms)) throw new TypeError(`it tells the time ${String(ms)}`);
+  if (!Number.isFinite(ms)) throw new TypeError(`it returned the time ${String(ms)}`);
   return ms;
 }

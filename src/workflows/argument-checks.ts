@@ -11,12 +11,12 @@ const oneOrMore =
 
 /** Longer than a name: that of an element is added. */
 export const checkStepId = rule(
-  "a text without control characters",
+  "a string without control characters",
   (id: unknown) => typeof id === "string" && /^\P{Cc}+$/u.test(id),
 );
 
 const reason = rule(
-  "a text of at most 2000 characters",
+  "a string of at most 2000 characters",
   (text: unknown) => typeof text === "string" && text.length <= 2_000,
 );
 

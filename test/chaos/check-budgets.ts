@@ -3,7 +3,7 @@ import type { History, Incarnation, Violation } from "./history.js";
 import type { JournalRecord, RecordOf } from "./records.js";
 
 /** Restarts that come of a sibling, or of a new beginning, are part of another one. */
-const UNCOUNTED: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor started anew"]);
+const UNCOUNTED: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor restarted"]);
 
 /** The runtime's defaults, written down again. */
 const CHILD_INTENSITY = 3;

@@ -88,7 +88,7 @@ it("a member whose file cannot grow says so, and has all that it answered at its
       ...args,
     ]);
   const full = await run("ulimit -f 2000;", "fill");
-  expect(full.stderr).toContain("is full; make room and start it again");
+  expect(full.stderr).toContain("is full; free some space and start the member again");
   expect(Number(full.stdout)).toBeGreaterThan(5);
   expect((await run("")).stdout).toBe(full.stdout);
 });

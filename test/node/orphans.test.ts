@@ -91,7 +91,7 @@ describe("policies", () => {
     ["continue", "DEGRADED"],
     ["pause", "DEGRADED"],
     ["stop", "DISCONNECTED"],
-  ] as const)('"%s" when the parent takes leave: at once', async (onOrphaned, state) => {
+  ] as const)('"%s" when the parent is stopping: at once', async (onOrphaned, state) => {
     const world = new World();
     const shop = world.node({ path: "shop" });
     const a = world.node({ path: "shop.a", onOrphaned });

@@ -169,12 +169,12 @@ it("explains each step that has not completed", async () => {
   );
   await world.run(100);
   expect((await flows.explain(id)).steps.map((step) => `${step.id} ${step.explanation}`.replace(/@\w+/, ""))).toEqual([
-    "gone cannot run: no executor of the type gone is registered at shop.a; it goes on when its executor is there",
+    "gone cannot run: no executor of the type gone is registered at shop.a; it continues once its executor is available",
     "bad has failed: broken",
     "ask waits for the signal ok",
     "again is tried again in 900 ms; attempt 1 failed: broken",
     "forever runs attempt 1 at shop.a",
-    "echo is ready, and waits for room: 1 steps run (maxParallel)",
+    "echo is ready, and waits for a free slot: 1 steps run (maxParallel)",
     "then waits for all_success: ask is waiting",
     "after is ruled out by all_success: bad is failed",
   ]);

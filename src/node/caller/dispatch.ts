@@ -46,7 +46,7 @@ const BEHIND_OTHERS = refused("UNAVAILABLE", "earlier calls wait to be sent agai
 
 function looping(hopsMax: number): Outcome {
   const why =
-    "calls have led to this one, each made by the handler of the one before: if that is no loop, raise hopsMax";
+    "calls have led to this one, each made by the handler of the one before: if this is not a loop, raise hopsMax";
   return refused("LOOP", `${hopsMax} ${why}`);
 }
 

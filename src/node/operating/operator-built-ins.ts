@@ -48,7 +48,7 @@ function guarded(action: BuiltIn): BuiltIn {
     const { caller } = context;
     const isAllowed = core.options.authorize !== null || isFromAbove(core, caller) || isAmongClients(caller ?? "");
     if (isAllowed) return action(node, input, context);
-    const who = caller ?? "a node that cannot be told";
+    const who = caller ?? "an unidentified node";
     throw new Forbidden(
       `${core.path} takes actions from its ancestors and from clients, not from ${who}: its option authorize can allow more`,
     );

@@ -41,5 +41,5 @@ export function recordAction(
 
 function bounded(field: string, value: unknown, lengthMin: number, lengthMax: number): string {
   if (typeof value === "string" && value.length >= lengthMin && value.length <= lengthMax) return value;
-  throw new InvalidOptionError(field, value, `a text of ${lengthMin} to ${lengthMax} characters`);
+  throw new InvalidOptionError(field, value, `a string of ${lengthMin} to ${lengthMax} characters`);
 }

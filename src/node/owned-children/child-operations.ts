@@ -186,7 +186,8 @@ export class ChildOperations {
   #stopped(id: string): SupervisedChild {
     this.#declared(id);
     const child = this.#port.owned.supervision.machine.get(id);
-    if (child === undefined) throw new WrongStateError(`${this.#path(id)} is remote: whoever started it restarts it`);
+    if (child === undefined)
+      throw new WrongStateError(`${this.#path(id)} is remote: only the process that started it can restart it`);
     const isWaiting = child.wanted && !this.#port.owned.supervision.machine.isHalted;
     if (child.state !== "stopped" || isWaiting) {
       throw new ChildRunningError(this.#path(id), child.state === "stopped" ? "waiting for its turn" : child.state);

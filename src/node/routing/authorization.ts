@@ -19,7 +19,7 @@ export function refusalBy(core: NodeCore, call: PassingCall): Outcome | null {
   };
   callUser(ask, call, complain);
   if (isAllowed) return null;
-  const caller = call.caller ?? "a node that cannot be told";
+  const caller = call.caller ?? "an unidentified node";
   return refused("FORBIDDEN", `${core.path} does not let ${caller} call ${call.path}: its option authorize decides`);
 }
 

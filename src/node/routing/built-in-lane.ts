@@ -148,9 +148,10 @@ export class BuiltInLane implements Way {
     const { core } = this.#port;
     if (core.isOver) return refused("UNAVAILABLE", `${core.path} has ended`);
     if (content.deadlineAtMs <= core.now()) return refused("DEADLINE_EXCEEDED", "it arrived after its deadline");
-    if (this.#calls.has(id)) return uncompleted("unknown", "UNAVAILABLE", `a call with the id ${id} is under way`);
+    if (this.#calls.has(id))
+      return uncompleted("unknown", "UNAVAILABLE", `a call with the id ${id} is already in flight`);
     if (this.#calls.size < UNDER_WAY_MAX) return null; // BL2
-    return refused("OVERLOADED", `${UNDER_WAY_MAX} built-in operations are under way at ${core.path}`);
+    return refused("OVERLOADED", `${UNDER_WAY_MAX} built-in operations are already in flight at ${core.path}`);
   }
 
   #passOn(entry: UnderWay, target: string): void {

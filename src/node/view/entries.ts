@@ -47,7 +47,7 @@ export function childEntry({ owned }: EntriesPort, link: ChildLink, nowMs: numbe
     link.id,
     link.state,
     link.epoch,
-    link.isOpen ? "" : sendableText(link.endedWhy || `nobody has announced itself as ${link.path}`),
+    link.isOpen ? "" : sendableText(link.endedWhy || `no process has announced itself as ${link.path}`),
     link.report?.profile ?? 0,
     report.children,
     report.state,

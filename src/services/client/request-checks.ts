@@ -21,8 +21,7 @@ import {
 
 /** @throws InvalidOptionError, like all below */
 export function text(option: string, value: string): string {
-  if (typeof value !== "string" || value === "")
-    throw new InvalidOptionError(option, value, "a text that is not empty");
+  if (typeof value !== "string" || value === "") throw new InvalidOptionError(option, value, "a non-empty string");
   return value;
 }
 

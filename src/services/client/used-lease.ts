@@ -252,7 +252,7 @@ export class UsedLease {
     if (this.#state !== "lost") this.#alarm.coverUntil(this.#held.renewAtMs);
   }
 
-  #look(nowMs: number, why = "its host has not answered for as long as its lease is"): void {
+  #look(nowMs: number, why = "its host has not answered for a whole lease"): void {
     const state = this.#held.stateAt(nowMs);
     if (state === this.#state) return;
     this.#state = state;

@@ -76,7 +76,7 @@ export const GONE: Gone = Object.freeze({ status: "gone" });
 /** Its client gives the lease up, which then runs out: until then, what the log still knows of it stays held. */
 const FORGOTTEN: Gone = Object.freeze({
   status: "gone",
-  why: "the log has lost decisions that it was told of, as after a restore from a backup or a loss of power",
+  why: "the log has lost decisions that this process had seen, as after a restore from a backup or a loss of power",
 });
 
 export class HostDecisions {
@@ -300,7 +300,7 @@ function unlessItThrows(service: string, take: () => Decided<Step<unknown, unkno
   try {
     return take();
   } catch (error) {
-    surface(error, `the machine ${service} failed at the end of a lease, or at a doubt of its client`);
+    surface(error, `the machine ${service} failed at the end of a lease, or when its client became unreachable`);
     return { result: { notices: [], alarms: [] } };
   }
 }

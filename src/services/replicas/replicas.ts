@@ -164,7 +164,7 @@ class OpenReplica implements ReplicaOfTree {
   async close(): Promise<void> {
     if (await this.teller.close()) return;
     surface(
-      new Error("no other member could be told"),
+      new Error("no other member could be reached"),
       `what ${this.#node.path} wrote last to the replica ${this.name} is lost`,
     );
   }

@@ -15,7 +15,7 @@ import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
 import { unpackValue } from "./task-values.js";
 
-const whyLate = (): string => "explain() tells what it waits for";
+const whyLate = (): string => "explain() shows what it waits for";
 const nothing = (): void => {};
 
 /** One who waits for one task. */

@@ -92,6 +92,6 @@ export class TrailWitness implements Witness {
 
   #complain(error: unknown): void {
     if (codeOf(error) !== "NODE_ENDED")
-      surface(error, `the witness ${this.#port.name} failed; its entries stay in the trail`);
+      surface(error, `the witness ${this.#port.name} failed; its entries stay in the audit log`);
   }
 }

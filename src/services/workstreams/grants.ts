@@ -37,7 +37,7 @@ export class Grants {
     using deadline = deadlineOf(options, {
       ...this.#port,
       what,
-      why: () => "the group's contentions() tell who has it",
+      why: () => "the group's contentions() shows who holds it",
     });
     deadline.signal.throwIfAborted();
     const id = ++this.#ids;

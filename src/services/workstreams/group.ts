@@ -84,7 +84,7 @@ export class GroupHandle<Result> implements WorkstreamGroup<Result> {
     const wait = {
       clock: this.#line.node.clock,
       what: `the convergence of ${this.name}`,
-      why: () => "its status() tells what it waits for",
+      why: () => "its status() shows what it waits for",
     };
     using deadline = deadlineOf(options, wait);
     const [{ signal }, group] = [deadline, this.#group];

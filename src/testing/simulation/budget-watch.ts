@@ -4,7 +4,7 @@ import type { SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 
 /** Restarts that come of a sibling, or of a new beginning, are part of another one. */
-const UNCOUNTED: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor started anew"]);
+const UNCOUNTED: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor restarted"]);
 
 /** The same bounds as the runtime's defaults, written down again. */
 const CHILD_INTENSITY = 3;

@@ -5,7 +5,7 @@ import type { SimulatedProcess } from "./process.js";
 import type { SimulatedTree } from "./simulated-tree.js";
 
 /** Restarts that are part of another one. */
-const CONSEQUENCES: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor started anew"]);
+const CONSEQUENCES: ReadonlySet<string> = new Set(["a sibling failed", "the supervisor restarted"]);
 
 export function watchStrategies(tree: SimulatedTree): void {
   tree.spawned.push((process) => {

@@ -96,7 +96,7 @@ const checkWhole = fields(
 );
 
 const isKey = (key: unknown): boolean => typeof key === "string" || typeof key === "number";
-const checkWay = fields({ $from: listOf(rule("a text or a number", isKey)) });
+const checkWay = fields({ $from: listOf(rule("a string or a number", isKey)) });
 
 const PLACES = ["node", "needs", "signal", "firstOf", "sleep", "workflow"] as const;
 

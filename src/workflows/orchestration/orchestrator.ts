@@ -156,7 +156,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     try {
       if (start !== undefined) await deadline.race(start());
       this.signal.throwIfAborted();
-      why = "it goes on; explain() tells what it waits for";
+      why = "the run continues; explain() shows what it waits for";
       return await deadline.race(
         new Promise<WorkflowState>((resolve, reject) => (forget = this.#waitFor(id, { resolve, reject }))),
       );
@@ -372,7 +372,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   #end(): void {
     this.#over.abort(
       new WrongStateError(
-        `the workflows of ${this.node.path} are closed; their runs go on at another orchestrator, or the next one`,
+        `the workflows of ${this.node.path} are closed; their runs continue at another orchestrator, or the next one`,
       ),
     );
     this.phase = "leaving";

@@ -50,7 +50,7 @@ export async function play({ processes, story, signal }: PlayOptions): Promise<P
   const takeoverMs = await loseRoot(stage, story, reports);
   const loss = await loseHolder(stage, story, reports, counter.url);
   await reports.until(() => reports.added === EXPECTED);
-  story.say(`All have added what they had to: the counter says ${counter.count}.`);
+  story.say(`All writers have finished: the counter is ${counter.count}.`);
   return { count: counter.count, expected: EXPECTED, takeoverMs, ...loss, totalMs: story.elapsedMs };
 }
 
@@ -91,7 +91,7 @@ export async function loseHolder(stage: Pick<Stage, "kill" | "writer">, story: S
   const releaseMs = story.elapsedMs - sinceMs;
   const lateWriteRefused = (await writeCount(url, token, count + 1)) === null;
   const verdict = lateWriteRefused ? "refused: its token is old" : "NOT refused";
-  story.say(`${letter}'s lease is over, others go on. Its last write arrives now, and is ${verdict}.`);
+  story.say(`${letter}'s lease has expired, and the others continue. Its last write arrives now, and is ${verdict}.`);
   stage.writer(name, { additions: ADDITIONS - reports.addedBy(name), freezesAfter: null });
   return { releaseMs, lateWriteRefused };
 }

@@ -50,7 +50,7 @@ export async function playTasks({ description, transport, log, start }: Ground, 
   signal.throwIfAborted();
   signal.addEventListener("abort", () => void root.stop());
   await root.start();
-  story.say(`The root keeps the board ${description}.`);
+  story.say(`The root keeps the task queue ${description}.`);
   return { ...(await digestFolder(root, account, play)), killed: victims.size, totalMs: story.elapsedMs };
 }
 
@@ -99,7 +99,7 @@ async function byHand(board: Tasks, paths: readonly string[], { folder, signal }
   await using worker = await board.work({}, { types: ["compare"] });
   const { id, result } = await board.create<string>({ type: "compare" });
   await using task = await worker.claim(id);
-  if (task === null) throw new Error("somebody else has claimed the comparison");
+  if (task === null) throw new Error("another worker has claimed the comparison");
   const [digester, digests] = [new FileDigester(folder), new Map<string, FileDigest>()];
   for (const path of paths) {
     signal.throwIfAborted();

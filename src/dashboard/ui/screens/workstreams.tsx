@@ -169,7 +169,7 @@ function Conflicts({ group: { conflicts } }: { group: Group }) {
         empty=""
         columns={{
           File: ({ path }) => <Prose>{path}</Prose>,
-          "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "somebody outside the group")} />,
+          "Changed by": ({ streams }) => <Chips of={streams.map((id) => id ?? "a sender outside the group")} />,
         }}
       />
     </Card>
