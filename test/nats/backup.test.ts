@@ -186,13 +186,17 @@ describe("a backup file", () => {
 });
 
 describe("a restore", () => {
-  it("shows no rows after an interruption, and completes when it is repeated", async () => {
+  it("shows no rows and starts no root after an interruption, and completes when it is repeated", async () => {
     const [file, log, stop] = [await backupOf(100, "v".repeat(50_000)), memoryLog(), new AbortController()];
     const onProgress = ({ phase, bytes }: { phase: string; bytes: number }): void => {
       if (phase === "writing" && bytes > 1_000_000) stop.abort(new Error("interrupted"));
     };
     await expect(restoreLog(file, { log, signal: stop.signal, onProgress })).rejects.toThrow("interrupted");
     await expect(backupLog("shop", { log, file: scratch() })).rejects.toMatchObject({ reason: "RESTORE_INCOMPLETE" });
+    expect(await contentOf(log)).toMatchObject({ count: undefined, tokens: [] });
+    await using shop = createNode({ path: "shop", transport: memoryTransport(), ...hosting(log) });
+    await expect(shop.start()).rejects.toThrow("a restore into it has not finished");
+    await shop.ended;
     await restoreLog(file, { log });
     expect(await contentOf(log)).toMatchObject({ count: 100, tokens: { length: 100 } });
   });

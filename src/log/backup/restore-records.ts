@@ -28,6 +28,7 @@ export interface ClockSkewOptions {
 export interface RestoreRecords {
   /** The writer's id. */
   readonly by: string;
+  readonly term: number;
   /** A claim, the mark, the rows, the removal of the mark, and a resignation. */
   readonly records: readonly Uint8Array[];
 }
@@ -63,7 +64,7 @@ export function restoreRecords(
   // A recovery copies every log of a folder, also one whose own restore had not finished.
   write(encodeRun(isIncomplete ? [RESTORING, "", true] : [RESTORING, [""]]));
   records.push(encodeRecord({ kind: "resign", by, term, after: place.index + records.length, heir: "" }));
-  return { by, records };
+  return { by, term, records };
 }
 
 function encodeRun(run: Run): Uint8Array {

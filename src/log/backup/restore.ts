@@ -5,6 +5,7 @@ import { withMethods } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
 import { realClock } from "../../time/real-clock.js";
 import type { Log, LogReader, OpenLog } from "../log.js";
+import { encodeRecord } from "../record-codec.js";
 import { loadBackup } from "./file.js";
 import { type BackupInfo, countRows } from "./format.js";
 import { Replay, replayLog } from "./image.js";
@@ -106,6 +107,7 @@ class Upload implements LogReader {
     } finally {
       this.#isCaughtUp = false;
       this.#stopTimer();
+      this.#resignEarly();
       await this.#open.close();
     }
   }
@@ -151,6 +153,13 @@ class Upload implements LogReader {
 
   failed(error: Error): void {
     this.#operation.deadline.end(error);
+  }
+
+  /** A memory log never replaces a silent leader, so candidates would wait forever behind an interrupted restore. */
+  #resignEarly(): void {
+    const { by, term, after, records } = this.#plan;
+    if (this.#sent === 0 || this.#sent === records.length) return;
+    this.#open.append(encodeRecord({ kind: "resign", by, term, after: after + this.#sent, heir: "" }));
   }
 
   #displaced(): RequestRefusedError {
