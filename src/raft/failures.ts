@@ -75,7 +75,12 @@ export const failures = {
   disk: ({ member, dir }: Whose, cause: unknown) => {
     if (cause instanceof RaftMemberError) return cause;
     return ["ENOSPC", "EDQUOT", "EFBIG"].includes(codeOf(cause))
-      ? new RaftMemberError(member, "diskFull", `the disk of ${dir} is full; make room and start it again`, cause)
+      ? new RaftMemberError(
+          member,
+          "diskFull",
+          `the disk of ${dir} is full; free some space and start the member again`,
+          cause,
+        )
       : new RaftMemberError(member, "diskFailed", `${dir}: ${textOf(cause)}; fix that and start it again`, cause);
   },
 } as const;

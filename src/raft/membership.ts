@@ -26,7 +26,7 @@ export async function changeMembers(errand: Errand, change: Change): Promise<voi
   if (coming !== undefined) await welcome(errand, coming);
   try {
     await agreeOn(errand, change);
-    const what = "the change of members in all logs (it is agreed, and goes on)";
+    const what = "the change of members in all logs (it is committed, and continues)";
     await errand.until({ what, isDone: () => member.rosterGroup.isInShape });
   } catch (error) {
     if (change.removed !== member.options.member || member.error?.reason !== "removed") throw error;
@@ -94,7 +94,7 @@ function wishFor({ rosterGroup, options }: RaftMember, { voter, learner, removed
   }
   const voters = union(without(wanted.voters, given(learner, removed)), given(voter));
   const learners = union(without(wanted.learners, given(voter, removed)), given(learner));
-  if (voters.length === 0) refuse("LAST_VOTER", "nobody would have a vote; add another member first");
+  if (voters.length === 0) refuse("LAST_VOTER", "no voting member would be left; add another member first");
   if (Math.max(voters.length, learners.length) > membersMax) {
     refuse(
       "TOO_MANY_MEMBERS",

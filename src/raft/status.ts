@@ -59,7 +59,7 @@ export function obstacleOf(member: RaftMember): string {
   const { id, leader, log } = rosterGroup.raft;
   if (leader !== null) return "";
   if (options.transport?.connected === false) return "its transport is not connected";
-  if (!membersOf(log.configuration).includes(id)) return `it is no member yet; run "fractal-tree raft add ${id}"`;
+  if (!membersOf(log.configuration).includes(id)) return `it is not a member yet; run "fractal-tree raft add ${id}"`;
   if (member.isWaitingForData)
     return `${options.dir} holds no data, and no member with data has made contact; start one, or run "fractal-tree raft init" for a first start, or "fractal-tree raft recover" if the majority is lost`;
   const { voters } = groupStatusOf(rosterGroup);

@@ -78,7 +78,7 @@ function describeRisk(survivor: RaftSurvivor, dir: string): string {
   const heads = ["LOG", "LAST WRITE", "TERM", "RECORD", "REVISIONS UP TO", "ROWS", "UNCONFIRMED"];
   const others = othersOf(survivor).join(", ");
   const lost = `- Writes that only ${others} received are lost, even if they were acknowledged. These are any after the last write
-  above, and any log that is not listed. If another folder has survived, compare: use the highest term, then record.`;
+  above, and any log that is not listed. If another folder has survived, compare: use the highest TERM, then RECORD.`;
   return [
     `${dir} belongs to member ${member}; the voters were ${voters.join(", ")}. A recovery keeps:`,
     logs.length === 0 ? "no logs" : formatTable([heads, ...rows]),
@@ -86,7 +86,7 @@ function describeRisk(survivor: RaftSurvivor, dir: string): string {
       "What may be lost or changed:",
       ...(others === "" ? [] : [lost]),
       "- Unconfirmed entries take effect, even if their callers never got an answer.",
-      "- Every lease ends, so its locks, leaderships and running task attempts end too.",
+      "- No lease can be renewed. Locks, leaderships and task attempts end one lease length after the new root starts.",
       "- The old members can never rejoin with their folders. If a majority of them still runs, there will be two clusters.",
     ].join("\n"),
   ].join("\n\n");

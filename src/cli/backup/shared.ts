@@ -1,6 +1,6 @@
 /** What `backup`, `restore`, `raft init` and `raft recover` share: options, progress and the text of their results. */
 import type { LogPosition } from "../../../machines/log/restored-state.js";
-import { InvalidOptionError, InvalidPathError } from "../../errors.js";
+import { FractalTreeError, InvalidOptionError, InvalidPathError, RaftMemberError } from "../../errors.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { BackupProgress, ProgressOptions } from "../../log/backup/progress.js";
 import type { RaftClusterSettings } from "../../raft.js";
@@ -37,6 +37,10 @@ export async function runOperation(
   } catch (error) {
     if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
       throw new UsageError(error.message, usage);
+    if (error instanceof RaftMemberError && error.reason === "folderInUse") {
+      const message = "the folder is in use, and was left as it is; stop its member first";
+      throw new FractalTreeError(error.code, message, { cause: error });
+    }
     if (!signal.aborted) throw error;
     console.error("fractal-tree: interrupted; run the command again");
     return exitCode();

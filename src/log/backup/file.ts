@@ -23,7 +23,7 @@ export async function saveBackup(
   take: () => Promise<EncodedBackup>,
 ): Promise<BackupInfo> {
   if (existsSync(filePath("file", file)) && !flag("overwrite", overwrite)) {
-    const message = `${file} exists; choose another name, or use the option overwrite`;
+    const message = `${file} exists; choose another name, or pass --overwrite (in a program, overwrite: true)`;
     throw new RequestRefusedError({ code: "BACKUP_EXISTS", message });
   }
   const { info, bytes } = await take();

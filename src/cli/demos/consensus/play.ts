@@ -109,14 +109,14 @@ export class Play implements AsyncDisposable {
 
   /** Returns how many have passed together. */
   async #meet(): Promise<number> {
-    this.#story.say("Barrier: nobody goes on before all three are there.");
+    this.#story.say("Barrier: no process continues until all three have arrived.");
     const passing = MEMBERS.map(async (member, place) => {
       await sleep(100 * place, null, { signal: this.#over.signal });
       this.#story.say(`${member} arrives.`);
       return this.#player(member).perform("meet");
     });
     const generations = await Promise.all(passing);
-    this.#story.say("All go on.");
+    this.#story.say("All three continue.");
     return generations.filter((each) => each === generations[0]).length;
   }
 
