@@ -98,7 +98,7 @@ describe("a member is refused, and the others go on,", () => {
     const { cluster, c, term } = await three();
     c.disk.isFull = true;
     await cluster.settle(put(term, 2));
-    expect((await cluster.settle(c.log.ended)).message).toContain("the disk of /c is full; make room");
+    expect((await cluster.settle(c.log.ended)).message).toContain("the disk of /c is full; free some space");
     c.disk.isFull = false;
     term.resign();
     expect(await cluster.settle(lead(cluster.start("c")).then(get))).toBe(2);
