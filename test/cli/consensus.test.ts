@@ -14,7 +14,7 @@ import { processesOf, runCli } from "./run-cli.js";
 
 it("the demo tells people of an election, a replication, a crash and a barrier", async () => {
   const { stdout } = await runCli(["raft"]);
-  expect(stdout).toMatch(/Election:[^]*Replication:[^]*is killed[^]*has the lock[^]*All go on[^]*: ok\n$/);
+  expect(stdout).toMatch(/Election:[^]*Replication:[^]*is killed[^]*has the lock[^]*All three continue[^]*: ok\n$/);
 });
 
 it("the demo kills a real process, and leaves none behind", async () => {

@@ -10,7 +10,7 @@ export interface RetryOptions extends BackoffOptions {
   readonly attemptsMax: number;
 }
 
-/** How an idempotent call is retried. The delay doubles after each attempt, with jitter. */
+/** How an idempotent call is retried. Each delay is random, up to three times the previous one. */
 export interface CallRetryOptions {
   /** How often the call is sent at most, including the first time. @default 10 */
   readonly maxAttempts?: number;

@@ -64,7 +64,7 @@ describe("the seed's states of a lock", () => {
 
 describe("the seed's limits", () => {
   it("max concurrent locks: 256; held or waited for, and the refusal names the limit", () => {
-    const locks = new Locks();
+    const locks = new Locks({ locksMax: 256 });
     for (let each = 0; each < 256; each += 1) locks.hold("a", `x${each}`);
     expect(locks.decide("b", acquire("y"))).toMatchObject({
       refusal: { code: "TOO_MANY_LOCKS", message: expect.stringContaining("256 locks") as string },
@@ -74,11 +74,11 @@ describe("the seed's limits", () => {
   });
 
   it("max lock queue: 64; the refusal names the limit", () => {
-    const locks = new Locks();
+    const locks = new Locks({ queueMax: 64 });
     locks.hold("a", "x");
     for (let each = 0; each < 64; each += 1) locks.acquire(`b/${each}`, "x");
     expect(locks.decide("c", acquire("x"))).toMatchObject({
-      refusal: { code: "QUEUE_FULL", message: expect.stringContaining("64 wait for x") as string },
+      refusal: { code: "QUEUE_FULL", message: expect.stringContaining("x has the maximum of 64 waiters") as string },
     });
   });
 
@@ -177,10 +177,10 @@ describe("LK5: a release by", () => {
   const token = locks.hold("b", "x");
 
   it.each([
-    ["a token that has ended", "a", stale, "STALE_TOKEN", "granted anew with token 2 to node.b (main)"],
+    ["a token that has ended", "a", stale, "STALE_TOKEN", "granted again with token 2 to node.b (main)"],
     ["another owner's token", "a", token, "FOREIGN_TOKEN", "only that owner can release it"],
     ["the holder's own earlier token", "b", stale, "STALE_TOKEN", "write nothing under it"],
-    ["a token that nobody has", "a", 99, "UNKNOWN_TOKEN", "acquire it anew"],
+    ["a token that nobody has", "a", 99, "UNKNOWN_TOKEN", "acquire it again"],
   ])("%s is refused", (_, lease, wrong, code, message) => {
     const request = { type: "lock.release", owner: "main", locks: [{ name: "x", token: wrong }] } as const;
     expect(locks.decide(lease, request)).toMatchObject({
