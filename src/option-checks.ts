@@ -112,7 +112,7 @@ export function known(option: string, value: object, names: readonly string[]): 
     (value as Record<string, unknown>)[unknown],
     `one of the options ${names.join(", ")}`,
     // The value is left out: under a misspelt name, it may be a password.
-    `but that name is unknown${suggestionFor(unknown, names)}`,
+    `got an unknown name${suggestionFor(unknown, names)}`,
   );
 }
 

@@ -104,7 +104,7 @@ describe("what cannot be executed", () => {
     expect(error).toMatchObject({
       code: "UNAVAILABLE",
       status: "notStarted",
-      message: "x at shop.a: child a is absent: nobody has announced itself as shop.a",
+      message: "x at shop.a: child a is absent: no process has announced itself as shop.a",
     });
   });
 

@@ -87,7 +87,7 @@ describe("one key runs once", () => {
     for (const target of ["a.x", "a.y", "a", "a.x"]) expect(await world.settle(ask(target))).toBe(`shop.${target}`);
     const [first, second] = [ask("a.x"), world.failure(ask("a.y"))];
     expect(await world.settle(first)).toBe("shop.a.x");
-    expect(await second).toMatchObject({ status: "notStarted", message: expect.stringContaining("under way to x") });
+    expect(await second).toMatchObject({ status: "notStarted", message: expect.stringContaining("in flight to x") });
   });
 
   test("keys of any length are told apart, also those that begin alike and look like ids of calls", async () => {

@@ -143,7 +143,7 @@ describe("init timeout", () => {
     shop.on("state.changed", ({ state, failure }) => state === "FAILED" && failures.push(failure));
     await shop.start();
     await world.run(10_000);
-    const missing = ["a", "b"].map((id) => `child ${id} is absent: nobody has announced itself as shop.${id}`);
+    const missing = ["a", "b"].map((id) => `child ${id} is absent: no process has announced itself as shop.${id}`);
     expect(failures).toEqual([`initialization timed out after 10000 ms: ${missing.join("; ")}`]);
   });
 

@@ -24,7 +24,7 @@ describe("until()", () => {
     const world = new World();
     const shop = world.node({ path: "shop", children: [{ id: "a" }] });
     await shop.start();
-    expect(await waitInVain(world, shop)).toContain("child a is absent: nobody has announced itself as shop.a");
+    expect(await waitInVain(world, shop)).toContain("child a is absent: no process has announced itself as shop.a");
   });
 
   test("names a child that fell silent", async () => {

@@ -39,7 +39,7 @@ describe("tree", () => {
 
   test("sees below a node that is not ready, and says who is missing", async () => {
     const { world, web } = await stage({ children: [{ id: "z" }] });
-    const missing = { path: "shop.a.z", link: "absent", problem: "nobody has announced itself as shop.a.z" };
+    const missing = { path: "shop.a.z", link: "absent", problem: "no process has announced itself as shop.a.z" };
     expect(await world.settle(web.tree("shop"))).toMatchObject([{}, { state: "CONNECTING" }, {}, {}, missing, {}]);
   });
 

@@ -8,7 +8,7 @@ test.for([
   ["timeout", "timeoutMs"],
 ])("the error for the unknown option %s suggests %s, and does not quote the value", ([given = "", meant]) => {
   const check = (): void => known("options", { [given]: "hunter2" }, ["timeZone", "children", "timeoutMs"]);
-  expect(check).toThrow(`but that name is unknown; did you mean ${meant}?`);
+  expect(check).toThrow(`got an unknown name; did you mean ${meant}?`);
   expect(check).not.toThrow("hunter2");
 });
 

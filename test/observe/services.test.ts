@@ -160,7 +160,7 @@ test("a large run is counts and a window, read seldom, but at once after an acti
   const run = await read("run", { id: "r", step: "work[900]", offset: 901, limit: 2 });
   expect(run.graph.vertices).toMatchObject([{ elements: 1_000, counts: { running: 10, pending: 990 } }]);
   expect(run.steps).toMatchObject({ total: 1_001, items: [{ id: "work[900]" }, { id: "work[901]" }] });
-  expect(run.selected?.explanation).toContain("waits for room");
+  expect(run.selected?.explanation).toContain("waits for a free slot");
   expect(JSON.stringify(run).length).toBeLessThan(3_000);
   const status = async () => (await read("run", { id: "r" })).status;
   await world.settle(flows.pause("r"));

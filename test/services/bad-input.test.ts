@@ -27,7 +27,7 @@ describe("options that are wrong are named, with their value and the rule", () =
     ['mode must be one of read, write, got "all"', ({ a }) => locks(a).acquire("x", { mode: wrong("all") })],
     ["lock.mode must be one of", ({ a }) => locks(a).acquire({ name: "x", mode: wrong("all") })],
     ["lock must be an object", ({ a }) => locks(a).acquire(wrong(undefined))],
-    ["owner must be a text", ({ a }) => locks(a).acquire("x", { owner: wrong(3) })],
+    ["owner must be a non-empty string", ({ a }) => locks(a).acquire("x", { owner: wrong(3) })],
     ["signal must be an AbortSignal", ({ a }) => locks(a).acquire("x", { signal: wrong({}) })],
     ["timeout must be one of the options", ({ a }) => locks(a).acquire("x", wrong({ timeout: 3 }))],
     ["options must be an object", ({ a }) => barriers(a).open("x", wrong(undefined))],
@@ -35,8 +35,8 @@ describe("options that are wrong are named, with their value and the rule", () =
     ["threshold.fraction must be", ({ a }) => barriers(a).open("x", { participants: 2, threshold: wrong({}) })],
     ["onTimeout must be one of", ({ a }) => barriers(a).open("x", { participants: 2, onTimeout: wrong("end") })],
     ["onCrash must be one of", ({ a }) => barriers(a).open("x", { participants: 2, onCrash: wrong("end") })],
-    ["name must be a text", ({ a }) => elections(a).elect(wrong(undefined)).next()],
-    ["id must be a text", ({ a }) => elections(a).elect("x", { id: "" }).next()],
+    ["name must be a non-empty string", ({ a }) => elections(a).elect(wrong(undefined)).next()],
+    ["id must be a non-empty string", ({ a }) => elections(a).elect("x", { id: "" }).next()],
     ["options.token must be an integer", ({ a }) => stores(a).put("x", 1, { token: wrong("3") })],
     ["prefix must be a text", ({ a }) => stores(a).watch(wrong(null)).next()],
     ["prefix must be a text", ({ a }) => stores(a).list(wrong({ prefix: "x" }))],
@@ -143,7 +143,10 @@ describe("requests that cannot be are refused, with what to do instead", () => {
     const later = await world.settle(next);
     world.processOf(a).continue();
     await world.run(10);
-    expect(held.signal.reason).toMatchObject({ code: "LEASE_LOST", message: expect.stringContaining("ask anew") });
+    expect(held.signal.reason).toMatchObject({
+      code: "LEASE_LOST",
+      message: expect.stringContaining("acquire them again"),
+    });
     expect(await world.failure(held.downgrade())).toMatchObject({ code: "LEASE_LOST" });
     await world.settle(later.release());
   });

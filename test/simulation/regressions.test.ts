@@ -78,7 +78,7 @@ it("a process that was given a child at run time ends at once when it is replace
   expect(broken).toEqual([]);
 });
 
-// A limit, not a mend: without an epoch store nothing tells such roots apart (docs/internals/architecture.md, decision 5).
+// A limit, not a mend: without an epoch store nothing tells such roots apart (docs/internals/decisions.md, decision 5).
 it("two roots whose clocks are 3 s apart start in the same millisecond of each, and all else holds", async () => {
   expect((await simulate({ seed: 501_132, nodes: 6 })).broken).toEqual([]);
 });

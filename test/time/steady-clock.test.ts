@@ -39,7 +39,7 @@ test("goes on with the process's own while the given one fails, which is told on
     await new Promise<void>((resolve) => void clock.setTimeout(resolve, 1));
     clock.clearTimeout(clock.setTimeout(() => expect.fail("it was cleared"), 1));
   });
-  expect(surfaced).toEqual([new TypeError("it tells the time NaN")]);
+  expect(surfaced).toEqual([new TypeError("it returned the time NaN")]);
 });
 
 test("is made once for each clock, and of none twice", () => {

@@ -26,7 +26,7 @@ it("refuses bad definitions with step, field and rule", async () => {
       [after("z", "a"), after("a", "b"), after("b", "c"), { id: "c", input: resultOf("a") }],
       "in a cycle: a → b → c → a",
     ],
-    [[after("a", "x")], "step a depends on x, which is no step"],
+    [[after("a", "x")], "step a depends on x, which is not a step"],
     [[after("a", "a")], "step a depends on itself"],
     [parallel("a", "a"), "two steps have the id a"],
     [[], "workflow.steps.length must be"],
