@@ -19,7 +19,7 @@ interface Late {
 const BEFORE_ALL = 0;
 
 /** After a piece of a decision: it goes on in the next record. */
-export const CONTINUED = new Uint8Array(0);
+export const CONTINUED: Uint8Array = new Uint8Array(0);
 
 export class Replica {
   readonly tables = new LogTables();

@@ -218,7 +218,7 @@ test("what tmux shows of top equals the model, through keys, changes and a new s
     });
   await shows("echo");
   await tree.node("shop.a").startChild({ id: "late", remote: true });
-  await shows("nobody has");
+  await shows("no process");
   for (const [sent, key, part] of [
     ["?", "?", "MEANING"],
     ["Escape", "escape", "[3]"],
