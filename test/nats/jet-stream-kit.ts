@@ -35,7 +35,12 @@ export interface StreamInfo {
 }
 
 /** Sends a request to JetStream's API, as an operator's tool would. */
-export async function ask(transport: Transport, what: string, body: object = {}, timeout = PATIENCE_MS): Promise<StreamInfo> {
+export async function ask(
+  transport: Transport,
+  what: string,
+  body: object = {},
+  timeout = PATIENCE_MS,
+): Promise<StreamInfo> {
   const { connection } = transport as unknown as { readonly connection: NatsConnection };
   return (await connection.request(`$JS.API.${what}`, JSON.stringify(body), { timeout })).json();
 }
