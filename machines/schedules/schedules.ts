@@ -1,11 +1,11 @@
 /**
  * The schedules machine: cron and interval schedules that create tasks and start workflow runs.
  *
- * SC1. A tick fires at most once, and is dropped only by a policy, a pause, a removal or a change of timing.
- * SC2. A tick's task is created in the decision that records the tick.
- * SC3. A tick's run is created as pending, then recorded here, and only then started. Retention never deletes a pending
+ * ZS1. A tick fires at most once, and is dropped only by a policy, a pause, a removal or a change of timing.
+ * ZS2. A tick's task is created in the decision that records the tick.
+ * ZS3. A tick's run is created as pending, then recorded here, and only then started. Retention never deletes a pending
  *      run, so a repeated creation finds it; a repeated start that finds no run knows that the run has ended.
- * SC4. Declaring a schedule again with the same spec changes nothing.
+ * ZS4. Declaring a schedule again with the same spec changes nothing.
  */
 import type { LinkedMachine } from "../state/linked-machine.js";
 import type { Proposal, Refusal } from "../state/log-machine.js";
@@ -118,7 +118,7 @@ function declare(scheduler: Scheduler, request: Of<"schedule.declare">, caller: 
   const { name, spec } = request;
   const before = tables.spec(name);
   const row: SpecRow = { ...spec, format: FORMAT, declaredBy: caller };
-  if (before !== undefined && isSameData({ ...before, declaredBy: caller }, row)) return described(tables, name); // SC4
+  if (before !== undefined && isSameData({ ...before, declaredBy: caller }, row)) return described(tables, name); // ZS4
   if (before === undefined && tables.size("specs") >= max) {
     const message = `cannot declare ${name}: the limit of ${max} schedules is reached; remove some, or raise schedules.schedulesMax at the root`;
     return refuse("TOO_MANY_SCHEDULES", message);
@@ -173,7 +173,7 @@ function runNow(scheduler: Scheduler, { name, id }: Of<"schedule.run">, spec: Sp
   const tick: Tick = { id, atMs: tables.nowMs, isManual: true };
   const { target } = spec;
   if (target.kind === "task") {
-    const refusal = scheduler.tasksOf(spec).create(name, target.wish, tick); // SC2
+    const refusal = scheduler.tasksOf(spec).create(name, target.wish, tick); // ZS1, ZS2
     if (refusal !== null) return { refusal };
     scheduler.started(name, spec, tick);
   } else if (!hasDispatcher(tables, target.group)) {

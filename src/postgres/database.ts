@@ -115,7 +115,7 @@ export class Database {
     this.#isOpen = true;
   }
 
-  /** PG2. A serialization failure shows that the default has changed since `open`. */
+  /** A serialization failure shows that the default has changed since `open` (PG2). */
   async #readCommitted<Row>(session: SqlSession, statement: string, values: unknown[]): Promise<Row[]> {
     try {
       if (!this.#isStrict) return await queryJson<Row>(session, statement, values);

@@ -1,4 +1,4 @@
-/** Creates and starts the workflow run of a tick. Every function here may be repeated after a crash. */
+/** Creates and starts the workflow run of a tick. Every function here may be repeated after a crash (ZS3). */
 import type { DeliveryOutcome, DeliveryWork } from "../../../machines/schedules/requests.js";
 import type { CancelOptions } from "../../../machines/workflows/control.js";
 import type { Workflow } from "../../../machines/workflows/definition.js";

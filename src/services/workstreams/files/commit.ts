@@ -106,7 +106,7 @@ export class Commits {
     return all.filter((each) => each.owner === "abandoned" || each.token < token).map((each) => each.token);
   }
 
-  /** FC1. @throws TargetBusyError */
+  /** Recovers after a crash (FC1). @throws TargetBusyError */
   async recover(token: number): Promise<void> {
     for (const former of await this.leftovers(token)) {
       await this.trash(this.#folder("draft", former));
