@@ -47,13 +47,16 @@ test("each tick starts one run in PostgreSQL while the root and the application 
   const stopFirstApp = await startApp();
   await threeMoreTicks();
   await firstRoot.stop();
-  await using _root = await startRoot();
+  await using _ = await startRoot();
   await threeMoreTicks();
   await stopFirstApp();
   const stopSecondApp = await startApp();
   await threeMoreTicks();
   const [firstMs, lastMs] = [Math.min(...ticks), Math.max(...ticks)];
-  const expected = Array.from({ length: (lastMs - firstMs) / EVERY_MS + 1 }, (_, index) => firstMs + index * EVERY_MS);
+  const expected = Array.from(
+    { length: (lastMs - firstMs) / EVERY_MS + 1 },
+    (_each, index) => firstMs + index * EVERY_MS,
+  );
   await expect
     .poll(() => ticks.filter((atMs) => atMs <= lastMs).toSorted((one, other) => one - other))
     .toEqual(expected);
@@ -83,10 +86,10 @@ test("a root of the previous release says that it has no schedules, and leaves t
   await expect(schedules(app).declare("report", options)).rejects.toThrow("upgrade the root");
   await previous.stop();
 
-  await using _root = await startRoot(current);
+  await using _ = await startRoot(current);
   const lastMs = Date.now();
   await expect.poll(async () => (await schedules(app).get("report"))?.nextMs).toBeGreaterThan(lastMs);
   const times = (await tasks(app).list({ limit: 10_000 })).map(({ id }) => Date.parse(id.slice("report@".length)));
-  expect(times).toEqual(times.map((_, index) => (nextMs ?? NaN) + index * EVERY_MS));
+  expect(times).toEqual(times.map((_each, index) => (nextMs ?? NaN) + index * EVERY_MS));
   expect(times.at(-1)).toBeGreaterThan(lastMs - EVERY_MS);
 });

@@ -32,7 +32,7 @@ it("refuses bad definitions with step, field and rule", async () => {
     [[], "workflow.steps.length must be"],
     [undefined, "workflow must be an object"],
     [[null], "steps[0] must be an object"],
-    [[{}], "steps[0].id must be a text"],
+    [[{}], "steps[0].id must be a string"],
     [[{ id: "a[0]" }], "[ and ]"],
     [[{ id: "a", dependsOn: [] }], "steps[a].dependsOn must be one of the options id, type, dependencies"],
     [[{ id: "a", retry: { maxAttempts: 0 } }], "steps[a].retry.maxAttempts must be an integer >= 1, got 0"],

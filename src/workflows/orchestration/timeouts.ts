@@ -1,7 +1,7 @@
 /**
  * Keeps the timeouts in a run's records from counting the wrong time.
  *
- * TM1. `timeoutMs` counts from the executor's start. Nodes and workers measure it themselves; a local attempt starts only
+ * ZT1. `timeoutMs` counts from the executor's start. Nodes and workers measure it themselves; a local attempt starts only
  *      after its change is written.
  * WT2. An attempt that ended in time counts, however late an orchestrator learns of it.
  */
@@ -9,7 +9,7 @@ import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import type { Attempt } from "../execution/attempt.js";
 
-/** Removes the deadline that the machine has given to an attempt that may first wait in a queue (TM1). */
+/** Removes the deadline that the machine has given to an attempt that may first wait in a queue (ZT1). */
 export function leaveTimeoutToExecutor(run: Run, step: Step): void {
   const isQueued = step.vertex.kind === "task" || step.vertex.kind === "node";
   if (isQueued && step.record.dueMs !== undefined) run.amend(step, { dueMs: undefined });
@@ -38,5 +38,5 @@ export function prepareAlarms(run: Run, attempts: ReadonlyMap<string, Attempt> |
 
 function extend(run: Run, step: Step, { startedMs }: Attempt): void {
   const dueMs = startedMs + (step.definition.timeoutMs ?? Infinity);
-  if (dueMs > run.nowMs && dueMs < Infinity && step.deadlineMs > run.nowMs) run.amend(step, { dueMs }); // TM1
+  if (dueMs > run.nowMs && dueMs < Infinity && step.deadlineMs > run.nowMs) run.amend(step, { dueMs }); // ZT1
 }
