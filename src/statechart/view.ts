@@ -1,0 +1,56 @@
+/** What callers see of a user's machine, and the functions that read a state value. Shared by nodes and durable actors. */
+import type { AnyStateMachine, ContextFrom, OutputFrom, SnapshotFrom, StateValue } from "xstate";
+
+/** A machine's snapshot as plain data. */
+export interface MachineView<Machine extends AnyStateMachine = AnyStateMachine> {
+  /** The active state, as in XState: `"idle"`, or `{ paid: "shipped" }` for a nested state. */
+  readonly value: SnapshotFrom<Machine>["value"];
+  readonly context: ContextFrom<Machine>;
+  /** `done` after a final state, `error` after an unhandled error, `stopped` after its node has stopped it. */
+  readonly status: "active" | "done" | "error" | "stopped";
+  /** The tags of the active states, sorted. */
+  readonly tags: readonly string[];
+  /** The machine's output, once the status is `done`. */
+  readonly output?: OutputFrom<Machine>;
+  /** The message of the unhandled error, if the status is `error`. */
+  readonly error?: string;
+}
+
+/** A state to wait for, as `snapshot.matches` takes it: `"paid"` or `{ paid: "shipped" }`. */
+export type StateOf<Machine extends AnyStateMachine> = Parameters<SnapshotFrom<Machine>["matches"]>[0];
+
+/** Joins the keys from the root to a state with dots. A dot or backslash in a key is escaped, as in XState. */
+export function statePath(keys: readonly string[]): string {
+  return keys.map((key) => key.replaceAll(/[.\\]/g, "\\$&")).join(".");
+}
+
+/** Lists the paths of all active states, each after its parent: `{ paid: "shipped" }` gives `paid` and `paid.shipped`. */
+export function activeStates(value: StateValue, parents: readonly string[] = []): string[] {
+  if (typeof value === "string") return [statePath([...parents, value])];
+  return Object.entries(value).flatMap(([key, inner]) => [
+    statePath([...parents, key]),
+    ...activeStates(inner ?? {}, [...parents, key]),
+  ]);
+}
+
+/** Lists the paths that must all be active for `state` to match. A string is a path already, such as `paid.shipped`. */
+export function wantedStates(state: StateValue): string[] {
+  return typeof state === "string" ? [state] : activeStates(state);
+}
+
+/** Whether the value is a state value: a string, or an object of state values. */
+export function isStateValue(value: unknown): value is StateValue {
+  if (typeof value === "string") return true;
+  return (
+    typeof value === "object" && value !== null && !Array.isArray(value) && Object.values(value).every(isStateValue)
+  );
+}
+
+/** Returns why callers may not send this event, or null if they may. */
+export function eventProblem(event: unknown): string | null {
+  const type: unknown = typeof event === "object" && event !== null && "type" in event ? event.type : undefined;
+  if (typeof type !== "string" || type === "")
+    return 'an event must be an object with a type, such as { type: "start" }';
+  if (type.startsWith("xstate.")) return 'event types that begin with "xstate." are reserved for XState';
+  return type === "*" ? 'the event type "*" is reserved for wildcard transitions' : null;
+}
