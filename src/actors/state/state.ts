@@ -1,0 +1,261 @@
+/**
+ * The interface between durable actors and their storage. `ActorState` opens a `KindStore` for each kind, and a host
+ * claims a `ShardStore` for each shard that it owns. The storage knows nothing of XState: snapshots are opaque bytes.
+ *
+ * AST1. A commit is atomic: all of it is stored, or none.
+ * AST2. No commit of a claim takes effect after a later claim of the shard has resolved.
+ * AST3. A commit that repeats a stored idempotency key stores nothing.
+ * AST4. A kind keeps the number of shards with which it was first opened.
+ *
+ * Ids, keys, queue names and counter names must pass `isStorableName`. The caller checks that. Other strings are free.
+ * Values that are passed in or returned must not be changed afterwards. Times are whole milliseconds since 1970.
+ */
+import type { Clock, Random } from "../../time/clock.js";
+
+/** Where durable actors are stored: the result of `logActors` or `postgresActors`. Several kinds and nodes may share one. */
+export interface ActorState extends AsyncDisposable {
+  readonly engine: "memory" | "log" | "postgres";
+  /** Opens a kind, and records it if it is new. Actor hosts call this. */
+  open(kind: string, options?: OpenKindOptions): Promise<KindStore>;
+  /** Releases all claims and closes the connections that the state opened. Call it after its nodes have stopped. */
+  close(): Promise<void>;
+}
+
+export interface StateWaitOptions {
+  /** @default no limit */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+export interface OpenKindOptions extends StateWaitOptions {
+  /** The number of shards if the kind is new (AST4). @default that of the state */
+  readonly shards?: number;
+  /** The node's clock. @default real time */
+  readonly clock?: Clock;
+  readonly random?: Random;
+}
+
+/** The stored actors of one kind. Its queries need no claim. They reject with a `FractalTreeError` during an outage. */
+export interface KindStore {
+  readonly kind: string;
+  /** The recorded number of shards. Shards are numbered from 0. */
+  readonly shards: number;
+  /** Random and stored with the kind: two hosts see the same identity exactly if they share the kind's state. */
+  readonly identity: string;
+  /** Whether the state ends with this process. */
+  readonly isVolatile: boolean;
+  /**
+   * Whether a query costs the same in every process. If false, a query is cheap only for the shards that this process
+   * has claimed, and reads the whole log of each other shard: send it to the owners, with `shards`.
+   */
+  readonly isCentral: boolean;
+  /** The limit for one actor (snapshot, note, states, tags and index together) and for one message. */
+  readonly valueBytesMax: number;
+  /**
+   * Makes the caller the shard's only writer (AST2). Memory and PostgreSQL take the shard from its owner at once. A log
+   * waits until an owner in another process has released the shard or has fallen silent.
+   */
+  claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
+  /** Returns up to `limit` matching actors in the order of `compareIds`. */
+  list(query: PageQuery): Promise<readonly ActorSummary[]>;
+  /** As `list`, with snapshots. For the dry run of a migration. */
+  scan(query: PageQuery): Promise<readonly StoredActor[]>;
+  count(filter?: ActorFilter): Promise<ActorCounts>;
+  /** Returns the latest dead letters, newest first. */
+  deadLetters(query: DeadLetterQuery): Promise<readonly DeadLetter[]>;
+}
+
+/**
+ * One claim of a shard. Start a commit only after the previous one has settled; reads may run beside it.
+ *
+ * Reads are not fenced, and may or may not show a commit in flight. What they return may be told to a caller once a
+ * later commit, which may be empty, has succeeded. They reject during an outage, and may reject once the claim has ended.
+ */
+export interface ShardStore {
+  readonly shard: number;
+  /** The fencing token: higher than that of every earlier claim of this shard. */
+  readonly token: number;
+  /** The counters as they were at the claim. */
+  readonly counters: ReadonlyMap<string, number>;
+  /** The outbox queues that had messages at the claim. */
+  readonly outboxQueues: readonly string[];
+  /** Resolves when the claim is known to be over: released, fenced, or after a commit with an unknown outcome. */
+  readonly ended: Promise<void>;
+  /** Loads actors and looks up idempotency keys, in one round trip. */
+  load(ids: readonly string[], keys?: readonly ActorKey[]): Promise<Loaded>;
+  /** Stores the changes atomically (AST1). An empty commit only confirms the claim. Never rejects. */
+  commit(changes: Commit): Promise<CommitOutcome>;
+  /** Returns the earliest wake times up to and including `untilMs`, ordered by time and then by id. */
+  wakeTimes(query: WakeQuery): Promise<readonly WakeTime[]>;
+  /** Returns the messages of one queue in the order of their sequence numbers. */
+  messages(query: MessageQuery): Promise<readonly StoredMessage[]>;
+  /**
+   * Deletes a bounded batch of the keys, actors and dead letters whose `expiresAtMs` is at or before `nowMs`. It is a
+   * fenced write like `commit`, and must not overlap with one. Never rejects.
+   */
+  expire(nowMs: number): Promise<ExpireOutcome>;
+  /** Ends the claim. Later commits are fenced. Never rejects. */
+  release(): Promise<void>;
+}
+
+export type ActorStatus = "active" | "paused" | "done";
+export type IndexValue = string | number | boolean | null;
+
+/** What queries see of an actor. */
+export interface ActorSummary {
+  readonly id: string;
+  readonly status: ActorStatus;
+  /** The version of the machine that wrote the snapshot; empty if it has none. */
+  readonly version: string;
+  /** The number of steps that the actor has taken. */
+  readonly revision: number;
+  /** The paths of all active states, ancestors included: `["paid", "paid.shipped"]`. */
+  readonly states: readonly string[];
+  readonly tags: readonly string[];
+  /** Numbers must be finite. */
+  readonly index: Readonly<Record<string, IndexValue>>;
+  /** Text of the runtime's own, such as why the actor is paused. */
+  readonly note: string | null;
+  readonly wakeAtMs: number | null;
+  /** When `expire` may delete the actor. */
+  readonly expiresAtMs: number | null;
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+export interface StoredActor extends ActorSummary {
+  /** Names the encoding of `snapshot`. */
+  readonly format: string;
+  readonly snapshot: Uint8Array;
+}
+
+/** An idempotency key. Each actor has keys of its own. */
+export interface ActorKey {
+  readonly id: string;
+  readonly key: string;
+}
+
+/** A key counts until `expire` has deleted it, even if its actor is deleted first. */
+export interface StoredKey extends ActorKey {
+  readonly expiresAtMs: number;
+}
+
+export interface Loaded {
+  /** Actors that do not exist are left out. */
+  readonly actors: ReadonlyMap<string, StoredActor>;
+  /** Those of the given keys that are stored. */
+  readonly keys: readonly ActorKey[];
+}
+
+/** An ordered queue of messages: in the outbox one for each receiving shard, and among the parked one for each actor. */
+export interface QueueName {
+  readonly box: "outbox" | "parked";
+  readonly queue: string;
+}
+
+export interface StoredMessage extends QueueName {
+  /** Above 0, and higher than that of every message that the queue holds. */
+  readonly sequence: number;
+  readonly data: Uint8Array;
+}
+
+/** Removes the messages of a queue up to and including a sequence number. */
+export interface QueueTrim extends QueueName {
+  readonly through: number;
+}
+
+export interface MessageQuery extends QueueName {
+  /** Only messages with a higher sequence number. @default 0 */
+  readonly after?: number;
+  readonly limit: number;
+}
+
+/** A message that could not be delivered. */
+export interface DeadLetter {
+  /** Unique in the shard. Writing the same key again replaces the dead letter. */
+  readonly key: string;
+  /** The id of the actor that the message was for. */
+  readonly id: string;
+  readonly reason: string;
+  readonly data: Uint8Array;
+  readonly atMs: number;
+  readonly expiresAtMs: number;
+}
+
+export interface DeadLetterQuery {
+  /** @default all */
+  readonly shards?: readonly number[];
+  readonly limit: number;
+}
+
+/** An id appears at most once in `actors` and `deletions` together; a key, message or trimmed queue at most once. */
+export interface Commit {
+  /** Inserted or replaced. */
+  readonly actors?: readonly StoredActor[];
+  /** The ids of actors to delete. Their keys and parked messages stay. */
+  readonly deletions?: readonly string[];
+  /** New keys. They need no lookup first: the commit checks them (AST3). */
+  readonly keys?: readonly StoredKey[];
+  readonly messages?: readonly StoredMessage[];
+  /** Applies to the messages that were stored before this commit. */
+  readonly trims?: readonly QueueTrim[];
+  /** Named whole numbers of the shard, such as the last sequence number sent to or received from another shard. */
+  readonly counters?: ReadonlyMap<string, number>;
+  readonly deadLetters?: readonly DeadLetter[];
+}
+
+export type WriteFailure =
+  /** Nothing was stored, and the claim has ended. */
+  | { readonly status: "fenced" }
+  /** Nothing was stored. The claim goes on, so the write may be tried again. */
+  | { readonly status: "failed"; readonly error: Error }
+  /** The write may have been stored, or may be yet. The claim has ended: claim the shard again, then reload. */
+  | { readonly status: "unknown"; readonly error: Error };
+
+export type CommitOutcome =
+  | { readonly status: "committed" }
+  /** Nothing was stored, because these keys (all that are repeated) are stored already. The claim is confirmed. */
+  | { readonly status: "duplicate"; readonly keys: readonly ActorKey[] }
+  | WriteFailure;
+
+export type ExpireOutcome =
+  /** `ids` are the deleted actors. If `hasMore`, call `expire` again soon. */
+  { readonly status: "committed"; readonly ids: readonly string[]; readonly hasMore: boolean } | WriteFailure;
+
+export interface WakeTime {
+  readonly id: string;
+  readonly wakeAtMs: number;
+}
+
+export interface WakeQuery {
+  readonly untilMs: number;
+  /** The last entry of the previous page. */
+  readonly after?: WakeTime;
+  readonly limit: number;
+}
+
+/** An actor matches if it meets every condition that is given. */
+export interface ActorFilter {
+  /** @default all */
+  readonly shards?: readonly number[];
+  readonly status?: ActorStatus;
+  readonly version?: string;
+  /** State paths that are all active. */
+  readonly states?: readonly string[];
+  readonly tags?: readonly string[];
+  readonly index?: Readonly<Record<string, IndexValue>>;
+}
+
+export interface PageQuery extends ActorFilter {
+  /** The last id of the previous page. */
+  readonly after?: string;
+  readonly limit: number;
+}
+
+/** Statuses, states and versions without actors are left out. */
+export interface ActorCounts {
+  readonly total: number;
+  readonly byStatus: ReadonlyMap<ActorStatus, number>;
+  readonly byState: ReadonlyMap<string, number>;
+  readonly byVersion: ReadonlyMap<string, number>;
+}

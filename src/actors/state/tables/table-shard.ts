@@ -1,0 +1,115 @@
+/** A claimed shard whose state is a set of tables in memory. The memory engine and the log engine both use it. */
+import type { Tables } from "../../../../machines/state/log-machine.js";
+import { TermOverError } from "../../../errors.js";
+import type { Decided } from "../../../log/decisions.js";
+import { textOf } from "../../../mishaps.js";
+import { compareIds } from "../names.js";
+import type {
+  ActorKey,
+  Commit,
+  CommitOutcome,
+  ExpireOutcome,
+  Loaded,
+  MessageQuery,
+  ShardStore,
+  StoredActor,
+  StoredMessage,
+  WakeQuery,
+  WakeTime,
+  WriteFailure,
+} from "../state.js";
+import {
+  type ActorEntry,
+  ACTORS,
+  COUNTERS,
+  fromActorEntry,
+  keyName,
+  KEYS,
+  OUTBOX_QUEUES,
+  queueTable,
+} from "./layout.js";
+import { Smallest } from "./smallest.js";
+import { decideCommit, ExpirySweep } from "./writes.js";
+
+/** The right to write a shard's tables. */
+export interface TableClaim {
+  readonly token: number;
+  readonly ended: Promise<void>;
+  /** @throws TermOverError once the claim has ended */
+  tables(): Tables;
+  /** As `Term.decide`. */
+  decide<Result>(decide: (tables: Tables) => Decided<Result>): Promise<Result>;
+  release(): Promise<void>;
+}
+
+export class TableShard implements ShardStore {
+  readonly shard: number;
+  readonly token: number;
+  readonly ended: Promise<void>;
+  readonly counters: ReadonlyMap<string, number>;
+  readonly outboxQueues: readonly string[];
+  readonly #claim: TableClaim;
+  readonly #sweep = new ExpirySweep();
+
+  constructor(shard: number, claim: TableClaim) {
+    this.shard = shard;
+    this.token = claim.token;
+    this.ended = claim.ended;
+    this.#claim = claim;
+    this.counters = new Map(claim.tables().entries(COUNTERS) as Iterable<readonly [string, number]>);
+    this.outboxQueues = Array.from(claim.tables().entries(OUTBOX_QUEUES), ([queue]) => queue);
+  }
+
+  async load(ids: readonly string[], keys: readonly ActorKey[] = []): Promise<Loaded> {
+    const tables = this.#claim.tables();
+    const actors = new Map<string, StoredActor>();
+    for (const id of ids) {
+      const entry = tables.get(ACTORS, id) as ActorEntry | undefined;
+      if (entry !== undefined) actors.set(id, fromActorEntry(id, entry));
+    }
+    const stored = keys.filter((key) => tables.get(KEYS, keyName(key)) !== undefined);
+    return { actors, keys: stored.map(({ id, key }) => ({ id, key })) };
+  }
+
+  commit(changes: Commit): Promise<CommitOutcome> {
+    return this.#claim.decide((tables) => decideCommit(tables, changes)).catch(failureOf);
+  }
+
+  expire(nowMs: number): Promise<ExpireOutcome> {
+    return this.#claim.decide((tables) => this.#sweep.decide(tables, nowMs)).catch(failureOf);
+  }
+
+  async wakeTimes({ untilMs, after, limit }: WakeQuery): Promise<readonly WakeTime[]> {
+    const earliest = new Smallest(limit, compareWakeTimes);
+    for (const [id, entry] of this.#claim.tables().entries(ACTORS)) {
+      const wakeAtMs = (entry as ActorEntry)[0];
+      if (wakeAtMs === null || wakeAtMs > untilMs) continue;
+      const wake = { id, wakeAtMs };
+      if (after === undefined || compareWakeTimes(wake, after) > 0) earliest.add(wake);
+    }
+    return earliest.sorted();
+  }
+
+  async messages({ box, queue, after = 0, limit }: MessageQuery): Promise<readonly StoredMessage[]> {
+    const messages: StoredMessage[] = [];
+    for (const [key, data] of this.#claim.tables().entries(queueTable({ box, queue }))) {
+      if (messages.length >= limit) break;
+      if (Number(key) > after) messages.push({ box, queue, sequence: Number(key), data: data as Uint8Array });
+    }
+    return messages;
+  }
+
+  release(): Promise<void> {
+    return this.#claim.release();
+  }
+}
+
+function compareWakeTimes(left: WakeTime, right: WakeTime): number {
+  return left.wakeAtMs - right.wakeAtMs || compareIds(left.id, right.id);
+}
+
+function failureOf(thrown: unknown): WriteFailure {
+  if (!(thrown instanceof TermOverError))
+    return { status: "failed", error: thrown instanceof Error ? thrown : new Error(textOf(thrown)) };
+  return thrown.status === "notStarted" ? { status: "fenced" } : { status: "unknown", error: thrown };
+}
