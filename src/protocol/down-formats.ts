@@ -17,6 +17,8 @@ import {
   readOrigin,
   readTarget,
   readText,
+  readTicket,
+  writeTicket,
   writeAcks,
   writeEpoch,
   writeFailure,
@@ -69,7 +71,8 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
   },
 
   "init.open": {
-    write(writer, message) {
+    optionals: ({ ticketKey = NOTHING, ticketClockMs = 0 }) => (ticketClockMs > 0 ? 2 : Number(ticketKey.length > 0)),
+    write(writer, message, optionals) {
       writer.text(message.treeId);
       writer.text(message.parentBoot);
       writeEpoch(writer, message.parentEpoch);
@@ -84,8 +87,10 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
       writer.int(message.nextInMs);
       writer.int(message.syncVersion);
       writer.bool(message.owned);
+      if (optionals > 0) writer.bin(message.ticketKey ?? NOTHING);
+      if (optionals > 1) writer.int(message.ticketClockMs ?? 0);
     },
-    read: (reader, seq) => ({
+    read: (reader, seq, optionals) => ({
       kind: "init.open",
       seq,
       treeId: readId(reader),
@@ -102,6 +107,8 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
       nextInMs: reader.uint(),
       syncVersion: reader.uint(),
       owned: reader.bool(),
+      ticketKey: optionals > 0 ? reader.bin() : NOTHING,
+      ticketClockMs: optionals > 1 ? reader.uint() : 0,
     }),
   },
 
@@ -111,6 +118,21 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
       writeText(writer, message.reason);
     },
     read: (reader, seq) => ({ kind: "init.refuse", seq, boot: readId(reader), reason: readText(reader) }),
+  },
+
+  "init.connect": {
+    write(writer, message) {
+      writer.text(message.callerBoot);
+      writer.int(message.attempt);
+      writeTicket(writer, message);
+    },
+    read: (reader, seq) => ({
+      kind: "init.connect",
+      seq,
+      callerBoot: readId(reader),
+      attempt: reader.uint(),
+      ...readTicket(reader),
+    }),
   },
 
   "command.run": {
@@ -166,7 +188,13 @@ export const DOWN_FORMATS: MessageFormats<DownMessage> = {
       output: reader.bin(),
       retryable: optionals > 0 && reader.bool(),
       details: optionals > 1 ? reader.bin() : NOTHING,
+      direct: optionals > 2 && reader.bool(),
     }),
+  },
+
+  "command.ticket": {
+    write: writeTicket,
+    read: (reader, seq) => ({ kind: "command.ticket", seq, ...readTicket(reader) }),
   },
 
   "sync.full": {

@@ -4,7 +4,7 @@
 import type { Epoch } from "../../machines/node/epoch.js";
 import { isPlainPrototype } from "../realms.js";
 import type { FieldType } from "./layouts.js";
-import type { CommandRun, ErrorCommand, Meta, Origin } from "./messages.js";
+import type { CommandRun, ErrorCommand, Meta, Origin, Ticket } from "./messages.js";
 import { packr } from "./msgpack.js";
 import { isPath, PATH_LENGTH_MAX } from "./path.js";
 import { type Reader, UNREADABLE } from "./reader.js";
@@ -138,9 +138,10 @@ export function writeFailure(
   writeText(writer, handlerCode);
 }
 
-type FailureDetails = Pick<ErrorCommand, "retryable" | "details">;
+type FailureDetails = Pick<ErrorCommand, "retryable" | "details" | "direct">;
 
-export function countFailureDetails({ retryable, details }: FailureDetails): number {
+export function countFailureDetails({ retryable, details, direct }: FailureDetails): number {
+  if (direct === true) return 3;
   if (details.length > 0) return 2;
   return retryable ? 1 : 0;
 }
@@ -148,11 +149,22 @@ export function countFailureDetails({ retryable, details }: FailureDetails): num
 export function writeFailureDetails(writer: Writer, { retryable, details }: FailureDetails, optionals: number): void {
   if (optionals > 0) writer.bool(retryable);
   if (optionals > 1) writer.bin(details);
+  if (optionals > 2) writer.bool(true);
+}
+
+export function writeTicket(writer: Writer, { name, expiresAtMs, signature }: Ticket): void {
+  writer.text(name);
+  writer.int(expiresAtMs);
+  writer.bin(signature);
+}
+
+export function readTicket(reader: Reader): Ticket {
+  return { name: readId(reader), expiresAtMs: reader.uint(), signature: reader.bin() };
 }
 
 /** What a field takes at most, bytes. */
 export function estimateField(type: FieldType, value: unknown): number {
-  if (type === "bin") return (value as Uint8Array).length + 5;
+  if (type === "bin") return ((value as Uint8Array | undefined)?.length ?? 0) + 5;
   if (type === "acks") return estimateAcks(value as readonly (string | number)[]);
   if (type === "epoch") return (value as readonly number[]).length * 9 + 3;
   if (type === "meta") return estimateMeta(value as Meta | null);

@@ -64,6 +64,19 @@ const failureDetails = [
   ["details", "bin", "optional"],
 ] as const;
 
+const direct = ["direct", "bool", "optional"] as const;
+
+const ticket = [
+  ["name", "id"],
+  ["expiresAtMs", "uint"],
+  ["signature", "bin"],
+] as const;
+
+const connecting = [
+  ["callerBoot", "id"],
+  ["attempt", "uint"],
+] as const;
+
 const provenance = [
   ["origin", "origin", "optional"],
   ["urgent", "bool", "optional"],
@@ -102,11 +115,14 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ["nextInMs", "uint"],
     ["syncVersion", "uint"],
     ["owned", "bool"],
+    ["ticketKey", "bin", "optional"],
+    ["ticketClockMs", "uint", "optional"],
   ]),
   "init.refuse": down(Type.INIT, 2, [
     ["boot", "id"],
     ["reason", "text"],
   ]),
+  "init.connect": down(Type.INIT, 3, [...connecting, ...ticket]),
   "command.run": down(Type.COMMAND, 0, [
     ["commandId", "id"],
     ["target", "target"],
@@ -119,7 +135,8 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ...provenance,
   ]),
   "command.cancel": down(Type.COMMAND, 1, [["commandId", "id"]]),
-  "command.reply": down(Type.COMMAND, 2, [["requestId", "id"], ...failure, ["output", "bin"], ...failureDetails]),
+  "command.reply": down(Type.COMMAND, 2, [["requestId", "id"], ...failure, ["output", "bin"], ...failureDetails, direct]),
+  "command.ticket": down(Type.COMMAND, 3, ticket),
   "sync.full": down(Type.SYNC, 0, [
     ["version", "uint"],
     ["document", "bin"],
@@ -181,7 +198,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   "status.cancelRequest": up(Type.STATUS, 5, [["requestId", "id"]]),
   "status.data": up(Type.STATUS, 6, [["data", "bin"]]),
   "status.incidents": up(Type.STATUS, 8, [["data", "bin"]]),
-  "error.command": up(Type.ERROR, 0, [["commandId", "id"], ...failure, ...failureDetails]),
+  "error.command": up(Type.ERROR, 0, [["commandId", "id"], ...failure, ...failureDetails, direct]),
   "error.fenced": up(Type.ERROR, 1, fencing),
   "error.unsupported": up(Type.ERROR, 2, unsupported),
   "error.node": up(Type.ERROR, 3, [
@@ -189,6 +206,8 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ["dependencyDown", "bool"],
   ]),
   "error.duplicate": up(Type.ERROR, 4, [["boot", "id"]]),
+  "error.session": up(Type.ERROR, 5, [["session", "id"]]),
+  "error.connect": up(Type.ERROR, 6, [...connecting, ["reason", "text"]]),
   "ready.announce": up(Type.READY, 0, [
     ["treeId", "id"],
     ["childBoot", "id"],
@@ -198,9 +217,11 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ...versions,
   ]),
   "ready.subtree": up(Type.READY, 1, [["state", "uint"]]),
+  "ready.session": up(Type.READY, 2, [...connecting, ["session", "id"], ["window", "uint"]]),
   "complete.command": up(Type.COMPLETE, 0, [
     ["commandId", "id"],
     ["output", "bin"],
+    direct,
   ]),
   "complete.shutdown": up(Type.COMPLETE, 1),
 };
@@ -210,6 +231,7 @@ export const UNSEQUENCED: ReadonlySet<Kind> = new Set<Kind>([
   "init.probe",
   "init.open",
   "init.refuse",
+  "init.connect",
   "heartbeat.beat",
   "heartbeat.ack",
   "heartbeat.unsupported",
@@ -227,7 +249,10 @@ export const UNSEQUENCED: ReadonlySet<Kind> = new Set<Kind>([
   "error.unsupported",
   "error.node",
   "error.duplicate",
+  "error.session",
+  "error.connect",
   "ready.announce",
+  "ready.session",
   "ready.subtree",
 ]);
 

@@ -8,9 +8,11 @@ import type { Payload } from "./payload.js";
 
 /** Versions that this implementation speaks. */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 2;
+export const PROTOCOL_VERSION_MAX = 3;
 /** From this version on a peer says who made a call, and takes calls for nodes elsewhere. */
 export const VERSION_WITH_ORIGINS = 2;
+/** From this version on a peer checks the ticket requests that it relays, and takes direct calls. */
+export const VERSION_WITH_ROUTES = 3;
 
 /** Message types: down 1 to 5, up 6 to 10. */
 export const Type = {
@@ -80,6 +82,30 @@ export interface InitOpen extends Sequenced {
   readonly syncVersion: number;
   /** The parent starts it again when it ends: it does not recover by itself. */
   readonly owned: boolean;
+  /** From a direct pool: the secret with which the member verifies tickets. Empty or absent otherwise. */
+  readonly ticketKey?: Uint8Array;
+  /** With `ticketKey`: the pool's monotonic time, by which tickets expire. */
+  readonly ticketClockMs?: number;
+}
+
+/** Lets one caller call one operation of one direct group until a time on the issuer's clock. */
+export interface Ticket {
+  readonly name: string;
+  readonly expiresAtMs: number;
+  readonly signature: Uint8Array;
+}
+
+/** A caller asks a member for a direct session. */
+export interface InitConnect extends Sequenced, Ticket {
+  readonly kind: "init.connect";
+  readonly callerBoot: string;
+  /** Grows with each session that this process asks for; READY.session repeats it. */
+  readonly attempt: number;
+}
+
+/** Presents the ticket for the calls that follow in this direct session. */
+export interface CommandTicket extends Sequenced, Ticket {
+  readonly kind: "command.ticket";
 }
 
 /** Why the process with this boot id gets no session; it may go on announcing itself. */
@@ -123,6 +149,8 @@ export interface CommandReply extends Sequenced {
   readonly output: Payload;
   readonly retryable: boolean;
   readonly details: Uint8Array;
+  /** The target offers a direct route for this operation. */
+  readonly direct?: boolean;
 }
 
 export interface SyncFull extends Sequenced {
@@ -293,6 +321,8 @@ export interface ErrorCommand extends Sequenced {
   readonly retryable: boolean;
   /** What the handler told about its failure, a payload. */
   readonly details: Uint8Array;
+  /** The target offers a direct route for this operation. */
+  readonly direct?: boolean;
 }
 
 /** The process with this boot id was superseded as a parent. */
@@ -321,6 +351,30 @@ export interface ErrorDuplicate extends Sequenced {
   readonly boot: string;
 }
 
+/** A member does not know this direct session. That says nothing about the calls that were sent in it. */
+export interface ErrorSession extends Sequenced {
+  readonly kind: "error.session";
+  readonly session: string;
+}
+
+/** A member opens no direct session for this INIT.connect. */
+export interface ErrorConnect extends Sequenced {
+  readonly kind: "error.connect";
+  readonly callerBoot: string;
+  readonly attempt: number;
+  readonly reason: string;
+}
+
+/** Opens a direct session; the answer to INIT.connect. */
+export interface ReadySession extends Sequenced {
+  readonly kind: "ready.session";
+  readonly callerBoot: string;
+  readonly attempt: number;
+  readonly session: string;
+  /** Calls that may be unanswered at one time. */
+  readonly window: number;
+}
+
 export interface ReadyAnnounce extends Sequenced {
   readonly kind: "ready.announce";
   readonly treeId: string;
@@ -344,6 +398,8 @@ export interface CompleteCommand extends Sequenced {
   readonly kind: "complete.command";
   readonly commandId: string;
   readonly output: Payload;
+  /** The target offers a direct route for this operation. */
+  readonly direct?: boolean;
 }
 
 export interface CompleteShutdown extends Sequenced {
@@ -354,9 +410,11 @@ export type DownMessage =
   | InitProbe
   | InitOpen
   | InitRefuse
+  | InitConnect
   | CommandRun
   | CommandCancel
   | CommandReply
+  | CommandTicket
   | SyncFull
   | HeartbeatBeat
   | HeartbeatAck
@@ -384,8 +442,11 @@ export type UpMessage =
   | ErrorUnsupported
   | ErrorNode
   | ErrorDuplicate
+  | ErrorSession
+  | ErrorConnect
   | ReadyAnnounce
   | ReadySubtree
+  | ReadySession
   | CompleteCommand
   | CompleteShutdown;
 

@@ -50,6 +50,34 @@ export function endSubject(names: Names, path: string): string {
   return `${names.namespace}.${names.tree}.end.${path}`;
 }
 
+/** The member id of a node that offers operations directly under its own path, as a group of one. */
+export const SELF_ID = "_self";
+
+/** The path of a direct group as one subject token. */
+export function groupToken(group: string): string {
+  return group.replaceAll(".", "=");
+}
+
+/** Direct calls from `caller` to one process of a group. Pass `>` as the caller to receive those of all callers. */
+export function directCallSubject(
+  names: Names,
+  group: string,
+  member: { readonly id: string; readonly boot: string },
+  caller: string,
+): string {
+  return `${names.namespace}.${names.tree}.to.${groupToken(group)}.${member.id}.${member.boot}.${caller}`;
+}
+
+/** A member's answers to `caller`. Pass `*` as the member to receive those of all members. */
+export function directAnswerSubject(names: Names, group: string, caller: string, memberId: string): string {
+  return `${names.namespace}.${names.tree}.from.${groupToken(group)}.${caller}.${memberId}`;
+}
+
+/** Where a direct pool publishes its member list. */
+export function membersSubject(names: Names, pool: string): string {
+  return `${names.namespace}.${names.tree}.members.${groupToken(pool)}`;
+}
+
 /** Where the records of a log are written, with a token that each stream has of its own. */
 export function logSubject(names: Names, log: string): string {
   return `${names.namespace}.${names.tree}.log.${log}`;

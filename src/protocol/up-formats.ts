@@ -21,8 +21,8 @@ import type { CompleteCommand, UpMessage } from "./messages.js";
 import { TEXT_BYTES_MAX } from "./writer.js";
 import { payloadBytes } from "./payload.js";
 
-/** Headers of a text and a payload. */
-const COMPLETION_REST_BYTES = 2 * 5;
+/** Headers of a text and a payload, and a flag. */
+const COMPLETION_REST_BYTES = 2 * 5 + 1;
 
 export const UP_FORMATS: MessageFormats<UpMessage> = {
   "ack.frame": { write() {}, read: (_, seq) => ({ kind: "ack.frame", seq }) },
@@ -163,6 +163,7 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
       handlerCode: readText(reader),
       retryable: optionals > 0 && reader.bool(),
       details: optionals > 1 ? reader.bin() : NOTHING,
+      direct: optionals > 2 && reader.bool(),
     }),
   },
 
@@ -195,6 +196,26 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
     read: (reader, seq) => ({ kind: "error.duplicate", seq, boot: readId(reader) }),
   },
 
+  "error.session": {
+    write: (writer, { session }) => writer.text(session),
+    read: (reader, seq) => ({ kind: "error.session", seq, session: readId(reader) }),
+  },
+
+  "error.connect": {
+    write(writer, message) {
+      writer.text(message.callerBoot);
+      writer.int(message.attempt);
+      writeText(writer, message.reason);
+    },
+    read: (reader, seq) => ({
+      kind: "error.connect",
+      seq,
+      callerBoot: readId(reader),
+      attempt: reader.uint(),
+      reason: readText(reader),
+    }),
+  },
+
   "ready.announce": {
     write(writer, message) {
       writer.text(message.treeId);
@@ -223,12 +244,37 @@ export const UP_FORMATS: MessageFormats<UpMessage> = {
     read: (reader, seq) => ({ kind: "ready.subtree", seq, state: reader.uint() }),
   },
 
-  "complete.command": {
+  "ready.session": {
     write(writer, message) {
+      writer.text(message.callerBoot);
+      writer.int(message.attempt);
+      writer.text(message.session);
+      writer.int(message.window);
+    },
+    read: (reader, seq) => ({
+      kind: "ready.session",
+      seq,
+      callerBoot: readId(reader),
+      attempt: reader.uint(),
+      session: readId(reader),
+      window: reader.uint(),
+    }),
+  },
+
+  "complete.command": {
+    optionals: ({ direct }) => (direct === true ? 1 : 0),
+    write(writer, message, optionals) {
       writer.text(message.commandId);
       writer.bin(payloadBytes(message.output));
+      if (optionals > 0) writer.bool(true);
     },
-    read: (reader, seq) => ({ kind: "complete.command", seq, commandId: readId(reader), output: reader.bin() }),
+    read: (reader, seq, optionals) => ({
+      kind: "complete.command",
+      seq,
+      commandId: readId(reader),
+      output: reader.bin(),
+      direct: optionals > 0 && reader.bool(),
+    }),
   },
 
   "complete.shutdown": { write() {}, read: (_, seq) => ({ kind: "complete.shutdown", seq }) },

@@ -3,6 +3,7 @@ export const NODE_DEFAULTS = {
   acceptJoining: true,
   childrenMax: 10_000,
   clientsMax: 10_000,
+  directSessionsMax: 10_000,
   version: "",
   forgetJoinedAfterMs: 300_000,
   thresholds: { degraded: { count: 1 }, failed: { fraction: 1 } },
@@ -53,6 +54,8 @@ export const POOL_DEFAULTS = {
   serving: "all",
   callsPerMemberMax: Infinity,
   spare: { afterFailures: 5, forMs: 10_000 },
+  direct: false,
+  ticketMs: 60_000,
 } as const;
 
 /** What the option `detection` stands for. */

@@ -90,6 +90,13 @@ export interface NodeOptions {
    * A rule that throws lets nothing pass. @default everything may pass
    */
   readonly authorize?: (call: PassingCall) => boolean;
+  /**
+   * How long an answer of `authorize` may stand for later calls of the same caller, path and name, milliseconds. Set it to let
+   * calls to direct pools bypass this node. Without it, every call that `authorize` applies to goes through the tree.
+   */
+  readonly authorizeCacheMs?: number;
+  /** Most callers that have a direct session with this node; further ones call it through the tree. @default 10_000 */
+  readonly directSessionsMax?: number;
   /** Tells deployments apart that share a tree name by accident: nodes of another tree id are ignored. @default the transport's tree */
   readonly treeId?: string;
   /** When missing children degrade or fail the node; joined ones degrade it at most. @default { degraded: { count: 1 }, failed: { fraction: 1 } } */
@@ -178,6 +185,8 @@ export interface ResolvedNodeOptions {
   readonly commands: Commands;
   readonly requests: Commands;
   readonly authorize: ((call: PassingCall) => boolean) | null;
+  readonly authorizeCacheMs: number | null;
+  readonly directSessionsMax: number;
   readonly treeId: string;
   readonly thresholds: Thresholds;
   readonly initTimeoutMs: number;

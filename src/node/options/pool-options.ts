@@ -1,7 +1,7 @@
 /** What users declare of a pool, and how a call names its key. */
 import type { SpareOptions } from "../../../machines/pools/sparing.js";
 import { InvalidOptionError } from "../../errors.js";
-import { atLeast, delay, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { atLeast, delay, flag, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import { POOL_DEFAULTS } from "./defaults.js";
 
@@ -21,6 +21,16 @@ export interface PoolOptions {
   readonly callsPerMemberMax?: number;
   /** When a member that keeps failing gets no calls for a while; false for never. @default { afterFailures: 5, forMs: 10_000 } */
   readonly spare?: Partial<SpareOptions> | false;
+  /**
+   * Lets clients and nodes call the members without passing the tree, once the tree has authorized them. Load, order and
+   * `spare` are then per caller. It cannot be combined with `serving: "one"` or `callsPerMemberMax`. @default false
+   */
+  readonly direct?: boolean;
+  /**
+   * How long the tree's permission to call a direct pool lasts, milliseconds. Callers renew it after a third of this time, so
+   * they outlast an absent root for at least two thirds of it. @default 60_000
+   */
+  readonly ticketMs?: number;
 }
 
 export interface ResolvedPoolOptions extends Required<Omit<PoolOptions, "spare">> {
@@ -42,7 +52,22 @@ export function resolvePoolOptions(options: PoolOptions): ResolvedPoolOptions {
     serving: oneOf("serving", options.serving ?? usual.serving, ["all", "one"]),
     callsPerMemberMax: callsMax === Infinity ? callsMax : positiveInteger("callsPerMemberMax", callsMax),
     spare: spare === false ? null : resolveSpare(spare),
+    direct: resolveDirect(options),
+    ticketMs: delay("ticketMs", options.ticketMs ?? usual.ticketMs),
   };
+}
+
+function resolveDirect({ direct = POOL_DEFAULTS.direct, serving, callsPerMemberMax, ticketMs }: PoolOptions): boolean {
+  if (!flag("direct", direct)) {
+    if (ticketMs !== undefined) throw new InvalidOptionError("ticketMs", ticketMs, "given only with direct: true");
+    return false;
+  }
+  const why = "with direct: true, where each caller chooses members by itself";
+  if (serving === "one") throw new InvalidOptionError("serving", serving, `"all" ${why}`);
+  if (callsPerMemberMax !== undefined && callsPerMemberMax !== Infinity) {
+    throw new InvalidOptionError("callsPerMemberMax", callsPerMemberMax, `left out ${why}`);
+  }
+  return true;
 }
 
 function resolveSpare(spare: Partial<SpareOptions>): SpareOptions {

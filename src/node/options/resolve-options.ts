@@ -42,6 +42,8 @@ const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry")[] = [
   "commands",
   "requests",
   "authorize",
+  "authorizeCacheMs",
+  "directSessionsMax",
   "treeId",
   "thresholds",
   "initTimeoutMs",
@@ -100,6 +102,7 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     commands: { ...options.commands },
     requests: { ...options.requests },
     authorize: options.authorize === undefined ? null : callable("authorize", options.authorize),
+    authorizeCacheMs: options.authorizeCacheMs === undefined ? null : delay("authorizeCacheMs", options.authorizeCacheMs),
     version: resolveVersion(options),
     treeId: options.treeId ?? transport.tree,
     ...resolveTimes(options),
@@ -178,6 +181,7 @@ function resolveBounds(options: NodeOptions) {
   return {
     clientsMax:
       options.clientsMax === 0 ? 0 : positiveInteger("clientsMax", options.clientsMax ?? NODE_DEFAULTS.clientsMax),
+    directSessionsMax: positiveInteger("directSessionsMax", options.directSessionsMax ?? NODE_DEFAULTS.directSessionsMax),
     hopsMax: positiveInteger("hopsMax", options.hopsMax ?? NODE_DEFAULTS.hopsMax),
     concurrency: positiveInteger("concurrency", options.concurrency ?? NODE_DEFAULTS.concurrency),
     queueMax: positiveInteger("queueMax", options.queueMax ?? NODE_DEFAULTS.queueMax),

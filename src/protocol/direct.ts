@@ -1,0 +1,74 @@
+/** The ticket request of direct routes, its answer, and the member list. `docs/reference/protocol.md` specifies them. */
+import type { Epoch } from "../../machines/node/epoch.js";
+import type { SpareOptions } from "../../machines/pools/sparing.js";
+import { isBytes } from "../realms.js";
+import { isEpoch, isId, isUint } from "./fields.js";
+import { isPath } from "./path.js";
+
+/** The call that asks a direct group for a ticket. It is answered with a `TicketGrant`, or null if none is offered. */
+export const TICKET_REQUEST = "ft.pool.route";
+/** The header of a ticket request that names the operation. */
+export const OPERATION_HEADER = "route-for";
+/** The header of a ticket request with the least `authorizeCacheMs` on its way so far. */
+export const LIFETIME_HEADER = "route-ms";
+
+/** Why a node on the way rejects a ticket request although no `authorize` denied it. It travels as `handlerCode`. */
+export type RouteRefusalReason = "oldRelease" | "authorizeNotCached";
+
+export interface ListedMember {
+  readonly id: string;
+  readonly boot: string;
+  /** False for a member of an older release, which is called through the tree. */
+  readonly direct: boolean;
+}
+
+/** The ready members of a direct group. Lists are ordered by `epoch`, then by `counter`. */
+export interface MemberList {
+  /** Identifies the key that these members hold. */
+  readonly issuer: string;
+  readonly epoch: Epoch;
+  readonly counter: number;
+  readonly members: readonly ListedMember[];
+}
+
+export interface TicketGrant {
+  readonly expiresAtMs: number;
+  readonly signature: Uint8Array;
+  readonly lifetimeMs: number;
+  readonly list: MemberList;
+  /** Whether changes of the list are published. A group of one publishes none. */
+  readonly published: boolean;
+  readonly spare: SpareOptions | null;
+}
+
+type Unchecked<Shape> = { readonly [Key in keyof Shape]?: unknown };
+
+function fieldsOf<Shape>(value: unknown): Unchecked<Shape> {
+  return typeof value === "object" && value !== null ? value : {};
+}
+
+function isToken(value: unknown): boolean {
+  return isPath(value) && !value.includes(".");
+}
+
+function isListedMember(value: unknown): boolean {
+  const { id, boot, direct } = fieldsOf<ListedMember>(value);
+  // Both become subject tokens.
+  return isToken(id) && (direct === true ? isToken(boot) : direct === false && isId(boot));
+}
+
+export function isMemberList(value: unknown): value is MemberList {
+  const { issuer, epoch, counter, members } = fieldsOf<MemberList>(value);
+  return isId(issuer) && isEpoch(epoch) && isUint(counter) && Array.isArray(members) && members.every(isListedMember);
+}
+
+function isSpare(value: unknown): boolean {
+  const { afterFailures, forMs } = fieldsOf<SpareOptions>(value);
+  return value === null || (isUint(afterFailures) && typeof forMs === "number" && forMs > 0);
+}
+
+export function isTicketGrant(value: unknown): value is TicketGrant {
+  const { expiresAtMs, signature, lifetimeMs, list, published, spare } = fieldsOf<TicketGrant>(value);
+  const isTicket = isUint(expiresAtMs) && isBytes(signature) && isUint(lifetimeMs);
+  return isTicket && isMemberList(list) && typeof published === "boolean" && isSpare(spare);
+}
