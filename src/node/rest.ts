@@ -10,6 +10,7 @@
  * Q6. Its parent learns at once that it takes nothing new, unless it leaves at once.
  */
 import type { Children } from "./children/children.js";
+import { tellRefusingCommands } from "./core/background-work.js";
 import type { NodeCore } from "./core/core.js";
 import { isReachable, POLL_MS, untilTrue } from "./ending/shutdown.js";
 import { isAwaitedByHandler } from "./handlers/waiting-handlers.js";
@@ -40,6 +41,7 @@ export class Rest {
     const { core, work } = this.#port;
     const patience = { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) };
     work.executor.drain();
+    tellRefusingCommands(core);
     this.#port.reporter.send(); // Q6
     await untilTrue(core, this.#endOfPresent(), patience);
     work.requesting.drain();

@@ -26,6 +26,7 @@ import { type CoreOwner, NodeCore, type Phase } from "./core/core.js";
 import type { Fault, StateChange } from "./core/events.js";
 import { Hooks } from "./core/hooks.js";
 import { NO_EVENTS } from "./core/last-events.js";
+import { directoryHandler } from "./directory/host-directory.js";
 import { Ending } from "./ending/ending.js";
 import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
 import { describeHandlers } from "./handlers/prepared-handlers.js";
@@ -84,6 +85,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   constructor(path: string, options: ResolvedNodeOptions) {
     this.core = new NodeCore(path, options);
     noteBoots([this.core.boot]);
+    this.core.ownedBy(this);
     const { core } = this;
     const parent = core.parentPath;
     const inbox = new ChildInbox(this);
@@ -167,7 +169,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined {
-    return name === DESCRIBE ? () => describeHandlers(handlers) : undefined;
+    if (name === DESCRIBE) return () => describeHandlers(handlers);
+    return this.isRoot ? directoryHandler(this, name) : undefined;
   }
 
   builtIn(name: string): ((input: unknown, context: BuiltInContext) => unknown) | undefined {
@@ -195,7 +198,6 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     const { transport } = this.core.options;
     this.phase = "running";
     transport.locals?.add(this.core.boot);
-    this.core.ownedBy(this);
     this.#connection = followTransport(this);
     if (!this.core.isClient) this.children.listen();
     this.clients?.links.listen();

@@ -56,8 +56,10 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "node/clients": ["node/heartbeat"],
   "node/view": ["node/heartbeat", "node/caller"],
   "node/operating": ["node/view"],
+  "node/directory": ["node/caller"],
   node: [
     "node/operating",
+    "node/directory",
     "node/clients",
     "node/view",
     "node/ending",

@@ -244,7 +244,7 @@ export class Caller implements DispatchPort {
     queueMicrotask(() => {
       const fields = { event: "command.undelivered", path: error.path, name, code: error.code };
       // The services repeat their own calls, and meet refusals at each start and end of their host.
-      if (name.startsWith("ft-")) log.debug(fields, error.message);
+      if (name.startsWith("ft-") || name.startsWith("ft.actor.")) log.debug(fields, error.message);
       else log.warn(fields, error.message);
       emitter.emit("command.undelivered", { path: error.path, name, error });
     });

@@ -28,6 +28,19 @@ export function drainBackgroundWork(core: NodeCore): Promise<unknown> | null {
   return Promise.all(registered.map((drain) => (async () => drain())().catch(report)));
 }
 
+const refusalListeners = new WeakMap<NodeCore, Set<() => void>>();
+
+/** Calls `listener` when `drain()` makes the node refuse new commands. Returns a function that unregisters. */
+export function onRefusingCommands(core: NodeCore, listener: () => void): () => void {
+  const listeners = refusalListeners.get(core) ?? new Set();
+  refusalListeners.set(core, listeners.add(listener));
+  return () => void listeners.delete(listener);
+}
+
+export function tellRefusingCommands(core: NodeCore): void {
+  for (const listener of refusalListeners.get(core) ?? []) listener();
+}
+
 /** The endpoint's resolved `shutdownTimeoutMs`. */
 export function shutdownMsOf(endpoint: object): number {
   return coreOf(endpoint)?.options.shutdownTimeoutMs ?? NODE_DEFAULTS.shutdownTimeoutMs;

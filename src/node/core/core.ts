@@ -141,6 +141,11 @@ export class NodeCore {
     this.#owner = owner;
   }
 
+  /** Null once the transport has turned out to be closed. */
+  get owner(): CoreOwner | null {
+    return this.#owner;
+  }
+
   /** Up to this size, bytes, inputs and results are copied instead of encoded; none where frames leave the thread. */
   copyBytesMax(): number {
     const { transport } = this.options;

@@ -28,7 +28,7 @@ import type { ContextCalls } from "../options/commands.js";
 import { otherVersions } from "../options/contract.js";
 import type { Measured } from "../options/instruments.js";
 import { guardSignal } from "../../guarded-signal.js";
-import { Hold, isLibraryCall, type NodeHold } from "./hold.js";
+import { Hold, type NodeHold, passesHold } from "./hold.js";
 import { toldBy } from "./told-failure.js";
 import { waitingFor } from "./waiting-handlers.js";
 
@@ -77,6 +77,8 @@ class Entry implements Invocation {
   /** Null unless it had to wait. */
   queuedAtMs: number | null = null;
   measured: Measured | undefined;
+  /** Set only on long polls, so that other calls stay small. */
+  declare isParked?: true;
   readonly #core: NodeCore;
   /** Made when the handler asks for its signal: most never do. */
   #controller: AbortController | null = null;
@@ -168,6 +170,7 @@ export class Executor implements AlarmPort {
   #isPumping = false;
   /** Promises of handlers that are awaited. */
   #unfinished = 0;
+  #parked = 0;
   /** Made for the first handler that returns a promise. */
   #await: ((entry: Entry, promise: PromiseLike<unknown>) => Promise<void>) | null = null;
 
@@ -193,7 +196,7 @@ export class Executor implements AlarmPort {
   }
 
   get running(): number {
-    return this.size - this.queued;
+    return this.size - this.queued - this.#parked;
   }
 
   get queued(): number {
@@ -245,7 +248,7 @@ export class Executor implements AlarmPort {
     const nowMs = this.clock.now();
     const accepted = { handler: handler as PreparedHandler, sink, deadlineAtMs: nowMs + deadlineMs };
     const entry = new Entry(id, call, accepted, this.#core);
-    if (this.#hold !== null && !isLibraryCall(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
+    if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
     else this.#enqueue(entry, nowMs);
   }
@@ -292,6 +295,14 @@ export class Executor implements AlarmPort {
     if (this.#queue.size > 0) this.clock.defer(() => this.#pump());
   }
 
+  /** Marks a running call as a long poll: until it ends, it takes no place among the `concurrency` handlers. */
+  park(id: string): void {
+    const entry = this.#starting?.id === id ? this.#starting : this.#calls.get(id);
+    if (entry?.state !== "running" || entry.isParked) return;
+    entry.isParked = true;
+    this.#parked++;
+  }
+
   /** Asks again whether handlers may start. */
   resume(): void {
     this.#pump();
@@ -306,7 +317,7 @@ export class Executor implements AlarmPort {
   beginHold(who: NodeHold): void {
     const hold = (this.#hold = new Hold<Entry>(who));
     for (const entry of this.#queue.values()) {
-      if (isLibraryCall(entry.name)) continue;
+      if (passesHold(entry.name)) continue;
       this.#queue.delete(entry.id);
       this.#setAside(hold, entry);
     }
@@ -536,6 +547,7 @@ export class Executor implements AlarmPort {
     if (entry.state === "queued") this.#queue.delete(entry.id);
     else if (entry.state === "held") this.#hold?.calls.delete(entry);
     entry.state = "ended";
+    if (entry.isParked) this.#parked--;
     if (this.#starting === entry) this.#starting = null;
     else this.#calls.delete(entry.id);
     if (outcome.status !== "notStarted") this.#known.ended(entry.id, outcome);

@@ -10,9 +10,14 @@ export interface NodeHold {
   readonly atMs: number;
 }
 
-/** Locks, leases and the library's other calls are never held. */
+/** Whether the library makes this call, and no user's handler answers it. */
 export function isLibraryCall(name: string): boolean {
   return name.startsWith("ft-") || name.startsWith("ft.");
+}
+
+/** Locks, leases and the library's other calls are never held. Calls to durable actors are the user's work, and are held. */
+export function passesHold(name: string): boolean {
+  return isLibraryCall(name) && !name.startsWith("ft.actor.");
 }
 
 export class Hold<Call extends { readonly deadlineAtMs: number }> {

@@ -1,0 +1,68 @@
+/** The requests that the root's directory of actor hosts answers. */
+import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
+import { isEpoch, isText, isUint } from "../../protocol/fields.js";
+import { InvalidInput } from "../handlers/executor.js";
+import { contract, operation } from "../options/contract.js";
+
+/** Takes nothing, and returns a `KindListing` for each kind. */
+export const LIST_KINDS = "ft.actor.kinds";
+
+/**
+ * - `hosts` takes nothing, and returns a `KindListing`.
+ * - `register` takes a `HostReport`, and returns a `Registration`.
+ * - `leave` takes the host's boot id.
+ */
+export type DirectoryOperation = "hosts" | "register" | "leave";
+
+/** The name of an operation contains the kind, so that `authorize` can decide by it. */
+export function actorOperation(kind: string, name: string): string {
+  return `ft.actor.${kind}.${name}`;
+}
+
+export interface KindListing {
+  readonly kind: string;
+  /** Whether the kind has had a host since this root started. */
+  readonly isKnown: boolean;
+  /** Sorted by path. */
+  readonly hosts: readonly HostEntry[];
+}
+
+export interface Registration {
+  /** Null if the host is admitted. */
+  readonly rejection: HostRejection | null;
+  readonly hosts: readonly HostEntry[];
+  /** The root's boot id. */
+  readonly root: string;
+  /** False for a host in the root's thread, which cannot end unnoticed. */
+  readonly needsRenewal: boolean;
+}
+
+/** Served by hosts. */
+export const directoryEvents = contract("ft-actor-host", 1, {
+  /** The hosts of this kind, or their shards, have changed. */
+  changed: operation<string, void>(),
+});
+
+const SHARDS_MAX = 65_536;
+
+/** Returns the known fields of a report. @throws InvalidInput */
+export function toHostReport(input: unknown): HostReport {
+  const { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors } =
+    (input ?? {}) as HostReport;
+  const isValid =
+    [boot, identity, version].every(isText) &&
+    [isVolatile, isCentral, isEligible].every((flag) => typeof flag === "boolean") &&
+    isEpoch(epoch) &&
+    isUint(leaseMs) &&
+    isUint(shards) &&
+    shards >= 1 &&
+    shards <= SHARDS_MAX &&
+    isListOf(claims, (claim) => isListOf(claim, isUint) && claim.length === 2) &&
+    isListOf(floors, (floor) => Array.isArray(floor) && isText(floor[0]) && isListOf(floor[1], isUint));
+  if (!isValid) throw new InvalidInput("the input is not the report of an actor host");
+  return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
+}
+
+function isListOf(value: unknown, isItem: (item: unknown) => boolean): value is readonly unknown[] {
+  return Array.isArray(value) && value.length <= SHARDS_MAX && value.every(isItem);
+}
