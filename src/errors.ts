@@ -51,8 +51,25 @@ export type ErrorCode =
   | "STALE_TOKEN"
   | "TASK_FAILED"
   | "TASK_REVOKED"
+  | ActorErrorCode
   | OrchestrationErrorCode
   | CommandErrorCode;
+
+/** Why a call to a durable actor failed. */
+export type ActorErrorCode =
+  | "ACTOR_KIND_UNKNOWN"
+  | "ACTOR_NOT_FOUND"
+  | "ACTOR_INVALID_EVENT"
+  | "ACTOR_STEP_FAILED"
+  | "ACTOR_ENDLESS_LOOP"
+  | "ACTOR_NOT_STORABLE"
+  | "ACTOR_TOO_LARGE"
+  | "ACTOR_PAUSED"
+  | "ACTOR_DONE"
+  | "ACTOR_TOO_NEW"
+  | "ACTOR_OVERLOADED"
+  | "ACTOR_UNAVAILABLE"
+  | "ACTOR_HOST_CONFLICT";
 
 type OrchestrationErrorCode =
   | "WORKFLOW_NOT_FOUND"
@@ -779,6 +796,41 @@ export class HandoffValidationError extends OrchestrationError {
         .join("; ")}`,
     );
     this.issues = issues;
+  }
+}
+
+export interface ActorErrorDetails {
+  readonly code: ActorErrorCode;
+  readonly kind: string;
+  /** Null if the error concerns the whole kind. */
+  readonly id: string | null;
+  readonly reason: string;
+  /** @default "notStarted" */
+  readonly outcome?: "notStarted" | "unknown";
+  readonly failure?: StoredError | undefined;
+}
+
+/** A call to a durable actor failed. Unless `outcome` is `unknown`, the call changed nothing. */
+export class ActorError extends FractalTreeError {
+  override readonly name = "ActorError";
+  declare readonly code: ActorErrorCode;
+  readonly kind: string;
+  /** The actor's id, or null if the error concerns the whole kind. */
+  readonly id: string | null;
+  /** The message without the actor's name. */
+  readonly reason: string;
+  /** `unknown` means that the call may have been committed. Repeat it with the same `idempotencyKey`. */
+  readonly outcome: "notStarted" | "unknown";
+  /** What the machine's own code threw, if that is the cause. */
+  readonly failure: StoredError | undefined;
+
+  constructor({ code, kind, id, reason, outcome = "notStarted", failure }: ActorErrorDetails) {
+    super(code, `${id === null ? `actor kind ${kind}` : `actor ${kind} ${describe(id)}`}: ${reason}`);
+    this.kind = kind;
+    this.id = id;
+    this.reason = reason;
+    this.outcome = outcome;
+    this.failure = failure;
   }
 }
 

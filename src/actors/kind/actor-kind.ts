@@ -1,0 +1,170 @@
+/** Declares a kind of durable actor: a name, a machine and their options. Hosts and callers import the same kind. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { AnyStateMachine, EmittedFrom, EventFromLogic, EventObject, InputFrom } from "xstate";
+import type { RetryPolicy } from "../../../machines/workflows/retry.js";
+import { InvalidOptionError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
+import { atLeast, callable, duration, known, positiveInteger, record } from "../../option-checks.js";
+import { isMachine } from "../../statechart/describe.js";
+import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
+import type { MachineView } from "../../statechart/view.js";
+import type { IndexValue } from "../state/state.js";
+import type { ActorAddress } from "./views.js";
+
+/** The events that callers can send to an actor of this machine. */
+export type ActorEvent<Machine extends AnyStateMachine> = EventFromLogic<Machine>;
+
+/** The input with which an actor of this machine is created. */
+export type ActorInput<Machine extends AnyStateMachine> = InputFrom<Machine>;
+
+/** How a failing timer, message or invocation is retried before its actor is paused. */
+export interface ActorRetryOptions {
+  /** The first attempt included. @default 5 */
+  readonly maxAttempts?: number;
+  /** The delay after the first failure. It doubles with each further failure. @default 1_000 */
+  readonly initialDelayMs?: number;
+  /** @default 60_000, or initialDelayMs if that is longer */
+  readonly maxDelayMs?: number;
+}
+
+/** How long stored data is kept. */
+export interface ActorRetention {
+  /** How long an actor is kept after it has reached a final state. @default until it is deleted */
+  readonly doneMs?: number;
+  /** The least time for which an idempotency key is remembered. @default 86_400_000 (24 hours) */
+  readonly keysMs?: number;
+  /** @default 1_209_600_000 (14 days) */
+  readonly deadLettersMs?: number;
+}
+
+export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMachine> {
+  /** Validates events from callers and from other actors. The machine receives the schema's output. */
+  readonly events?: StandardSchemaV1<unknown, ActorEvent<Machine>>;
+  /**
+   * Converts a snapshot that an older `version` of the machine wrote. It runs when the actor is next loaded, must be
+   * synchronous and pure, and may run more than once. `from` is empty if the older machine had no version.
+   */
+  migrate?(this: void, snapshot: StoredSnapshot, from: string): StoredSnapshot<unknown>;
+  /** Returns the fields by which `list` can filter. It runs after every step. */
+  index?(
+    this: void,
+    view: Pick<MachineView<Machine>, "value" | "context">,
+  ): Readonly<Record<string, IndexValue | undefined>>;
+  /** Receives what the machine emits: on the actor's host, after the commit, at most once. */
+  onEmit?(this: void, event: EmittedFrom<Machine>, actor: ActorAddress): unknown;
+  readonly retry?: ActorRetryOptions;
+  readonly retention?: ActorRetention;
+  /** How long an unused actor stays in memory. @default 30_000 */
+  readonly idleMs?: number;
+  /** The limit for a snapshot, for the messages of one step, and for an actor's parked messages. @default 262_144 */
+  readonly maxSnapshotBytes?: number;
+  /** How many transitions one event may cause, those of children included. @default 10_000 */
+  readonly maxMicrosteps?: number;
+  /** How many events `explain` lists. They are stored with the snapshot. @default 10 */
+  readonly recentEvents?: number;
+  /** How long a message to another actor is offered before it becomes a dead letter. @default 86_400_000 (24 hours) */
+  readonly deliveryTimeoutMs?: number;
+}
+
+/** A kind's options with their defaults filled in. */
+export interface KindSettings extends Pick<ActorKindOptions, "migrate" | "index" | "onEmit"> {
+  readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
+  readonly retry: RetryPolicy;
+  readonly doneMs: number | null;
+  readonly keysMs: number;
+  readonly deadLettersMs: number;
+  readonly idleMs: number;
+  readonly maxSnapshotBytes: number;
+  readonly maxMicrosteps: number;
+  readonly recentEvents: number;
+  readonly deliveryTimeoutMs: number;
+}
+
+/** A kind of durable actor, as `actorKind` returns it. */
+export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine> {
+  readonly name: string;
+  readonly machine: Machine;
+  /** The machine's `version`; empty if it has none. */
+  readonly version: string;
+  readonly settings: KindSettings;
+}
+
+const DAY_MS = 86_400_000;
+const OPTIONS: readonly (keyof ActorKindOptions)[] = [
+  "events",
+  "migrate",
+  "index",
+  "onEmit",
+  "retry",
+  "retention",
+  "idleMs",
+  "maxSnapshotBytes",
+  "maxMicrosteps",
+  "recentEvents",
+  "deliveryTimeoutMs",
+];
+
+/**
+ * Declares a kind of durable actor. Each actor of the kind runs the machine and is addressed by an id.
+ *
+ * @throws InvalidOptionError
+ */
+export function actorKind<Machine extends AnyStateMachine>(
+  name: string,
+  machine: Machine,
+  options: ActorKindOptions<Machine> = {},
+): ActorKind<Machine> {
+  assertKindName("name", name);
+  if (!isMachine(machine)) throw new InvalidOptionError("machine", machine, "a machine of XState 5");
+  const version: unknown = machine.version ?? "";
+  if (typeof version !== "string" || !/^[ -~]{0,64}$/.test(version)) {
+    throw new InvalidOptionError("machine.version", version, "a string of at most 64 ASCII characters");
+  }
+  known("options", record("options", options), OPTIONS);
+  return Object.freeze({ name, machine, version, settings: resolveSettings(options) });
+}
+
+/** @throws InvalidOptionError */
+export function assertKindName(option: string, name: unknown): asserts name is string {
+  if (typeof name === "string" && /^[A-Za-z][\w-]{0,31}$/.test(name)) return;
+  throw new InvalidOptionError(option, name, "a letter followed by at most 31 letters, digits, hyphens or underscores");
+}
+
+function resolveSettings(options: ActorKindOptions): KindSettings {
+  const { migrate, index, onEmit, recentEvents = 10 } = options;
+  return {
+    events: options.events === undefined ? undefined : schema(options.events),
+    ...(migrate !== undefined && { migrate: callable("migrate", migrate) }),
+    ...(index !== undefined && { index: callable("index", index) }),
+    ...(onEmit !== undefined && { onEmit: callable("onEmit", onEmit) }),
+    retry: resolveRetry(options.retry ?? {}),
+    ...resolveRetention(options.retention ?? {}),
+    idleMs: duration("idleMs", options.idleMs ?? 30_000),
+    maxSnapshotBytes: positiveInteger("maxSnapshotBytes", options.maxSnapshotBytes ?? 262_144),
+    maxMicrosteps: positiveInteger("maxMicrosteps", options.maxMicrosteps ?? 10_000),
+    recentEvents: recentEvents === 0 ? 0 : positiveInteger("recentEvents", recentEvents),
+    deliveryTimeoutMs: duration("deliveryTimeoutMs", options.deliveryTimeoutMs ?? DAY_MS),
+  };
+}
+
+function schema(events: StandardSchemaV1<unknown, EventObject>): StandardSchemaV1<unknown, EventObject> {
+  if (typeof propertyOf(propertyOf(events, "~standard"), "validate") === "function") return events;
+  throw new InvalidOptionError("events", events, "a Standard Schema, such as one of zod or valibot");
+}
+
+function resolveRetry(retry: ActorRetryOptions): RetryPolicy {
+  known("retry", record("retry", retry), ["maxAttempts", "initialDelayMs", "maxDelayMs"]);
+  const initialDelayMs = duration("retry.initialDelayMs", retry.initialDelayMs ?? 1_000);
+  const maxDelayMs = duration("retry.maxDelayMs", retry.maxDelayMs ?? Math.max(60_000, initialDelayMs));
+  if (retry.initialDelayMs !== undefined) atLeast("retry.maxDelayMs", maxDelayMs, "initialDelayMs", initialDelayMs);
+  return { maxAttempts: positiveInteger("retry.maxAttempts", retry.maxAttempts ?? 5), initialDelayMs, maxDelayMs };
+}
+
+function resolveRetention(retention: ActorRetention): Pick<KindSettings, "doneMs" | "keysMs" | "deadLettersMs"> {
+  known("retention", record("retention", retention), ["doneMs", "keysMs", "deadLettersMs"]);
+  return {
+    doneMs: retention.doneMs === undefined ? null : duration("retention.doneMs", retention.doneMs, 0),
+    keysMs: duration("retention.keysMs", retention.keysMs ?? DAY_MS),
+    deadLettersMs: duration("retention.deadLettersMs", retention.deadLettersMs ?? 14 * DAY_MS),
+  };
+}

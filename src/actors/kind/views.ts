@@ -1,0 +1,124 @@
+/** What callers see of a durable actor. All of it is plain data, and all of it is committed. */
+import type { AnyStateMachine, EmittedFrom, EventObject, StateValue } from "xstate";
+import type { StoredError } from "../../../machines/state/stored-error.js";
+import type { MachineView } from "../../statechart/view.js";
+
+/** The committed state of one actor. */
+export interface ActorView<Machine extends AnyStateMachine = AnyStateMachine> extends Omit<
+  MachineView<Machine>,
+  "status" | "error"
+> {
+  readonly id: string;
+  /** `done` after a final state. A `paused` actor takes no events; `explain` says why. */
+  readonly status: "active" | "paused" | "done";
+  /** The `version` of the machine that wrote the snapshot; empty if it has none. */
+  readonly version: string;
+  /** 1 after `create`. It grows by one with each step, migration, pause and resumption. */
+  readonly revision: number;
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+/** The answer to `create` and `send`. */
+export interface ActorAnswer<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
+  /** True if the actor already existed, or the idempotency key was already used. The call then changed nothing. */
+  readonly isDuplicate: boolean;
+}
+
+/** What caused a revision. `action` is an event that the machine's own code sent with `self.send`. */
+export type StepSource = "create" | "caller" | "timer" | "invocation" | "message" | "action" | "runtime";
+
+/** An entry in an actor's short history. Payloads are not kept. */
+export interface RecentEvent {
+  /** The event's type. For the source `runtime`: `migrated`, `paused` or `resumed`. */
+  readonly type: string;
+  readonly source: StepSource;
+  readonly atMs: number;
+  /** The state after the event. */
+  readonly value: StateValue;
+}
+
+/** One committed revision of an actor. */
+export interface ActorChange<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
+  /** The events that the machine emitted in this step. */
+  readonly emitted: readonly EmittedFrom<Machine>[];
+}
+
+/** The last failure of a timer, message or invocation that is being retried. */
+export interface ActorRetry {
+  /** How often it has failed. */
+  readonly failures: number;
+  readonly retryAtMs: number;
+  readonly error: StoredError;
+}
+
+/** A pending `after` transition or delayed event. */
+export interface PendingTimer {
+  /** The type of the event that it sends. */
+  readonly type: string;
+  readonly dueAtMs: number;
+  /** The ids of the children that lead to the machine that set it; empty for the actor's own machine. */
+  readonly path: readonly string[];
+  readonly retry: ActorRetry | null;
+}
+
+/** An active promise, callback or observable. */
+export interface PendingInvocation {
+  /** The ids of the children that lead to it, its own last. */
+  readonly path: readonly string[];
+  readonly src: string;
+  /** As `attemptOf` returns it. */
+  readonly idempotencyKey: string;
+  readonly retry: ActorRetry | null;
+}
+
+/** Why an actor is paused. */
+export interface ActorPause {
+  /** What failed repeatedly, or `snapshot` if the stored snapshot does not fit the machine. */
+  readonly cause: "timer" | "message" | "invocation" | "snapshot";
+  readonly reason: string;
+  readonly atMs: number;
+  readonly error: StoredError | null;
+}
+
+/** What an actor waits for, and what has happened to it lately. */
+export interface ActorExplanation<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
+  /** One sentence for people. */
+  readonly summary: string;
+  readonly pause: ActorPause | null;
+  /** The earliest first. */
+  readonly timers: readonly PendingTimer[];
+  readonly invocations: readonly PendingInvocation[];
+  /** Messages from other actors that have arrived and are not yet applied. */
+  readonly parkedMessages: number;
+  /** The oldest first. */
+  readonly recentEvents: readonly RecentEvent[];
+}
+
+/** The kind and id of an actor. */
+export interface ActorAddress {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** A message between actors that was given up. */
+export interface ActorDeadLetter {
+  readonly from: ActorAddress;
+  readonly to: ActorAddress;
+  readonly event: EventObject;
+  readonly reason: string;
+  readonly atMs: number;
+}
+
+/** The result of checking all stored actors of a kind against a machine, without changing them. */
+export interface DryRunReport {
+  /** True if every actor would run. */
+  readonly ok: boolean;
+  readonly checked: number;
+  /** How many actors `migrate` would convert. */
+  readonly migrated: number;
+  /** How many actors would be paused, or were written by a newer version. */
+  readonly failed: number;
+  /** The first of the failed actors. */
+  readonly problems: readonly { readonly id: string; readonly version: string; readonly reason: string }[];
+}

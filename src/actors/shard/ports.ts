@@ -1,0 +1,118 @@
+/** The interface of the runtime of one owned shard, and what that runtime needs from its host. It knows no network. */
+import type { EventObject } from "xstate";
+import type { Logger } from "../../node/options/options.js";
+import type { Clock, Random } from "../../time/clock.js";
+import type { ActorKind } from "../kind/actor-kind.js";
+import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
+import type { ShardStore } from "../state/state.js";
+
+/**
+ * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and
+ * settle after a commit. Inputs and events become the shard's own: pass copies.
+ *
+ * Calls reject with `ActorError`, or with `InvalidOptionError` for a malformed id or key. After `ACTOR_UNAVAILABLE`
+ * the shard applies no later call: repeat the call at the next owner, with the same key.
+ */
+export interface Shard {
+  /** Resolves when the shard has stopped and its claim is released. Never rejects. */
+  readonly ended: Promise<ShardEnd>;
+  create(id: string, input: unknown, key?: string): Promise<ActorAnswer>;
+  send(id: string, event: unknown, key?: string): Promise<ActorAnswer>;
+  /** Resolves with null if there is no such actor. */
+  get(id: string): Promise<ActorView | null>;
+  explain(id: string): Promise<ActorExplanation>;
+  /** Continues a paused actor. With `discard`, the timer or message that paused it is dropped first. */
+  resume(id: string, options?: { readonly discard?: boolean }, key?: string): Promise<ActorView>;
+  /** Resolves with whether the actor existed. */
+  delete(id: string, key?: string): Promise<boolean>;
+  /** Stores messages from another shard. Resolves with the highest sequence number now stored from that source. */
+  receive(batch: MessageBatch): Promise<number>;
+  /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
+  subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
+  stats(): ShardStats;
+  /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
+  close(): Promise<void>;
+  /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
+  abort(reason: string): void;
+}
+
+export interface ShardEnd {
+  /** After `fenced` or `failed`, a new claim continues from the last commit. */
+  readonly cause: "closed" | "aborted" | "fenced" | "failed";
+  readonly reason: string;
+}
+
+export interface ShardStats {
+  /** Actors in memory. */
+  readonly awake: number;
+  /** Calls and steps that wait for a load or a commit. */
+  readonly pending: number;
+  readonly invocations: number;
+  /** Committed messages that their receivers have not confirmed. */
+  readonly outbox: number;
+}
+
+/** Messages from one shard to one other shard, in order. Plain data that the payload codec can encode. */
+export interface MessageBatch {
+  /** Names the sending shard. */
+  readonly source: string;
+  readonly messages: readonly { readonly sequence: number; readonly id: string; readonly data: Uint8Array }[];
+}
+
+/** Carries messages to other shards. The shard repeats a rejected call with backoff. */
+export interface MessagePort {
+  /** Returns the number of the shard that holds an actor. */
+  shardOf(kind: string, id: string, signal: AbortSignal): Promise<number>;
+  /** Calls `receive` at the owner of the shard, and returns its result. It must settle in bounded time. */
+  deliver(kind: string, shard: number, batch: MessageBatch, signal: AbortSignal): Promise<number>;
+}
+
+/** A committed step. */
+export interface StepReport extends ActorAddress {
+  readonly revision: number;
+  readonly source: StepSource;
+  /** For the source `create` it is `{ type: "xstate.init", input }`. */
+  readonly event: EventObject;
+  readonly key: string | undefined;
+  readonly atMs: number;
+  /** For a timer: its deadline. */
+  readonly dueAtMs: number | undefined;
+  /** Decodes the state after the step. */
+  view(): ActorView;
+}
+
+/** Receives measurements and incidents. Its methods must not throw. */
+export interface ShardObserver {
+  /** Called in the order of the commits. */
+  step?(step: StepReport): void;
+  commit?(commit: { readonly steps: number; readonly actors: number; readonly durationMs: number }): void;
+  count?(what: "activation" | "sleep" | "duplicate" | "failure" | "retry" | "pause" | "deadLetter" | "deletion"): void;
+  /** An actor was paused, or messages cannot be delivered. */
+  incident?(text: string): void;
+  /** An actor was written by a newer version: a newer host should own this shard. */
+  tooNew?(version: string): void;
+}
+
+export interface ShardLimits {
+  /** How many idle actors stay in memory. @default 1_000 */
+  readonly maxAwake?: number;
+  /** How many calls and steps may wait. One actor may take up half of this. @default 10_000 */
+  readonly maxPending?: number;
+  /** How many undelivered messages to one kind are kept before steps that send more fail. @default 10_000 */
+  readonly maxOutbox?: number;
+}
+
+export interface ShardOptions extends ShardLimits {
+  readonly kind: ActorKind;
+  /** The claim. The shard releases it when it ends. */
+  readonly store: ShardStore;
+  /** That of the `KindStore`. */
+  readonly valueBytesMax: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly messages: MessagePort;
+  readonly observer?: ShardObserver;
+  /** The node that ready-made actor logic, such as `callTree`, uses. */
+  readonly node?: object;
+}
