@@ -28,11 +28,18 @@ const REASONS: readonly (readonly [RegExp, Reason])[] = [
 /** The server says neither which subscription it dropped nor when there is room, so all are sent again at this interval. */
 const RESUBSCRIBE_MS = 5_000;
 
+/**
+ * In the second in which a JWT expires, a server may accept a connection and reject it at once, and the client may report the
+ * two in either order. So an error is remembered for this long after a new connection has cleared it.
+ */
+const REMEMBER_MS = 10_000;
+
 export class ServerErrors {
   readonly listeners = new ConnectionListeners<TransportRejectedError>();
   readonly #port: ServerErrorsPort;
   readonly #reported = new Refusals();
   #current: TransportRejectedError | null = null;
+  #cleared: { readonly error: TransportRejectedError; readonly atMs: number } | null = null;
   #timer: Timer | null = null;
 
   constructor(port: ServerErrorsPort) {
@@ -46,8 +53,9 @@ export class ServerErrors {
   received(cause: Error): void {
     const reason = REASONS.find(([pattern]) => pattern.test(cause.message))?.[1] ?? "other";
     // The server names an expiry or a revocation once. Each later attempt to connect gets the general error.
-    const isKnown = reason === "credentials" && this.#current?.reason.startsWith("credentials") === true;
-    const error = (isKnown ? this.#current : null) ?? new TransportRejectedError(reason, cause);
+    const previous = this.#current ?? this.#recentlyCleared();
+    const isKnown = reason === "credentials" && previous?.reason.startsWith("credentials") === true;
+    const error = (isKnown ? previous : null) ?? new TransportRejectedError(reason, cause);
     if (reason !== "other") this.#current = error;
     if (reason === "subscriptionLimit") this.#resubscribeLater();
     if (this.#reported.isNews(error, this.#port.clock.now())) this.listeners.notify(error);
@@ -55,13 +63,20 @@ export class ServerErrors {
 
   /** A subscription limit stays until a retry has proved it gone: a new connection may have exceeded it already. */
   reconnected(): void {
-    if (this.#current?.reason !== "subscriptionLimit") this.clear();
+    if (this.#current === null || this.#current.reason === "subscriptionLimit") return;
+    this.#cleared = { error: this.#current, atMs: this.#port.clock.now() };
+    this.clear();
   }
 
   clear(): void {
     this.#current = null;
     if (this.#timer !== null) this.#port.clock.clearTimeout(this.#timer);
     this.#timer = null;
+  }
+
+  #recentlyCleared(): TransportRejectedError | null {
+    const cleared = this.#cleared;
+    return cleared !== null && this.#port.clock.now() - cleared.atMs < REMEMBER_MS ? cleared.error : null;
   }
 
   #resubscribeLater(): void {

@@ -85,7 +85,7 @@ it("a JWT that expires is named as such, also to a new connection", async () => 
   const transport = await eventually(() =>
     connect(server.url, { authenticator: expiring(), onError: (error) => errors.push(error) }),
   );
-  await eventually(() => expect(errors.length).toBeGreaterThan(2));
+  await eventually(() => expect(errors.at(-1)?.message).toMatch(/authorization violation/i));
   expect(transport.rejection?.reason).toBe("credentialsExpired");
   const authenticator = credsAuthenticator(Buffer.from(hosted.creds(1_000)));
   await expect(connect(server.url, { authenticator })).rejects.toThrow("the JWT expired at 1970-01-01T00:16:40");
