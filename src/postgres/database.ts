@@ -80,9 +80,15 @@ export class Database {
     return this.#limited((session) => migrate(session, this.schema, this.#ledger));
   }
 
-  /** Runs one statement as `queryJson` does, in a transaction of its own. */
-  rows<Row>(statement: string, values: unknown[] = []): Promise<Row[]> {
-    return this.use((session) => this.#readCommitted<Row>(session, statement, values));
+  /**
+   * Runs one statement as `queryJson` does, in a transaction of its own. `onSend` is called once there is a connection:
+   * after a failure without that call, the statement has certainly not run.
+   */
+  rows<Row>(statement: string, values: unknown[] = [], onSend: () => void = ignore): Promise<Row[]> {
+    return this.use((session) => {
+      onSend();
+      return this.#readCommitted<Row>(session, statement, values);
+    });
   }
 
   /** As `rows`, for the statement that renews a lease (PG1). */
@@ -107,7 +113,7 @@ export class Database {
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
-        "call migrate() of postgresState once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
+        "call migrate() of postgresState or postgresActors once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
       );
     if (missing > 0) await migrate(session, this.schema, this.#ledger);
     const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");

@@ -54,7 +54,10 @@ function newKind(kind: string, options: OpenKindOptions & { shards: number }, cl
         void claim.ended.then(() => claims.delete(claim));
         return claim;
       },
-      read: async (shard, read) => read(latest.get(shard)?.stored ?? new LogTables()),
+      read: async (shard, read) => {
+        read(latest.get(shard)?.stored ?? new LogTables());
+        return null;
+      },
     },
   );
 }

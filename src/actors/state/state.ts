@@ -58,7 +58,7 @@ export interface KindStore {
   claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
   /** Returns up to `limit` matching actors in the order of `compareIds`. */
   list(query: PageQuery): Promise<readonly ActorSummary[]>;
-  /** As `list`, with snapshots. For the dry run of a migration. */
+  /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
   scan(query: PageQuery): Promise<readonly StoredActor[]>;
   count(filter?: ActorFilter): Promise<ActorCounts>;
   /** Returns the latest dead letters, newest first. */

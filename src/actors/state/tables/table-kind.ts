@@ -4,7 +4,6 @@ import { assertShard, compareIds } from "../names.js";
 import type {
   ActorCounts,
   ActorFilter,
-  ActorStatus,
   ActorSummary,
   DeadLetter,
   DeadLetterQuery,
@@ -14,6 +13,7 @@ import type {
   StateWaitOptions,
   StoredActor,
 } from "../state.js";
+import { Tally } from "../tally.js";
 import {
   type ActorEntry,
   ACTORS,
@@ -29,14 +29,27 @@ export type KindFacts = Pick<KindStore, "kind" | "shards" | "identity" | "isVola
 
 export interface ShardSource {
   claim(shard: number, options: StateWaitOptions): Promise<TableClaim>;
-  /** Passes the shard's tables to `read`, and returns when what it saw is known to be stored. */
-  read(shard: number, read: (tables: Tables) => void): Promise<void>;
+  /**
+   * Passes the shard's tables to `read`, and resolves when what it saw is known to be stored. Returns the tables if
+   * they are a copy that was expensive to make.
+   */
+  read(shard: number, read: (tables: Tables) => void): Promise<Tables | null>;
 }
 
 export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
   const all = Array.from({ length: facts.shards }, (_, shard) => shard);
-  const visit: Visit = async ({ shards }, read) => {
-    for (const shard of all) if (shards?.includes(shard) !== false) await source.read(shard, read);
+  const chosen = ({ shards }: Pick<ActorFilter, "shards">): number[] => all.filter((n) => shards?.includes(n) ?? true);
+  const visit: Visit = async (filter, read) => {
+    for (const shard of chosen(filter)) await source.read(shard, read);
+  };
+  /** A scan reads each log once, not once for each page. Its first page drops earlier copies, and its last its own. */
+  const copies = new Map<number, Tables | null>();
+  const visitCopies: Visit = async (filter, read) => {
+    for (const shard of chosen(filter)) {
+      const copy = copies.get(shard) ?? null;
+      if (copy === null) copies.set(shard, await source.read(shard, read));
+      else read(copy);
+    }
   };
   return {
     ...facts,
@@ -45,7 +58,12 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
       return new TableShard(shard, await source.claim(shard, options));
     },
     list: async (query) => (await scan(visit, query)).map(summaryOf),
-    scan: (query) => scan(visit, query),
+    scan: async (query) => {
+      if (query.after === undefined) copies.clear();
+      const page = await scan(visitCopies, query);
+      if (page.length < query.limit) copies.clear();
+      return page;
+    },
     count: (filter = {}) => count(visit, filter),
     deadLetters: (query) => deadLetters(visit, query),
   };
@@ -65,21 +83,14 @@ async function scan(visit: Visit, query: PageQuery): Promise<readonly StoredActo
 }
 
 async function count(visit: Visit, filter: ActorFilter): Promise<ActorCounts> {
-  const byStatus = new Map<ActorStatus, number>();
-  const byState = new Map<string, number>();
-  const byVersion = new Map<string, number>();
-  let total = 0;
+  const tally = new Tally();
   await visit(filter, (tables) => {
     for (const pair of tables.entries(ACTORS)) {
       const actor = actorOf(pair);
-      if (!matches(actor, filter)) continue;
-      total += 1;
-      increment(byStatus, actor.status);
-      increment(byVersion, actor.version);
-      for (const state of actor.states) increment(byState, state);
+      if (matches(actor, filter)) tally.add(actor);
     }
   });
-  return { total, byStatus, byState, byVersion };
+  return tally.counts;
 }
 
 async function deadLetters(visit: Visit, query: DeadLetterQuery): Promise<readonly DeadLetter[]> {
@@ -107,8 +118,4 @@ function matches(actor: ActorSummary, { status, version, states = [], tags = [],
     tags.every((tag) => actor.tags.includes(tag)) &&
     Object.entries(index).every(([field, value]) => actor.index[field] === value)
   );
-}
-
-function increment<Key>(counts: Map<Key, number>, key: Key): void {
-  counts.set(key, (counts.get(key) ?? 0) + 1);
 }

@@ -1,0 +1,85 @@
+/** Durable actors on any log: in memory, in a folder, in a Raft group or in JetStream. */
+import { deadlineOf } from "../../../async/deadline.js";
+import { WrongStateError } from "../../../errors.js";
+import type { Log } from "../../../log/log.js";
+import { processOfLog } from "../../../log/memory-log.js";
+import { delay, known, record, withMethods } from "../../../option-checks.js";
+import { assertToken } from "../../../protocol/path.js";
+import { randomId } from "../../../time/clock.js";
+import { realClock } from "../../../time/real-clock.js";
+import { shardCount } from "../names.js";
+import type { ActorState, KindStore, OpenKindOptions } from "../state.js";
+import { tableKind } from "../tables/table-kind.js";
+import { recordKind } from "./catalog.js";
+import { type Candidacy, LogShards } from "./log-shards.js";
+import { type ActorLogOptions, catalogLog, DEFAULT_PREFIX, DEFAULT_SHARDS } from "./names.js";
+
+export interface LogActorsOptions extends ActorLogOptions {
+  /** How long a query may take to read one shard, in milliseconds. @default 60_000 */
+  readonly readTimeoutMs?: number;
+}
+
+/** What a record needs beside one actor: its own header, the actor's id, and the fixed fields. */
+const RECORD_RESERVE_BYTES = 4_096;
+
+/**
+ * Stores durable actors in a log, with no database. The owner of a shard keeps all of the shard's actors in memory, the
+ * sleeping ones as bytes. The same log object may also be given to `hosting`.
+ *
+ * @param log from `memoryLog`, `raftLog` or `jetStreamLog`; it stays the caller's
+ * @throws InvalidOptionError, InvalidPathError
+ * @example
+ * ```ts
+ * const state = logActors(raftLog({ dir: "data" }));
+ * ```
+ */
+export function logActors(log: Log, options: LogActorsOptions = {}): ActorState {
+  withMethods("log", log, ["open"]);
+  known("options", record("options", options), ["shards", "prefix", "readTimeoutMs"]);
+  const { shards = DEFAULT_SHARDS, prefix = DEFAULT_PREFIX, readTimeoutMs = 60_000 } = options;
+  assertToken("prefix", prefix);
+  return new LogActors(log, {
+    prefix,
+    shards: shardCount(shards),
+    readTimeoutMs: delay("readTimeoutMs", readTimeoutMs),
+  });
+}
+
+class LogActors implements ActorState {
+  readonly engine = "log";
+  readonly #log: Log;
+  readonly #options: Required<LogActorsOptions>;
+  readonly #candidacies = new Map<string, Candidacy>();
+  readonly #closed = new AbortController();
+
+  constructor(log: Log, options: Required<LogActorsOptions>) {
+    this.#log = log;
+    this.#options = options;
+  }
+
+  async open(kind: string, options: OpenKindOptions = {}): Promise<KindStore> {
+    assertToken("kind", kind);
+    const { shards: wanted = this.#options.shards, clock = realClock, random = Math.random, ...wait } = options;
+    const { prefix, readTimeoutMs } = this.#options;
+    const [log, closed] = [this.#log, this.#closed.signal];
+    const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
+    using deadline = deadlineOf(wait, { clock, signal: closed, what: `the read of the log ${catalogLog(prefix)}` });
+    const { shards, identity } = await recordKind(kind, proposed, { log, clock, random, prefix, deadline });
+    const isVolatile = processOfLog(log) !== undefined;
+    const valueBytesMax = log.recordBytesMax - RECORD_RESERVE_BYTES;
+    const candidacies = this.#candidacies;
+    return tableKind(
+      { kind, shards, identity, isVolatile, isCentral: false, valueBytesMax },
+      new LogShards({ log, prefix, kind, shards, readTimeoutMs, clock, random, candidacies, closed }),
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort(new WrongStateError("the actors' state is closed; close it after the nodes that use it"));
+    await Promise.all(Array.from(this.#candidacies.values(), ({ election }) => election.close()));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

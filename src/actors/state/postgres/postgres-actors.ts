@@ -1,0 +1,81 @@
+/** Durable actors in PostgreSQL. */
+import { withDeadline } from "../../../async/deadline.js";
+import { delay, known, positiveInteger, record } from "../../../option-checks.js";
+import { Database, type DatabaseOptions } from "../../../postgres/database.js";
+import { assertToken } from "../../../protocol/path.js";
+import { randomId } from "../../../time/clock.js";
+import { realClock } from "../../../time/real-clock.js";
+import { shardCount } from "../names.js";
+import type { ActorState, KindStore, OpenKindOptions, ShardStore } from "../state.js";
+import { PostgresKind } from "./postgres-kind.js";
+import { LEDGER } from "./schema.js";
+import { Statements } from "./statements.js";
+
+export interface PostgresActorsOptions extends DatabaseOptions {
+  /** The number of shards of a new kind, 1 to 1,024. A kind keeps its number. @default 64 */
+  readonly shards?: number;
+  /** How many commits of one kind a host has in flight. Further ones wait, and then share a statement. @default 2 */
+  readonly concurrency?: number;
+  /** How long to wait for a connection and the answer to a statement, in milliseconds. @default 30_000 */
+  readonly statementTimeoutMs?: number;
+}
+
+export interface PostgresActorState extends ActorState {
+  /** Creates or updates the tables. For deployments that set `autoMigrate: false`. @throws StateManagerError */
+  migrate(): Promise<void>;
+}
+
+interface KindRow {
+  readonly shards: number;
+  readonly identity: string;
+}
+
+const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", "concurrency", "statementTimeoutMs"];
+
+/**
+ * Stores durable actors in PostgreSQL 12 or newer, through the `pg` package. A sleeping actor takes no memory in its host.
+ * It connects at the first use, and then creates its tables.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * await using state = postgresActors({ connectionString: "postgresql://localhost/shop" });
+ * ```
+ */
+export function postgresActors(options: PostgresActorsOptions = {}): PostgresActorState {
+  // A connection string in place of the options must not be quoted in the error: it may contain the password.
+  known("options", record("options", typeof options === "string" ? (typeof options as never) : options), OPTIONS);
+  const { shards = 64, concurrency = 2, statementTimeoutMs = 30_000, ...address } = options;
+  shardCount(shards);
+  positiveInteger("concurrency", concurrency);
+  const database = new Database(address, LEDGER, delay("statementTimeoutMs", statementTimeoutMs));
+  const sql = new Statements(database, statementTimeoutMs);
+  const lanes = Math.min(concurrency, database.connectionsMax);
+  const claims = new Set<ShardStore>();
+  const open = async (kind: string, given: OpenKindOptions = {}): Promise<KindStore> => {
+    assertToken("kind", kind);
+    const { shards: wanted = shards, clock = realClock, random = Math.random, ...wait } = given;
+    const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
+    const what = `the opening of the kind ${kind} in PostgreSQL`;
+    const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
+    return new PostgresKind({ ...row, sql, kind, lanes, clock, claims });
+  };
+  const close = async (): Promise<void> => {
+    for (const claim of claims) void claim.release();
+    await database.close();
+  };
+  return { engine: "postgres", open, migrate: () => database.migrate(), close, [Symbol.asyncDispose]: close };
+}
+
+/** Reads first, so that a user who may only read can open a kind that exists (AST4). */
+async function recordKind(sql: Statements, kind: string, { shards, identity }: KindRow): Promise<KindRow> {
+  const json = "json_build_object('shards', shards, 'identity', identity)::text as json";
+  const [recorded] = await sql.rows<KindRow>(`select ${json} from ${sql.schema}.actor_kinds where kind = $1`, [kind]);
+  if (recorded !== undefined) return recorded;
+  const [row] = await sql.rows<KindRow>(
+    `insert into ${sql.schema}.actor_kinds (kind, shards, identity) values ($1, $2, $3)
+     on conflict (kind) do update set kind = excluded.kind returning ${json}`,
+    [kind, shards, identity],
+  );
+  return row as KindRow;
+}

@@ -1,0 +1,119 @@
+/** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
+import { withDeadline } from "../../../async/deadline.js";
+import { StateManagerError } from "../../../errors.js";
+import { GroupCommit } from "../../../postgres/group-commit.js";
+import type { Clock } from "../../../time/clock.js";
+import { assertShard } from "../names.js";
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorSummary,
+  CommitOutcome,
+  DeadLetter,
+  DeadLetterQuery,
+  KindStore,
+  PageQuery,
+  ShardStore,
+  StateWaitOptions,
+  StoredActor,
+} from "../state.js";
+import { writeGroup } from "./commit-group.js";
+import { ACTOR_COLUMNS, actorOf, type ActorRow, SUMMARY_COLUMNS, summaryOf, type SummaryRow } from "./encoding.js";
+import { type ClaimRow, type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
+import { count, deadLetters, page } from "./queries.js";
+import { readGroup } from "./read-group.js";
+import { LEDGER } from "./schema.js";
+import type { Statements } from "./statements.js";
+
+export interface PostgresKindOptions {
+  readonly sql: Statements;
+  readonly kind: string;
+  readonly shards: number;
+  readonly identity: string;
+  /** Commits in flight at a time, and as many reads. */
+  readonly lanes: number;
+  readonly clock: Clock;
+  /** The claims of the whole state that have not ended. */
+  readonly claims: Set<ShardStore>;
+}
+
+/** The ids and keys that one statement looks up. */
+const READ_ROWS = 1_000;
+
+export class PostgresKind implements KindStore {
+  readonly kind: string;
+  readonly shards: number;
+  readonly identity: string;
+  readonly isVolatile = false;
+  readonly isCentral = true;
+  readonly valueBytesMax = 16_000_000;
+  readonly #options: PostgresKindOptions;
+  readonly #connection: KindConnection;
+  readonly #latest = new Map<number, PostgresShard>();
+
+  constructor(options: PostgresKindOptions) {
+    const { sql, kind, lanes } = options;
+    this.kind = kind;
+    this.shards = options.shards;
+    this.identity = options.identity;
+    this.#options = options;
+    this.#connection = {
+      kind,
+      sql,
+      commits: new GroupCommit({ lanes, shareOf: ({ share }) => share, write: (group) => this.#write(group) }),
+      reads: new GroupCommit({
+        lanes,
+        shareOf: ({ ids, keys }) => (1 + ids.length + keys.length) / READ_ROWS,
+        write: (group) => readGroup(sql, kind, group),
+      }),
+    };
+  }
+
+  async claim(shard: number, options: StateWaitOptions = {}): Promise<ShardStore> {
+    assertShard(shard, this.shards);
+    const { sql, kind, clock } = this.#options;
+    const row = await withDeadline(options, { clock, what: `the claim of shard ${shard} of ${kind}` }, (deadline) =>
+      sql.call<ClaimRow | null>("actors_claim", [kind, shard, LEDGER.migrations.length], () =>
+        deadline.signal.throwIfAborted(),
+      ),
+    );
+    if (row === null)
+      throw new StateManagerError(`the actors in the schema ${sql.schema} have a newer format`, "update fractal-tree");
+    return this.#register(new PostgresShard(this.#connection, shard, row));
+  }
+
+  async list(query: PageQuery): Promise<readonly ActorSummary[]> {
+    return (await page<SummaryRow>(this.#options.sql, this.kind, query, SUMMARY_COLUMNS)).map(summaryOf);
+  }
+
+  async scan(query: PageQuery): Promise<readonly StoredActor[]> {
+    return (await page<ActorRow>(this.#options.sql, this.kind, query, ACTOR_COLUMNS)).map(actorOf);
+  }
+
+  count(filter: ActorFilter = {}): Promise<ActorCounts> {
+    return count(this.#options.sql, this.kind, filter);
+  }
+
+  deadLetters(query: DeadLetterQuery): Promise<readonly DeadLetter[]> {
+    return deadLetters(this.#options.sql, this.kind, query);
+  }
+
+  /** Ends the older of two claims of a shard, so that a statement never has two commits for one shard. */
+  #register(claim: PostgresShard): PostgresShard {
+    const { claims } = this.#options;
+    const other = this.#latest.get(claim.shard);
+    const isOvertaken = other !== undefined && !other.hasEnded && other.token > claim.token;
+    void (isOvertaken ? claim : other)?.release();
+    if (!isOvertaken) this.#latest.set(claim.shard, claim);
+    claims.add(claim);
+    void claim.ended.then(() => claims.delete(claim));
+    return claim;
+  }
+
+  async #write(group: readonly QueuedCommit[]): Promise<CommitOutcome[]> {
+    const live = group.filter(({ claim }) => !claim.hasEnded);
+    const commits = live.map(({ claim: { shard, token }, changes }) => ({ shard, token, changes }));
+    const outcomes = live.length === 0 ? [] : await writeGroup(this.#options.sql, this.kind, commits);
+    return group.map((commit) => outcomes[live.indexOf(commit)] ?? { status: "fenced" });
+  }
+}

@@ -1,0 +1,137 @@
+/** One claim of a shard in PostgreSQL. It keeps nothing of the shard's actors in memory. */
+import type { GroupCommit } from "../../../postgres/group-commit.js";
+import type {
+  ActorKey,
+  Commit,
+  CommitOutcome,
+  ExpireOutcome,
+  Loaded,
+  MessageQuery,
+  ShardStore,
+  StoredMessage,
+  WakeQuery,
+  WakeTime,
+} from "../state.js";
+import { shareOf } from "./commit-group.js";
+import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
+import type { ShardRead, ShardReading } from "./read-group.js";
+import type { Statements } from "./statements.js";
+
+/** What `actors_claim` returns. */
+export interface ClaimRow {
+  readonly token: number;
+  readonly counters: readonly (readonly [string, number])[];
+  readonly outboxQueues: readonly string[];
+}
+
+export interface QueuedCommit {
+  readonly claim: PostgresShard;
+  readonly changes: Commit;
+  readonly share: number;
+}
+
+/** What the shards of one kind share. */
+export interface KindConnection {
+  readonly kind: string;
+  readonly sql: Statements;
+  readonly commits: GroupCommit<QueuedCommit, CommitOutcome>;
+  readonly reads: GroupCommit<ShardRead, ShardReading>;
+}
+
+const FENCED = { status: "fenced" } as const;
+
+/** The rows of each table that one call of `expire` deletes. */
+const EXPIRY_BATCH = 2_000;
+
+export class PostgresShard implements ShardStore {
+  readonly shard: number;
+  readonly token: number;
+  readonly counters: ReadonlyMap<string, number>;
+  readonly outboxQueues: readonly string[];
+  readonly ended: Promise<void>;
+  readonly #connection: KindConnection;
+  #end: (() => void) | null = null;
+
+  constructor(connection: KindConnection, shard: number, { token, counters, outboxQueues }: ClaimRow) {
+    this.#connection = connection;
+    this.shard = shard;
+    this.token = token;
+    this.counters = new Map(counters.map(([name, value]) => [fromText(name), value]));
+    this.outboxQueues = outboxQueues.map(fromText);
+    this.ended = new Promise((resolve) => (this.#end = resolve));
+  }
+
+  get hasEnded(): boolean {
+    return this.#end === null;
+  }
+
+  async load(ids: readonly string[], keys: readonly ActorKey[] = []): Promise<Loaded> {
+    const reading = await this.#connection.reads.add({ ids, keys, tokenOf: null });
+    return { actors: reading.actors, keys: reading.keys };
+  }
+
+  async commit(changes: Commit): Promise<CommitOutcome> {
+    if (this.hasEnded) return FENCED;
+    const share = shareOf(changes);
+    try {
+      return this.#noted(
+        await (share === 0 ? this.#confirm() : this.#connection.commits.add({ claim: this, changes, share })),
+      );
+    } catch (error) {
+      // Only a read or the encoding rejects, so nothing was written.
+      return { status: "failed", error: error as Error };
+    }
+  }
+
+  async expire(nowMs: number): Promise<ExpireOutcome> {
+    if (this.hasEnded) return FENCED;
+    const { sql, kind } = this.#connection;
+    const values = [kind, this.shard, this.token, toTime(Math.floor(nowMs)), EXPIRY_BATCH];
+    const written = await sql.write<{ ids: readonly string[]; hasMore: boolean } | null>("actors_expire", values);
+    if (written.status !== "written") return this.#noted(written);
+    if (written.row === null) return this.#noted(FENCED);
+    return { status: "committed", ids: written.row.ids.map(fromText), hasMore: written.row.hasMore };
+  }
+
+  async wakeTimes({
+    untilMs,
+    after = { wakeAtMs: -Infinity, id: "" },
+    limit,
+  }: WakeQuery): Promise<readonly WakeTime[]> {
+    const { sql, kind } = this.#connection;
+    const rows = await sql.rows<readonly [string, number]>(
+      `select json_build_array(id, wake_at_ms)::text as json from ${sql.schema}.actors
+       where kind = $1 and shard = $2 and wake_at_ms <= $3 and (wake_at_ms, id) > ($4, $5)
+       order by wake_at_ms, id limit $6`,
+      [kind, this.shard, toTime(Math.floor(untilMs)), toTime(after.wakeAtMs), toText(after.id), toLimit(limit)],
+    );
+    return rows.map(([id, wakeAtMs]) => ({ id: fromText(id), wakeAtMs }));
+  }
+
+  async messages({ box, queue, after = 0, limit }: MessageQuery): Promise<readonly StoredMessage[]> {
+    const { sql, kind } = this.#connection;
+    const rows = await sql.rows<readonly [number, string]>(
+      `select json_build_array(sequence, encode(data, 'base64'))::text as json from ${sql.schema}.actor_messages
+       where kind = $1 and shard = $2 and box = $3 and queue = $4 and sequence > $5 order by sequence limit $6`,
+      [kind, this.shard, box, toText(queue), after, toLimit(limit)],
+    );
+    return rows.map(([sequence, data]) => ({ box, queue, sequence, data: fromBase64(data) }));
+  }
+
+  /** The next claim raises the token, so a release needs no statement. */
+  async release(): Promise<void> {
+    this.#end?.();
+    this.#end = null;
+  }
+
+  async #confirm(): Promise<CommitOutcome> {
+    const { token } = await this.#connection.reads.add({ ids: [], keys: [], tokenOf: this.shard });
+    return token === this.token ? { status: "committed" } : FENCED;
+  }
+
+  /** A write with an unknown outcome may still be running. Only a new claim waits for it, so this claim ends. */
+  #noted<Outcome extends { readonly status: string }>(outcome: Outcome): Outcome {
+    if (outcome.status === "fenced" || outcome.status === "unknown") void this.release();
+    return outcome;
+  }
+}

@@ -1,0 +1,70 @@
+/** The queries over a whole kind. Every value of a filter is a parameter. */
+import { Tally } from "../tally.js";
+import type { ActorCounts, ActorFilter, ActorStatus, DeadLetter, DeadLetterQuery, PageQuery } from "../state.js";
+import { fromBase64, fromText, toJson, toLimit, toText } from "./encoding.js";
+import type { Statements } from "./statements.js";
+
+export function page<Row>(sql: Statements, kind: string, query: PageQuery, columns: string): Promise<Row[]> {
+  const where = new Conditions(kind, query);
+  if (query.after !== undefined) where.add("id > ?", toText(query.after));
+  return sql.rows<Row>(
+    `select json_build_array(${columns})::text as json
+     from (select * from ${sql.schema}.actors where ${where.text} order by id limit $${where.values.length + 1}) page
+     order by id`,
+    [...where.values, toLimit(query.limit)],
+  );
+}
+
+export async function count(sql: Statements, kind: string, filter: ActorFilter): Promise<ActorCounts> {
+  const where = new Conditions(kind, filter);
+  const groups = await sql.rows<readonly [ActorStatus, string, readonly string[], number]>(
+    `select json_build_array(status, version, states, count(*))::text as json from ${sql.schema}.actors
+     where ${where.text} group by status, version, states`,
+    where.values,
+  );
+  const tally = new Tally();
+  for (const [status, version, states, actors] of groups)
+    tally.add({ status, version: fromText(version), states: states.map(fromText) }, actors);
+  return tally.counts;
+}
+
+export async function deadLetters(sql: Statements, kind: string, query: DeadLetterQuery): Promise<DeadLetter[]> {
+  const where = new Conditions(kind, query);
+  const rows = await sql.rows<readonly [string, string, string, string, number, number]>(
+    `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
+     from ${sql.schema}.actor_dead_letters where ${where.text} order by at_ms desc, key limit $${where.values.length + 1}`,
+    [...where.values, toLimit(query.limit)],
+  );
+  return rows.map(([key, id, reason, data, atMs, expiresAtMs]) => ({
+    key: fromText(key),
+    id: fromText(id),
+    reason: fromText(reason),
+    data: fromBase64(data),
+    atMs,
+    expiresAtMs,
+  }));
+}
+
+class Conditions {
+  readonly values: unknown[] = [];
+  readonly #parts: string[] = [];
+
+  constructor(kind: string, { shards, status, version, states = [], tags = [], index = {} }: ActorFilter) {
+    this.add("kind = ?", kind);
+    if (shards !== undefined) this.add("shard = any (?::integer[])", `{${shards.join(",")}}`);
+    if (status !== undefined) this.add("status = ?", toText(status));
+    if (version !== undefined) this.add("version = ?", toText(version));
+    if (states.length > 0) this.add("states @> ?::jsonb", toJson(states));
+    if (tags.length > 0) this.add("tags @> ?::jsonb", toJson(tags));
+    if (Object.keys(index).length > 0) this.add("fields @> ?::jsonb", toJson(index));
+  }
+
+  get text(): string {
+    return this.#parts.join(" and ");
+  }
+
+  add(condition: string, value: unknown): void {
+    const place = this.values.push(value);
+    this.#parts.push(condition.replace("?", () => `$${place}`));
+  }
+}

@@ -1,0 +1,74 @@
+/** Runs statements within a time limit, and decides whether a write that failed may have been stored all the same. */
+import { Deadline } from "../../../async/deadline.js";
+import { StateManagerError } from "../../../errors.js";
+import { codeOf, propertyOf } from "../../../mishaps.js";
+import type { Database } from "../../../postgres/database.js";
+import { realClock } from "../../../time/real-clock.js";
+import type { WriteFailure } from "../state.js";
+
+export type StatementFailure = Exclude<WriteFailure, { readonly status: "fenced" }>;
+export type Written<Row> = { readonly status: "written"; readonly row: Row } | StatementFailure;
+
+/**
+ * The SQLSTATE classes with which the server says that it has rolled back. A lost connection (08), a shutdown (57P),
+ * and system or internal errors (58, XX) may come after the commit.
+ */
+const ROLLED_BACK = /^(?:0A|2[0-9A-F]|3[0-9A-F]|4000[012]|40P01|42|5[345]|57014|P0)[0-9A-Z]{0,3}$/;
+
+/** The classes that one shard's data can cause: a bad value, a violated constraint, a value beyond a limit. */
+const CAUSED_BY_DATA = /^(?:22|23|21|54)/;
+
+export class Statements {
+  /** Quoted. */
+  readonly schema: string;
+  readonly #database: Database;
+  readonly #timeoutMs: number;
+
+  constructor(database: Database, timeoutMs: number) {
+    this.schema = database.schema;
+    this.#database = database;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** @throws StateManagerError */
+  async rows<Row>(statement: string, values: unknown[], onSend?: () => void): Promise<Row[]> {
+    const timeoutMs = this.#timeoutMs;
+    const timedOut = (): Error =>
+      new StateManagerError(
+        `PostgreSQL did not answer within ${timeoutMs} ms`,
+        "check the server's load and locks, or raise statementTimeoutMs",
+      );
+    using deadline = new Deadline({ clock: realClock, timeoutMs, signal: undefined, timedOut });
+    const send = (): void => {
+      if (deadline.isOver) throw timedOut();
+      onSend?.();
+    };
+    return await deadline.race(this.#database.rows<Row>(statement, values, send));
+  }
+
+  /** Calls one of the schema's functions. @throws StateManagerError */
+  async call<Row>(name: string, values: unknown[], onSend?: () => void): Promise<Row> {
+    const parameters = values.map((_, place) => `$${place + 1}`).join(", ");
+    const [row] = await this.rows<Row>(`select ${this.schema}.${name}(${parameters}) as json`, values, onSend);
+    return row as Row;
+  }
+
+  /** As `call`, for a function that writes. Never rejects. */
+  async write<Row>(name: string, values: unknown[]): Promise<Written<Row>> {
+    let wasSent = false;
+    try {
+      return { status: "written", row: await this.call<Row>(name, values, () => (wasSent = true)) };
+    } catch (error) {
+      const isUnknown = wasSent && !ROLLED_BACK.test(sqlStateOf(error));
+      return { status: isUnknown ? "unknown" : "failed", error: error as Error };
+    }
+  }
+}
+
+export function isCausedByData({ status, error }: StatementFailure): boolean {
+  return status === "failed" && CAUSED_BY_DATA.test(sqlStateOf(error));
+}
+
+function sqlStateOf(error: unknown): string {
+  return codeOf(propertyOf(error, "cause"));
+}
