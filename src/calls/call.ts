@@ -17,6 +17,8 @@ export interface Call {
   readonly urgent: boolean;
   /** It is to run only where at least this version of the parent's document is. @default 0 */
   readonly minSyncVersion?: number;
+  /** It came over a direct route. It never waits at a node that cannot work, since its caller can try another one. */
+  readonly isDirect?: boolean;
 }
 
 /** Urgent calls that are taken, and run, where there is no room for others. */
@@ -39,6 +41,8 @@ export interface Outcome extends HandlerFailure {
   readonly code: CommandErrorCode | "";
   readonly message: string;
   readonly output: Payload;
+  /** The target offers a direct route for this operation. */
+  readonly direct?: boolean;
 }
 
 export const NOTHING_TOLD: HandlerFailure = { handlerCode: "", retryable: false, details: UNDEFINED_PAYLOAD };
@@ -111,6 +115,13 @@ export function uncompleted(
 ): Outcome {
   const texts = { message: sendableText(message), handlerCode: sendableText(handlerCode.slice(0, CODE_LENGTH_MAX)) };
   return { status, code, ...texts, output: UNDEFINED_PAYLOAD, retryable, details };
+}
+
+/** Marks a handler's answer with the offer of a direct route. Other outcomes do not show that the operation is served. */
+export function withRouteOffer(outcome: Outcome): Outcome {
+  const { status, code, message, handlerCode, output, retryable, details } = outcome;
+  if (status !== "completed" && status !== "failed") return outcome;
+  return { status, code, message, handlerCode, output, retryable, details, direct: true };
 }
 
 /** Bytes that details may have where a message may have so many. */

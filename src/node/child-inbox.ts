@@ -1,9 +1,11 @@
 /** What comes of what children say within their sessions, and of their coming and going. */
 import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import type { LinkState } from "../../machines/node/link.js";
-import { completed, type Outcome, uncompleted } from "../calls/call.js";
+import { completed, type Outcome, uncompleted, withRouteOffer } from "../calls/call.js";
 import { LAYOUTS } from "../protocol/layouts.js";
 import {
+  type CompleteCommand,
+  type ErrorCommand,
   type ErrorNode,
   type Message,
   STATES,
@@ -35,6 +37,8 @@ export interface ChildInboxPort extends OperatedNode, ExitsPort {
   scheduleCounts(): void;
   /** Of the node of a pool: a child may have begun to drain, or been held or released. */
   membersChanged?(): void;
+  /** Of the node of a direct pool: the key with which its members verify tickets. */
+  readonly ticketKey?: Uint8Array | undefined;
 }
 
 export class ChildInbox implements ChildrenPort {
@@ -52,7 +56,7 @@ export class ChildInbox implements ChildrenPort {
       case "ready.subtree":
         return this.#ready(link, message.state);
       case "complete.command":
-        return this.#answered(link, message.commandId, completed(message.output));
+        return this.#answered(link, message, completed(message.output));
       case "error.command":
         return this.#commandFailed(link, message);
       case "status.progress":
@@ -149,6 +153,10 @@ export class ChildInbox implements ChildrenPort {
     return this.#port.work.version;
   }
 
+  ticketKey(): Uint8Array | undefined {
+    return this.#port.ticketKey;
+  }
+
   newerParentSeen(epoch: Epoch, isCertain: boolean): boolean {
     return this.#port.rivalry.seen(epoch, isCertain);
   }
@@ -180,15 +188,16 @@ export class ChildInbox implements ChildrenPort {
     if (before?.nodes !== report.nodes || before.available !== report.available) this.#port.reporter.schedule();
   }
 
-  #answered(link: ChildLink, id: string, outcome: Outcome): void {
+  #answered(link: ChildLink, { commandId: id, direct }: CompleteCommand | ErrorCommand, answer: Outcome): void {
+    const outcome = direct === true ? withRouteOffer(answer) : answer;
     if (this.#port.work.lane?.answered(link, id, outcome) !== true) link.calls.answered(id, outcome);
   }
 
   #commandFailed(link: ChildLink, message: Extract<Message, { kind: "error.command" }>): void {
     const status = STATUSES[message.status];
     if (status === undefined || status === "completed") return this.#port.core.drop(link.id, "bad status");
-    const { code, message: text, commandId } = message;
-    this.#answered(link, commandId, uncompleted(status, code as Exclude<Outcome["code"], "">, text, message));
+    const { code, message: text } = message;
+    this.#answered(link, message, uncompleted(status, code as Exclude<Outcome["code"], "">, text, message));
   }
 
   #failed(link: ChildLink, { reason, dependencyDown }: ErrorNode): void {

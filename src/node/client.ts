@@ -16,6 +16,7 @@ const AS_FOR_NODES = [
   "transport",
   "commands",
   "authorize",
+  "directSessionsMax",
   "treeId",
   "commandTimeoutMs",
   "hopsMax",
@@ -48,7 +49,7 @@ export interface Client extends Endpoint, AsyncDisposable {
   readonly name: string;
   /** Whether it has a session with a root that answers. */
   readonly connected: boolean;
-  /** For `serveHealth`: the client is live until it ends, and ready while it has a session with the root. */
+  /** For `serveHealth`: the client is live until it ends, and ready while it has a session with the root or can call a direct pool without one. */
   readonly health: Health;
   /**
    * Waits until it has a session with the root. Calls need not wait for this: they do so themselves, until their deadlines.

@@ -4,6 +4,7 @@ import type { Children } from "./children/children.js";
 import type { ClientDesk } from "./clients/client-desk.js";
 import type { Coordinator } from "./coordination/coordinator.js";
 import type { NodeCore, Phase } from "./core/core.js";
+import type { DirectRoutes } from "./direct/direct-routes.js";
 import type { Pulse } from "./heartbeat/pulse.js";
 import type { Incidents } from "./operating/incidents.js";
 import { witnessRootConnection } from "./operating/witness.js";
@@ -20,6 +21,7 @@ export interface ConnectionPort {
   readonly coordinator: Coordinator;
   readonly pulse: Pulse;
   readonly incidents: Incidents | null;
+  readonly direct: DirectRoutes | null;
   needIncidents(): Incidents;
 }
 
@@ -42,6 +44,7 @@ function connectionChanged(node: ConnectionPort, connected: boolean): void {
   core.troubled();
   node.pulse.forgive(core.now());
   node.clients?.connectionChanged(connected);
+  node.direct?.connectionChanged(connected);
   if (connected && node.phase === "running") catchUp(node);
 }
 

@@ -16,17 +16,23 @@ export interface ObstaclesPort {
 export interface Health {
   /** It has not ended. A lost parent or server does not count: no restart of this process would mend that. */
   readonly live: boolean;
-  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent, and neither drains nor stops. */
+  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, and neither drains nor stops. */
   readonly ready: boolean;
   /** Why it is not ready, for people; empty while it is. */
   readonly why: string;
 }
 
-export function healthOf(node: ObstaclesPort & { readonly work: { readonly isDraining: boolean } }): Health {
+interface HealthPort extends ObstaclesPort {
+  readonly work: { readonly isDraining: boolean };
+  readonly direct: { readonly hasUsableRoute: boolean } | null;
+}
+
+export function healthOf(node: HealthPort): Health {
   const { core, coordinator, uplink, work } = node;
   if (core.isOver) return { live: false, ready: false, why: "it has ended" };
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
-  const ready = coordinator.isAvailable && core.outage === "" && uplink?.isOpen !== false;
+  const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
+  const ready = coordinator.isAvailable && core.outage === "" && canCall;
   return { live: true, ready, why: ready ? "" : obstaclesOf(node) };
 }
 

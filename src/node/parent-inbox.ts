@@ -3,6 +3,8 @@ import { type Epoch, formatEpoch } from "../../machines/node/epoch.js";
 import { type Message, type SyncFull, type UnknownMessage, VERSION_WITH_ORIGINS } from "../protocol/messages.js";
 import type { Coordinator } from "./coordination/coordinator.js";
 import type { NodeCore } from "./core/core.js";
+import type { DirectRoutes } from "./direct/direct-routes.js";
+import type { PeerClock } from "../session/peer-clock.js";
 import type { Ending } from "./ending/ending.js";
 import { reserveMs } from "../time/reserve.js";
 import type { Lease } from "./heartbeat/lease.js";
@@ -23,6 +25,7 @@ export interface ParentInboxPort {
   readonly ending: Ending;
   readonly lease: Lease;
   readonly pulse: Pulse;
+  needDirect(): DirectRoutes;
   shutDown(timeoutMs: number, why: string): void;
   requestCoordination(budgetMs?: number): void;
 }
@@ -89,6 +92,10 @@ export class ParentInbox implements UplinkPort {
    */
   #initBudgetMs(budgetMs: number): number | undefined {
     return this.#port.uplink?.isOwned === true ? undefined : Math.max(1, budgetMs - reserveMs(budgetMs));
+  }
+
+  gotTicketKey(secret: Uint8Array, clock: PeerClock): void {
+    this.#port.needDirect().joinedPool(this.#port.core.parentPath ?? "", { secret, clock });
   }
 
   lost(): void {

@@ -6,6 +6,8 @@
  */
 import { type ChildCounts, NO_CHILDREN } from "../../machines/node/thresholds.js";
 import type { ChildLink } from "./children/child-link.js";
+import { DirectPool } from "./direct/direct-pool.js";
+import type { TicketIssuer } from "./direct/tickets.js";
 import { takeBack } from "./operating/child-actions.js";
 import { resolveSupervision } from "./options/child-options.js";
 import { NODE_DEFAULTS } from "./options/defaults.js";
@@ -17,6 +19,8 @@ import { NodeRuntime } from "./runtime.js";
 export class PoolRuntime extends NodeRuntime implements MembersPort {
   /** Takes the calls of members to their own pool, too. */
   readonly pool: Balancer;
+  readonly ticketKey: Uint8Array | undefined;
+  readonly #direct: DirectPool | null;
   readonly #parent: NodeRuntime;
   readonly #members: Members;
   /** Members that were held at the last review. */
@@ -25,12 +29,15 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   #wasFull = false;
   #wasReady = false;
 
-  constructor(parent: NodeRuntime, pool: Balancer) {
+  constructor(parent: NodeRuntime, pool: Balancer, issuer: TicketIssuer | null) {
     super(pool.path, optionsWithin(parent.core.options, pool.options.membersMax));
     this.pool = pool;
     this.#parent = parent;
     this.#members = new Members(this, pool.options);
+    this.ticketKey = issuer?.key;
+    this.#direct = issuer === null ? null : new DirectPool(this.#members, issuer, pool.options);
     pool.members = this.#members;
+    pool.tickets = this.#direct;
     this.core.emitter.on("sync.received", () => this.work.synchronizer.follow(parent.work.synchronizer));
     // Its parent, which is superseded with it, tells of that.
     this.core.emitter.on("node.fenced", () => {});
@@ -76,8 +83,10 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
   }
 
   #withdraw(): void {
+    this.#direct?.close();
     if (this.pool.members !== this.#members) return;
     this.pool.members = null;
+    this.pool.tickets = null;
     this.pool.reconsider();
   }
 
@@ -93,6 +102,7 @@ export class PoolRuntime extends NodeRuntime implements MembersPort {
     }
     this.pool.reconsider();
     if (this.phase !== "running") return;
+    this.#direct?.membersChanged();
     this.#offerRoom();
     this.#tellReadiness();
   }

@@ -4,6 +4,7 @@ import { assertToken } from "../protocol/path.js";
 import { exitOfEnd } from "../supervision/exit.js";
 import type { StartContext, StartedChild } from "../supervision/starter.js";
 import { RunningNode } from "./create-node.js";
+import { TicketIssuer } from "./direct/tickets.js";
 import type { OwnedChildSpec } from "./options/child-options.js";
 import { type PoolOptions, resolvePoolOptions } from "./options/pool-options.js";
 import { PoolRuntime } from "./pool-runtime.js";
@@ -13,7 +14,7 @@ import type { InnerStarter, NodeRuntime } from "./runtime.js";
 /**
  * A child that stands for the replicas of a service. They join it under ids of their own (`memberPath`), and are forgotten when
  * they are gone. A call to the pool's path goes to the ready member with the fewest calls, or by its `key`; what has certainly
- * not started there goes to another one at once.
+ * not started there goes to another one at once. With `direct: true`, callers reach the members without passing the tree.
  *
  * @throws InvalidOptionError, InvalidPathError
  *
@@ -33,7 +34,9 @@ export function pool(id: string, options: PoolOptions = {}): OwnedChildSpec {
     within: (parent, link) => {
       const balancer = new Balancer(parent, link.path, resolved);
       link.pool = balancer;
-      return { start: (context) => run(new PoolRuntime(parent, balancer), context) };
+      // Tickets outlast a restart of the pool's node.
+      const issuer = resolved.direct ? new TicketIssuer(parent.core, link.path) : null;
+      return { start: (context) => run(new PoolRuntime(parent, balancer, issuer), context) };
     },
   };
   // The parent's own deadline limits its end.

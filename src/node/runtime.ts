@@ -7,6 +7,7 @@
  */
 import type { SupervisionDecision } from "../../machines/supervision/supervision.js";
 import { type Outcome, refused } from "../calls/call.js";
+import { TICKET_REQUEST } from "../protocol/direct.js";
 import { noteBoots } from "../supervision/boots.js";
 import type { Subscription } from "../transport/transport.js";
 import { BUILT_INS } from "./built-ins.js";
@@ -27,6 +28,7 @@ import type { Fault, StateChange } from "./core/events.js";
 import { Hooks } from "./core/hooks.js";
 import { NO_EVENTS } from "./core/last-events.js";
 import { directoryHandler } from "./directory/host-directory.js";
+import { DirectRoutes } from "./direct/direct-routes.js";
 import { Ending } from "./ending/ending.js";
 import type { Handlers, Invocation, PreparedHandler } from "./handlers/executor.js";
 import { describeHandlers } from "./handlers/prepared-handlers.js";
@@ -74,6 +76,8 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   /** What its user has it do at its start and end; null for nothing. */
   hooks: Hooks | null = null;
   incidents: Incidents | null = null;
+  /** Null until the node calls a direct group, or is a member of one. */
+  direct: DirectRoutes | null = null;
   #operations: ChildOperations | null = null;
   #caller: Caller | null = null;
   #ending: Ending | null = null;
@@ -127,6 +131,10 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     return (this.incidents ??= new Incidents(this));
   }
 
+  needDirect(): DirectRoutes {
+    return (this.direct ??= new DirectRoutes(this));
+  }
+
   get rest(): Rest {
     return new Rest(this);
   }
@@ -169,6 +177,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
   }
 
   ownHandler(name: string, handlers: Handlers): PreparedHandler | undefined {
+    if (name === TICKET_REQUEST && this.core.directOffers !== null) return (_, call) => this.needDirect().grant(call);
     if (name === DESCRIBE) return () => describeHandlers(handlers);
     return this.isRoot ? directoryHandler(this, name) : undefined;
   }
@@ -338,6 +347,7 @@ export class NodeRuntime implements CoordinatorPort, CoreOwner {
     this.pulse.stop();
     this.reporter.close();
     this.work.close("the node has ended");
+    this.direct?.close("the node has ended");
     this.children.endCalls("the node has ended");
     this.children.close();
     this.clients?.close("the root has ended");

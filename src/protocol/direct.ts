@@ -12,8 +12,24 @@ export const OPERATION_HEADER = "route-for";
 /** The header of a ticket request with the least `authorizeCacheMs` on its way so far. */
 export const LIFETIME_HEADER = "route-ms";
 
-/** Why a node on the way rejects a ticket request although no `authorize` denied it. It travels as `handlerCode`. */
-export type RouteRefusalReason = "oldRelease" | "authorizeNotCached";
+/** A direct route that a node did not let pass, although no `authorize` denied it. */
+export interface RouteRefusal {
+  /** The path of the direct pool. */
+  readonly target: string;
+  /** The latest caller that was affected; empty if it is not known. */
+  readonly caller: string;
+  readonly name: string;
+  /** It travels to the caller as `handlerCode`. */
+  readonly reason: "oldRelease" | "authorizeNotCached";
+  readonly message: string;
+  /** When it happened last, milliseconds since 1970. */
+  readonly atMs: number;
+}
+
+/** The package's own operations, for which a pool issues no tickets. */
+export function isReservedName(name: string): boolean {
+  return name.startsWith("ft.") || name.startsWith("ft-");
+}
 
 export interface ListedMember {
   readonly id: string;

@@ -53,9 +53,13 @@ export function endSubject(names: Names, path: string): string {
 /** The member id of a node that offers operations directly under its own path, as a group of one. */
 export const SELF_ID = "_self";
 
-/** The path of a direct group as one subject token. */
+/**
+ * The path of a direct group as two subject tokens: its parent's path with `=` for dots (a lone `=` for a root), and its id.
+ * A permission can thus cover all children of one parent, whose ids may be generated.
+ */
 export function groupToken(group: string): string {
-  return group.replaceAll(".", "=");
+  const dot = group.lastIndexOf(".");
+  return dot === -1 ? `=.${group}` : group.slice(0, dot).replaceAll(".", "=") + group.slice(dot);
 }
 
 /** Direct calls from `caller` to one process of a group. Pass `>` as the caller to receive those of all callers. */

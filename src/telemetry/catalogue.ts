@@ -24,6 +24,8 @@ export const METRICS = {
   "task.wait": timing("How long tasks that were due waited for a worker.", "name"),
   "step.duration": timing("Attempts at steps of workflows.", "name", "status"),
   "lock.wait": timing("How long locks were waited for; the name is the mode.", "name", "status"),
+  routed_calls: counter("Calls to direct pools, by route and by the reason for using the tree.", "route", "reason"),
+  rejected_tickets: counter("Direct calls and sessions that had no valid ticket.", "reason"),
   restarts: counter("Restarts of children that a supervisor has decided."),
   escalations: counter("Times that a supervisor has given up on a child and failed."),
   child_deaths: counter("Children that were declared dead."),

@@ -73,7 +73,12 @@ export class Recorder implements Telemetry {
     if (timed === undefined) return undefined;
     const node = this.#labelOf(path);
     if (timed.wait !== undefined) this.#series.of(timed.wait, [node, name]).record(queuedMs / 1_000);
-    return { end: ({ status }, ms) => this.#series.of(timed.duration, [node, name, status]).record(ms / 1_000) };
+    return {
+      end: ({ status, route, fallback = "none" }, ms) => {
+        this.#series.of(timed.duration, [node, name, status]).record(ms / 1_000);
+        if (route !== undefined) this.#series.of("routed_calls", [node, route, fallback]).record(1);
+      },
+    };
   };
 
   readonly attach = (node: Node): void => {
@@ -82,6 +87,7 @@ export class Recorder implements Telemetry {
     this.#nodes.set(node, label);
     node.on("node.ended", () => this.#nodes.delete(node));
     node.on("state.changed", ({ state }) => this.#series.of("state_changes", [label, state]).record(1));
+    node.on("ticket.rejected", ({ reason }) => this.#series.of("rejected_tickets", [label, reason]).record(1));
     // Other events add 0: Prometheus sees no increase in a series that begins with 1.
     node.on("child.changed", ({ state }) => count("child_deaths", state === "dead"));
     node.on("supervision.decided", ({ decision }) => {

@@ -184,7 +184,7 @@ function toPublication(atMs: number, subject: string, payload: Uint8Array): Publ
   if (subject.split(".")[2] === "end") {
     return { atMs, subject, payload, kinds: [decodeEndNotice(payload) === null ? "malformed" : "end"], frame: null };
   }
-  const decoded = decodeFrame(payload, /^\w+\.[\w-]+\.(up|ask\.[^.]+)\./.test(subject) ? "up" : "down");
+  const decoded = decodeFrame(payload, /^\w+\.[\w-]+\.(up|from|ask\.[^.]+)\./.test(subject) ? "up" : "down");
   if (decoded.kind === "malformed") return { atMs, subject, payload, kinds: ["malformed"], frame: null };
   const { frame } = decoded;
   return { atMs, subject, payload, kinds: frame.messages.map(({ kind }) => kind), frame };

@@ -141,6 +141,7 @@ describe("the layouts", () => {
       "command.run",
       "command.cancel",
       "command.reply",
+      "command.ticket",
       "sync.full",
       "status.leaving",
       "status.request",

@@ -9,6 +9,7 @@ import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
 import { toCommandRun } from "../children/command-run.js";
 import type { NodeCore, Phase } from "../core/core.js";
+import type { DirectRoutes } from "../direct/direct-routes.js";
 import type { CommandOptions, CommandOutcome, FanOut, FanOutOptions, RequestOptions } from "../options/calls.js";
 import { assertCommandName } from "../options/commands.js";
 import type { CommandRouter } from "../routing/command-router.js";
@@ -41,6 +42,8 @@ export interface CallerPort {
   readonly phase: Phase;
   /** After FAILED, until it tries again: the children get nothing new. */
   readonly isWithdrawn: boolean;
+  readonly direct: DirectRoutes | null;
+  needDirect(): DirectRoutes;
 }
 
 export class Caller implements DispatchPort {
@@ -59,6 +62,14 @@ export class Caller implements DispatchPort {
   /** Made for the first call that may be sent again. */
   get retries(): Retries {
     return (this.#retries ??= new Retries(this.core));
+  }
+
+  get direct(): DirectRoutes | null {
+    return this.#port.direct;
+  }
+
+  needDirect(): DirectRoutes {
+    return this.#port.needDirect();
   }
 
   // `origin` is null unless the call follows from one that a handler of this node answers.
@@ -97,7 +108,7 @@ export class Caller implements DispatchPort {
   ): void {
     const call = prepareCall(this.core, requireTarget(target), name, input, options, origin);
     this.#requireStarted();
-    new Dispatch(this, call, target, call.key ?? this.#ids.next(), taker).start(options.signal);
+    new Dispatch(this, call, target, call.key ?? this.#ids.next(), taker).startRoutable(options.signal);
   }
 
   fanOut<Output>(
@@ -157,7 +168,7 @@ export class Caller implements DispatchPort {
       const port = new WayPort(this, way, isElsewhere);
       // On its way it is known by its id alone, and one key may be given to several nodes.
       const id = call.key === null ? this.#ids.next() : idWithin(path, call.key);
-      new Dispatch(port, call, target, id, taker).start(options.signal);
+      new Dispatch(port, call, target, id, taker).startRoutable(options.signal);
     });
   }
 
@@ -269,6 +280,14 @@ class WayPort implements DispatchPort {
 
   get retries(): Retries {
     return this.#caller.retries;
+  }
+
+  get direct(): DirectRoutes | null {
+    return this.#caller.direct;
+  }
+
+  needDirect(): DirectRoutes {
+    return this.#caller.needDirect();
   }
 
   addressOf(target: string): string {

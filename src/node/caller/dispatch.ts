@@ -10,8 +10,10 @@ import { decodePayload } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
+import type { DirectCall, RoutableCall } from "../direct/direct-call.js";
+import type { DirectRoutes } from "../direct/direct-routes.js";
 import type { Measured } from "../options/instruments.js";
-import { beginCall, withHeaders } from "./measured-calls.js";
+import { beginCall, endCall, withHeaders } from "./measured-calls.js";
 import { isLoop, type PreparedCall, type Uncompleted } from "./prepared-call.js";
 import type { Way } from "../routing/way.js";
 import type { Retries, Waiting } from "./retries.js";
@@ -19,6 +21,9 @@ import type { Retries, Waiting } from "./retries.js";
 export interface DispatchPort extends Way {
   readonly core: NodeCore;
   readonly retries: Retries;
+  /** Null while the node knows no direct group. */
+  readonly direct: DirectRoutes | null;
+  needDirect(): DirectRoutes;
   /** Where a target is, from the root, for people. */
   addressOf(target: string): string;
   /** The line in which calls to a target wait to be sent again. */
@@ -51,7 +56,7 @@ function looping(hopsMax: number): Outcome {
 }
 
 /** One prepared call to one target, until its taker gets the outcome: exactly once, possibly before `start` returns. */
-export class Dispatch implements OutgoingCall, CallSink, Waiting {
+export class Dispatch implements RoutableCall, CallSink, Waiting {
   readonly content: PreparedCall;
   readonly #taker: DispatchTaker;
   readonly id: string;
@@ -76,6 +81,9 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
   target = "";
   heir: OutgoingCall | null | undefined = undefined;
   #delayMs = 0;
+  route: RoutableCall["route"] = null;
+  directCall: DirectCall | null = null;
+  #mayGoDirect = false;
 
   constructor(port: DispatchPort, content: PreparedCall, path: string, id: string, taker: DispatchTaker) {
     this.id = id;
@@ -115,6 +123,12 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
     else this.#submit();
   }
 
+  /** As `start`, for a single call to a path, which takes a direct route if there is one. */
+  startRoutable(signal?: AbortSignal): void {
+    this.#mayGoDirect = true;
+    this.start(signal);
+  }
+
   /** As `start`, when the caller itself hands the call to its link. */
   startHandedOver(): void {
     this.#isStarted = true;
@@ -124,7 +138,8 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
   abort(): void {
     if (this.#isDone) return;
     this.#finish(this.#isUnderWay || this.#mayHaveBegun ? CANCELLED : CANCELLED_UNSENT);
-    if (this.#isStarted) this.#port.cancel(this.id, this.path, this);
+    if (this.directCall !== null) this.directCall.cancel();
+    else if (this.#isStarted) this.#port.cancel(this.id, this.path, this);
   }
 
   sent(): void {
@@ -147,6 +162,7 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
   settle(outcome: Outcome): void {
     if (this.#isDone) return;
     this.#isUnderWay = false;
+    if (outcome.direct === true && this.#mayGoDirect) this.#port.needDirect().offered(this.#address, this);
     if (outcome.status === "unknown") this.#mayHaveBegun = true;
     if (this.#isToWait(outcome)) this.#waitForRoom(outcome);
     else if (this.#mayRetry(outcome)) this.#retryLater(outcome);
@@ -159,7 +175,12 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
 
   #submit(): void {
     this.#isStarted = true;
-    this.#port.submit(this, this.path);
+    const route = this.#mayGoDirect ? this.#port.direct?.routeTo(this.#address) : undefined;
+    if (route?.submit(this) !== true) this.#port.submit(this, this.path);
+  }
+
+  get #address(): string {
+    return this.#port.addressOf(this.path);
   }
 
   #isToWait({ status, code }: Outcome): boolean {
@@ -231,12 +252,12 @@ export class Dispatch implements OutgoingCall, CallSink, Waiting {
     } catch {
       return this.#fail(uncompleted("failed", "RESULT_NOT_SENDABLE", "garbled result"), "failed");
     }
-    this.#measured?.settle(outcome);
+    if (this.#measured !== undefined) endCall(this.#measured, outcome, this.route);
     this.#taker.completed(value, this);
   }
 
   #fail(outcome: Outcome, status: Uncompleted): void {
-    this.#measured?.settle(outcome);
+    if (this.#measured !== undefined) endCall(this.#measured, outcome, this.route);
     this.#taker.uncompleted(status, this.#toError(outcome, status), this);
   }
 

@@ -1,6 +1,8 @@
 /** Calls as `telemetry` hears of them. */
+import type { Outcome } from "../../calls/call.js";
+import type { RoutableCall } from "../direct/direct-call.js";
 import type { NodeCore } from "../core/core.js";
-import type { ActivityEnd } from "../options/activity.js";
+import type { ActivityEnd, CallRoute } from "../options/activity.js";
 import type { CommandOutcome, FanOut } from "../options/calls.js";
 import { COMPLETED, type Measured } from "../options/instruments.js";
 import { fits, type PreparedCall } from "./prepared-call.js";
@@ -12,6 +14,14 @@ export function beginCall(
   about: string,
 ): Measured | undefined {
   return options.telemetry?.begin({ kind, name, path, about, meta, hops: origin?.hops ?? 0 });
+}
+
+export function endCall(measured: Measured, outcome: Outcome, route: RoutableCall["route"]): void {
+  if (route === null) return measured.settle(outcome);
+  const { status, code, message } = outcome;
+  const end = status === "completed" ? COMPLETED : { status, code, message };
+  const taken: CallRoute = route === "direct" ? { route } : { route: "tree", fallback: route };
+  measured.end({ ...end, ...taken });
 }
 
 /** With the headers that telemetry has added, unless they would make the call too large. */

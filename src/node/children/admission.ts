@@ -9,7 +9,13 @@
  *     left its old session for it, and could finish nothing there.
  */
 import { compareEpochs, type Epoch, grantEpoch, isEpochPossible } from "../../../machines/node/epoch.js";
-import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, type ReadyAnnounce } from "../../protocol/messages.js";
+import {
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+  type InitOpen,
+  type ReadyAnnounce,
+  VERSION_WITH_ROUTES,
+} from "../../protocol/messages.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
 import { randomId } from "../../time/clock.js";
 import type { NodeCore } from "../core/core.js";
@@ -48,6 +54,8 @@ export interface AdmissionPort {
   newerParentSeen(epoch: Epoch, isCertain: boolean): boolean;
   /** Whether the node itself starts the child again. */
   owns(id: string): boolean;
+  /** Undefined unless the node is a direct pool. */
+  ticketKey?(): Uint8Array | undefined;
 }
 
 /** The children that are there, to which admission adds. */
@@ -210,7 +218,13 @@ export class Admission {
       nextInMs: this.#port.nextInMs(this.#core.isLocal(offer.boot)),
       syncVersion: this.#port.syncVersion(),
       owned: this.#port.owns(link.id),
+      ...this.#ticketFields(offer),
     });
+  }
+
+  #ticketFields({ version }: Offer): Pick<InitOpen, "ticketKey" | "ticketClockMs"> {
+    const ticketKey = version < VERSION_WITH_ROUTES ? undefined : this.#port.ticketKey?.();
+    return ticketKey === undefined ? {} : { ticketKey, ticketClockMs: Math.max(0, Math.floor(this.#core.now())) };
   }
 }
 

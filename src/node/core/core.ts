@@ -7,6 +7,7 @@ import { codeOf, surface, textOf, toError } from "../../mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
 import { isAmongClients } from "../../protocol/client-path.js";
+import type { RouteRefusal } from "../../protocol/direct.js";
 import type { Frame } from "../../protocol/messages.js";
 import { parentPath, rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
@@ -84,6 +85,10 @@ export class NodeCore {
   disconnectedAtMs: number | null = null;
   /** The node leaves: a neighbour that is not there is not waited for any more. */
   isLeaving = false;
+  /** The operations that this node offers over direct routes, by name; null for none. */
+  directOffers: Map<string, { readonly ticketMs: number }> | null = null;
+  /** The latest direct routes that this node did not let pass; null for none. */
+  routeRefusals: Map<string, RouteRefusal> | null = null;
   #ownCalls: OwnCalls | null = null;
   #dropped: Map<string, number> | null = null;
   #logged: Set<string> | null = null;

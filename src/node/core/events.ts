@@ -68,6 +68,9 @@ export interface ChildExited {
   readonly exit: ChildExit;
 }
 
+/** `invalid`: forged, or issued for another pool, caller or operation. */
+export type TicketFault = "expired" | "invalid" | "missing";
+
 export interface NodeEvents {
   "state.changed": StateChange;
   "child.changed": ChildChange;
@@ -88,6 +91,8 @@ export interface NodeEvents {
   "command.undelivered": { readonly path: string; readonly name: string; readonly error: CommandError };
   /** An inbound message was dropped; told once for each sender and reason. */
   "message.dropped": { readonly sender: string; readonly reason: string };
+  /** A direct caller had no valid ticket; no handler started. */
+  "ticket.rejected": { readonly caller: string; readonly name: string; readonly reason: TicketFault };
   /** Another process took this path over, or keeps it; this node has stopped itself. */
   "node.fenced": { readonly error: NodeFencedError | DuplicatePathError };
   /** The connection was lost, or is back. States are kept meanwhile and nobody is judged. */

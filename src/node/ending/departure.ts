@@ -38,6 +38,8 @@ export interface DeparturePort {
   readonly owned: OwnedChildren;
   /** What its user has closed at its end; null for nothing. */
   readonly hooks: Hooks | null;
+  /** Null for a node without direct routes. `leave` returns what tells whether direct callers have heard it. */
+  readonly direct: { leave(why: string): () => boolean } | null;
   /** Ends the calls that are still under way. */
   endCalls(why: string): void;
 }
@@ -210,7 +212,15 @@ export class Departure {
     await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());
     if (core.isOver) return;
     this.#port.endCalls("the node is stopping");
+    const haveCallersHeard = this.#port.direct?.leave(why);
     await this.#port.hooks?.end();
+    if (haveCallersHeard !== undefined) {
+      await untilTrue(
+        core,
+        haveCallersHeard,
+        this.#patience(() => this.#deadlineAtMs - this.#leaveMs / 2),
+      );
+    }
     if (core.isOver) return;
     await this.#takeLeave(reason, why);
     this.#end.finish(reason);

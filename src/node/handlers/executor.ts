@@ -15,6 +15,7 @@ import {
   refused,
   uncompleted,
   URGENT_CALLS_MAX,
+  withRouteOffer,
 } from "../../calls/call.js";
 import { KnownCalls } from "../../calls/known-calls.js";
 import { Registry } from "../../calls/registry.js";
@@ -250,6 +251,7 @@ export class Executor implements AlarmPort {
     const entry = new Entry(id, call, accepted, this.#core);
     if (this.#hold !== null && !passesHold(call.name)) return this.#acceptHeld(this.#hold, entry, nowMs);
     if ((this.#queue.size === 0 || call.urgent) && this.#mayRun(nowMs, call)) this.#run(entry);
+    else if (call.isDirect === true && !this.#port.mayStart(nowMs)) sink.settle(AWAITS_PARENT, id);
     else this.#enqueue(entry, nowMs);
   }
 
@@ -261,6 +263,12 @@ export class Executor implements AlarmPort {
     if (outcome !== undefined) sink.settle(outcome, id);
     else if (entry !== undefined) entry.sink = sink;
     return outcome !== undefined || entry !== undefined;
+  }
+
+  /** As `rejoin`, but whoever already waits for the call is answered too. */
+  join(id: string, sink: CallSink): boolean {
+    const earlier = this.#calls.get(id)?.sink;
+    return this.rejoin(id, earlier === undefined ? sink : bothSinks(earlier, sink));
   }
 
   /** What a call came to, if that is kept. */
@@ -321,6 +329,7 @@ export class Executor implements AlarmPort {
       this.#queue.delete(entry.id);
       this.#setAside(hold, entry);
     }
+    this.#refuseDirect(hold.calls.keys(), hold.refusal("NOT_READY", "it did not start"));
   }
 
   release(): void {
@@ -330,6 +339,7 @@ export class Executor implements AlarmPort {
   }
 
   #acceptHeld(hold: Hold<Entry>, entry: Entry, nowMs: number): void {
+    if (entry.call.isDirect === true) return entry.sink.settle(hold.refusal("NOT_READY", "it did not start"), entry.id);
     const { size } = hold.calls;
     if (size >= this.#core.options.queueMax) {
       return entry.sink.settle(hold.refusal("OVERLOADED", `${size} calls already wait`), entry.id);
@@ -337,6 +347,10 @@ export class Executor implements AlarmPort {
     entry.queuedAtMs = nowMs;
     this.#keep(entry);
     this.#setAside(hold, entry);
+  }
+
+  #refuseDirect(waiting: Iterable<Entry>, refusal: Outcome): void {
+    for (const entry of waiting) if (entry.call.isDirect === true) this.#finish(entry, refusal);
   }
 
   #setAside(hold: Hold<Entry>, entry: Entry): void {
@@ -432,7 +446,7 @@ export class Executor implements AlarmPort {
         const nowMs = this.clock.now();
         if (entry.deadlineAtMs <= nowMs) this.#finish(entry, EXPIRED);
         else if (this.#hasRoom(entry.call)) {
-          if (!this.#port.mayStart(nowMs)) return;
+          if (!this.#port.mayStart(nowMs)) return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);
           this.#queue.delete(entry.id);
           this.#run(entry);
         } else if (this.#hasUrgent) isUrgentLeft ||= entry.call.urgent;
@@ -553,13 +567,23 @@ export class Executor implements AlarmPort {
     if (outcome.status !== "notStarted") this.#known.ended(entry.id, outcome);
     this.#port.progressed();
     entry.measured?.settle(outcome);
-    entry.sink.settle(outcome, entry.id);
+    const isOffered = this.#core.directOffers?.has(entry.name) === true && entry.call.isDirect !== true;
+    entry.sink.settle(isOffered ? withRouteOffer(outcome) : outcome, entry.id);
     if (ABORTING.has(outcome.status)) entry.abort(outcome.message);
     if (this.#queue.size > 0) this.#pump();
   }
 }
 
 const EXPIRED = uncompleted("timedOut", "DEADLINE_EXCEEDED", "the deadline passed");
+
+const AWAITS_PARENT = refused("NOT_READY", "the node starts no handler until it has heard from its parent");
+
+function bothSinks(first: CallSink, second: CallSink): CallSink {
+  return {
+    progress: (value, id) => [first, second].forEach((sink) => sink.progress(value, id)),
+    settle: (outcome, id) => [first, second].forEach((sink) => sink.settle(outcome, id)),
+  };
+}
 
 /** Outcomes of calls whose handler may still be running. */
 const ABORTING: ReadonlySet<Outcome["status"]> = new Set<Outcome["status"]>(["cancelled", "timedOut", "unknown"]);

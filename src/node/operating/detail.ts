@@ -21,7 +21,10 @@ export function detailOf(node: OperatedNode): NodeDetail {
   const operations = describeHandlers(work.executor.handlers);
   const totals = { children: children.size, operations: operations.length, running: 0, queued: 0, sent: 0, unsent: 0 };
   const calls = [...callsHere(node), ...callsElsewhere(node)].filter(({ state }) => ++totals[state] <= CALLS_MAX);
-  const bare = { ...conditionOf(node), totals, children: [], calls: [], operations: [], events: [] };
+  const refusals = core.routeRefusals && {
+    routeRefusals: fittingLast([...core.routeRefusals.values()], core.maxBodyBytes() / 5),
+  };
+  const bare = { ...conditionOf(node), ...refusals, totals, children: [], calls: [], operations: [], events: [] };
   const shareBytes = (core.maxBodyBytes() - encodePayload(bare, "result").length) / 4;
   return {
     ...bare,

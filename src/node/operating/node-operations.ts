@@ -1,6 +1,7 @@
 /** What operators ask of any node, and what it answers. All of it is plain JSON. */
 import type { Strategy } from "../../../machines/supervision/child-spec.js";
 import type { LinkState } from "../../../machines/node/link.js";
+import type { RouteRefusal } from "../../protocol/direct.js";
 import type { Incident } from "../../protocol/incident.js";
 import type { LoggedEvent } from "../core/last-events.js";
 import type { NodeHold } from "../handlers/hold.js";
@@ -32,6 +33,8 @@ export interface NodeDetail extends Pick<TreeRow, "path" | "state" | "reasons" |
   readonly operations: readonly ServedOperation[];
   /** The last 50 lines of its log, oldest first, also without a logger. An uneventful start leaves none. */
   readonly events: readonly LoggedEvent[];
+  /** The latest direct routes that it did not let pass, at most 20; absent if there were none. */
+  readonly routeRefusals?: readonly RouteRefusal[];
   /** How many there are, listed or not: lists are also cut to what one message carries. */
   readonly totals: Readonly<Record<"children" | "operations" | CallUnderWay["state"], number>>;
   /** For each action, why it would do nothing now; empty if it would. Who may act is decided when somebody does. */

@@ -38,6 +38,27 @@ export interface Activity {
   readonly hops?: number;
 }
 
+/** Why a call to a direct pool went through the tree. */
+export type FallbackReason =
+  /** The caller has no valid ticket: it is the first call, the ticket has expired, or `authorize` denied it. */
+  | "noTicket"
+  /** The caller's first session with a member is being opened. */
+  | "connecting"
+  /** The call has a `commandId`. */
+  | "commandId"
+  /** The call has a `minSyncVersion`. */
+  | "minSyncVersion"
+  /** The chosen member, or a node on the way, runs a release without direct routes. */
+  | "oldRelease"
+  /** A node on the way has `authorize` but no `authorizeCacheMs`. */
+  | "authorizeNotCached"
+  /** Members do not answer directly. */
+  | "noSession"
+  /** The caller knows no member that can take a call. */
+  | "noMember"
+  /** The members that were tried rejected the call. */
+  | "rejected";
+
 /** How an activity has ended. */
 export interface ActivityEnd {
   /** `completed`, `failed`, or one of a few other words, such as the status of a call. */
@@ -47,6 +68,13 @@ export interface ActivityEnd {
   readonly message?: string;
 }
 
+/** How a call to a direct pool was sent last. Other activities have neither field. */
+export interface CallRoute {
+  readonly route?: "direct" | "tree";
+  /** Why `route` is "tree". */
+  readonly fallback?: FallbackReason;
+}
+
 /** What a telemetry does about one activity. */
 export interface Measurement {
   /** Headers to add to whatever follows from the activity, such as a `traceparent`. They are left out where they do not fit. */
@@ -54,7 +82,7 @@ export interface Measurement {
   /** Calls `work`, the user's handler or executor, at once: the place to enter an asynchronous context. */
   run?(work: () => void): void;
   /** Called once. The duration has fractions of milliseconds, unless the node has a clock of its own. */
-  end?(end: ActivityEnd, durationMs: number): void;
+  end?(end: ActivityEnd & CallRoute, durationMs: number): void;
 }
 
 export interface ActivityListener {

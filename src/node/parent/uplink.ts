@@ -41,6 +41,7 @@ import {
   frameApart,
   type FrameLetter,
 } from "../../session/frame-letter.js";
+import { PeerClock } from "../../session/peer-clock.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { Subscription } from "../../transport/transport.js";
 import { type NodeCore, type Outlet, UNJUDGED } from "../core/core.js";
@@ -51,6 +52,8 @@ export interface UplinkPort {
   deliver(message: Message | UnknownMessage): void;
   /** A session was opened: by the same parent process as before, or another. */
   opened(options: { readonly budgetMs: number; readonly sameParent: boolean }): void;
+  /** The parent is a direct pool: its tickets are signed with this key, and expire by this clock. */
+  gotTicketKey(secret: Uint8Array, clock: PeerClock): void;
   /** The parent fell silent, or took leave. */
   lost(): void;
   /** The session is over. */
@@ -101,6 +104,8 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
   /** The latest session, also when it is over. */
   session = "";
   #parentHealth = 0;
+  /** Null unless the parent is a direct pool. */
+  #parentClock: PeerClock | null = null;
   parentBoot = "";
   /** The parent starts this node again when it ends. */
   isOwned = false;
@@ -334,7 +339,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.core.tap?.carried(this.#parentPath, this.core.path, frame.messages);
     if (frame.session === "") return this.#receiveSessionless(frame, true);
     if (this.channel === null || frame.session !== this.channel.session) return this.#receiveStale(frame.session);
-    this.#noteHeard();
+    this.#noteHeard(frame);
     this.channel?.receive(frame);
   }
 
@@ -346,11 +351,12 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.core.tap?.carried(this.#parentPath, allBelow(this.#parentPath), frame.messages);
     if (frame.session === "") return this.#receiveSessionless(frame, false);
     if (this.channel === null || frame.session !== this.#broadcastSession) return this.#receiveStale(frame.session);
-    this.#noteHeard();
+    this.#noteHeard(frame);
     this.channel?.receiveBroadcast(frame);
   }
 
-  #noteHeard(): void {
+  #noteHeard({ writtenAtMs }: Frame): void {
+    this.#parentClock?.observe(writtenAtMs, this.core.now());
     if (this.#detector === null) return;
     if (!this.isLocal) heard(this.#detector, this.core.now(), this.core.options.failureDetector);
     if (!this.#isSilent) return;
@@ -480,7 +486,15 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.notePromise(message.nextInMs);
     const { version, session, broadcastSeq } = message;
     this.channel = new Channel(this, { version, session, broadcastStart: broadcastSeq });
+    this.#takeTicketKey(message);
     this.#port.opened({ budgetMs: message.initBudgetMs, sameParent });
+  }
+
+  #takeTicketKey({ ticketKey, ticketClockMs = 0 }: InitOpen): void {
+    this.#parentClock = null;
+    if (ticketKey === undefined || ticketKey.length === 0) return;
+    this.#parentClock = new PeerClock(ticketClockMs, this.core.now());
+    this.#port.gotTicketKey(ticketKey, this.#parentClock);
   }
 
   #asFormer({ session }: Channel): Parameters<Claims["noteFormer"]>[0] {

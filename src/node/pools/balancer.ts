@@ -15,10 +15,12 @@ import {
   refused,
   uncompleted,
   URGENT_CALLS_MAX,
+  withRouteOffer,
 } from "../../calls/call.js";
-import type { OutgoingCall } from "../../calls/call-entry.js";
+import type { CallContent, OutgoingCall } from "../../calls/call-entry.js";
 import { OutcomeCache } from "../../calls/outcome-cache.js";
 import { Registry } from "../../calls/registry.js";
+import { isReservedName, TICKET_REQUEST } from "../../protocol/direct.js";
 import { pathBelow, splitTarget } from "../../protocol/path.js";
 import { encodePayload } from "../../protocol/payload.js";
 import { Alarm, type AlarmPort } from "../../time/alarm.js";
@@ -33,7 +35,7 @@ import { Attempt, type AttemptPort, PoolCall } from "./pool-call.js";
 import { POOL_READY, POOL_STATUS, type PoolStatus } from "./pool-status.js";
 
 /** Refusals that say something of the member, not of the call. The last two are what an older version says during a deploy. */
-const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
+export const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
   "DRAINING",
   "UNAVAILABLE",
   "NOT_READY",
@@ -44,9 +46,16 @@ const FOR_ANOTHER: ReadonlySet<Outcome["code"]> = new Set<Outcome["code"]>([
 
 const NOBODY: readonly Member[] = [];
 
+/** Answers the ticket requests of a direct pool. */
+export interface TicketSource {
+  answer(request: CallContent): Outcome;
+}
+
 export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
   /** Of the pool's node; null while none runs. */
   members: Members | null = null;
+  /** Of the node of a direct pool; null while none runs. */
+  tickets: TicketSource | null = null;
   readonly caller: string;
   readonly path: string;
   readonly options: ResolvedPoolOptions;
@@ -87,6 +96,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
 
   submit(call: OutgoingCall): void {
     if (call.content.name === POOL_STATUS) return call.sink.settle(this.#status(), call.id);
+    if (call.content.name === TICKET_REQUEST) return call.sink.settle(this.#ticket(call.content), call.id);
     if (mayComeTwice(call) && this.#isKnown(call)) return; // PB2
     if (this.#core.isLeaving && !this.#mayBeNeeded(call)) {
       return call.sink.settle(refused("DRAINING", `${this.caller} is stopping`), call.id); // PB4
@@ -239,7 +249,17 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
     // A user may give the id of a call that failed to the next one.
     const isKept = outcome.status === "completed" ? mayComeTwice(call) : outcome.status !== "notStarted";
     if (isKept) this.#outcomes.set(call.id, copyOutcome(outcome));
-    entry.settle(outcome);
+    entry.settle(this.#offersRoute(call.content) ? withRouteOffer(outcome) : outcome);
+  }
+
+  /** The parent's own calls pass no other node anyway. */
+  #offersRoute({ name, origin }: CallContent): boolean {
+    return this.options.direct && origin !== null && origin.caller !== this.caller && !isReservedName(name);
+  }
+
+  #ticket(request: CallContent): Outcome {
+    if (!this.options.direct) return refused("UNKNOWN_COMMAND", `the pool ${this.path} is not direct`);
+    return this.tickets?.answer(request) ?? refused("NOT_READY", this.#obstacle());
   }
 
   #status(): Outcome {
@@ -247,6 +267,7 @@ export class Balancer implements PoolEntrance, AttemptPort, AlarmPort {
       ready: this.readyCount >= this.options.membersMin,
       waiting: this.#waiting.size,
       members: this.members?.describe() ?? [],
+      ...(this.options.direct && { direct: true }),
     };
     return completed(encodePayload(status, "status"));
   }

@@ -3,6 +3,7 @@ import { constants } from "node:os";
 import { type Choosable, hashOf } from "../../../machines/pools/choice.js";
 import type { Sparable } from "../../../machines/pools/sparing.js";
 import type { Outcome } from "../../calls/call.js";
+import { VERSION_WITH_ROUTES } from "../../protocol/messages.js";
 import type { ChildLink } from "../children/child-link.js";
 
 export class Member implements Choosable, Sparable {
@@ -24,6 +25,11 @@ export class Member implements Choosable, Sparable {
 
   get isDraining(): boolean {
     return this.hasRefused || this.link.refuses("");
+  }
+
+  /** Its release can take direct calls. */
+  get isDirect(): boolean {
+    return (this.link.channel?.version ?? 0) >= VERSION_WITH_ROUTES;
   }
 
   get isReady(): boolean {

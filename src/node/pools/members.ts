@@ -84,7 +84,8 @@ export class Members {
     const serving = new Set(this.candidates(null));
     return this.#all().map((member) => {
       const { id, path } = member.link;
-      return { id, path, state: serving.has(member) ? "serving" : stateOfIdle(member), pending: member.load };
+      const state = serving.has(member) ? "serving" : stateOfIdle(member);
+      return { id, path, state, pending: member.load, ...(this.#options.direct && { direct: member.isDirect }) };
     });
   }
 

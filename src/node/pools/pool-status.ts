@@ -10,6 +10,8 @@ export interface PoolStatus {
   readonly ready: boolean;
   /** Calls that wait in the pool for a member. */
   readonly waiting: number;
+  /** Present, and true, for a direct pool. `waiting` and `pending` then count only the calls through the tree. */
+  readonly direct?: boolean;
   /** In the order in which they joined. */
   readonly members: readonly PoolMember[];
 }
@@ -21,4 +23,6 @@ export interface PoolMember {
   readonly state: "starting" | "serving" | "standby" | "spared" | "draining" | "held" | "suspect";
   /** Calls that the pool gave it, and that it has not answered. */
   readonly pending: number;
+  /** Present in a direct pool: false for a member of an older release, which is called through the tree. */
+  readonly direct?: boolean;
 }

@@ -13,7 +13,8 @@ import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
 import { estimateBytes } from "../../protocol/codec.js";
-import { type CommandRun, STATUSES, type UpMessage } from "../../protocol/messages.js";
+import { TICKET_REQUEST } from "../../protocol/direct.js";
+import { type CommandRun, STATUSES, type UpMessage, VERSION_WITH_ROUTES } from "../../protocol/messages.js";
 import { splitTarget } from "../../protocol/path.js";
 import { reserveMs } from "../../time/reserve.js";
 import { rememberLatest } from "../../protocol/remember-latest.js";
@@ -27,6 +28,7 @@ import { isFromAbove, refusalBy } from "./authorization.js";
 import { type BuiltInLane, isBuiltIn } from "./built-in-lane.js";
 import { Parking } from "./parking.js";
 import type { Synchronizer } from "./synchronizer.js";
+import { checkTicketRequest, refuseOldRelease } from "./ticket-requests.js";
 import type { Way } from "./way.js";
 
 /** The parts of the node that commands concern. */
@@ -123,6 +125,7 @@ export class CommandRouter implements CallSink, Way {
     this.#earlier?.delete(message.commandId);
     if (isBuiltIn(message.name)) return this.#receiveBuiltIn(message);
     if (this.#isKnown(message)) return;
+    if (message.name === TICKET_REQUEST) return this.#receiveTicketRequest(message);
     // Too large to be sent again, it has no name and asks for no document: the whole one is here.
     if (message.name === "" && this.#parking.has(message.commandId)) return;
     const refusal = this.#port.refusal() ?? this.#refusalBy(message);
@@ -140,6 +143,33 @@ export class CommandRouter implements CallSink, Way {
     const refusal = this.#refusalBy(message);
     if (refusal !== null) return this.settle(refusal, message.commandId);
     this.#port.work.needLane().submit(this.#asCall(message, message.deadlineMs, this), message.target);
+  }
+
+  #receiveTicketRequest(message: CommandRun): void {
+    const { core, uplink } = this.#port;
+    const { kind, seq, commandId, target, name, input, deadlineMs, idempotent, origin, urgent } = message;
+    const caller = origin === null ? core.commander : origin.caller;
+    const refusal = this.#port.refusal();
+    if (refusal !== null) return this.settle(refusal, commandId);
+    const checked = checkTicketRequest(core, {
+      caller,
+      path: target === "" ? core.path : `${core.path}.${target}`,
+      meta: message.meta,
+      peer: core.parentPath ?? "",
+      version: uplink?.channel?.version ?? 0,
+      isSubjectToRule: !isFromAbove(core, caller),
+    });
+    if ("refusal" in checked) return this.settle(checked.refusal, commandId);
+    const call = { kind, seq, commandId, target, name, input, deadlineMs, idempotent, origin, urgent };
+    this.#start({ ...call, minSyncVersion: 0, meta: checked.meta }, deadlineMs);
+  }
+
+  /** A parent of an older release drops the offer of a direct route. */
+  #noteLostOffer({ target, name, origin }: CommandRun): void {
+    const { core, uplink } = this.#port;
+    if ((uplink?.channel?.version ?? Infinity) >= VERSION_WITH_ROUTES) return;
+    const route = { target: `${core.path}.${target}`, caller: origin?.caller ?? "", name };
+    refuseOldRelease(core, route, core.parentPath ?? "");
   }
 
   /** The user's rule is asked for calls that may be of another branch. */
@@ -286,7 +316,8 @@ export class CommandRouter implements CallSink, Way {
     };
   }
 
-  #relaySink({ commandId, target }: CommandRun): CallSink {
+  #relaySink(message: CommandRun): CallSink {
+    const { commandId, target } = message;
     return {
       progress: (value) => this.progress(value, commandId),
       settle: (outcome) => {
@@ -294,6 +325,7 @@ export class CommandRouter implements CallSink, Way {
         this.#memory ??= new RelayMemory(outcomesMax, outcomesMaxBytes);
         this.#memory.note(commandId, outcome, this.#relayed.get(commandId)?.session ?? this.#session, target);
         this.#relayed.delete(commandId);
+        if (outcome.direct === true) this.#noteLostOffer(message);
         this.settle(outcome, commandId);
       },
     };
@@ -311,9 +343,11 @@ function isRefusedBelow(link: ChildLink, { id, content }: OutgoingCall, rest: st
 
 const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
 
-function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMessage {
+/** The message that tells a caller the outcome of its command. */
+export function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMessage {
+  const direct = outcome.direct === true;
   if (outcome.status === "completed" && outcome.output.length <= maxBytes) {
-    return { kind: "complete.command", seq: 0, commandId, output: outcome.output };
+    return { kind: "complete.command", seq: 0, commandId, output: outcome.output, direct };
   }
   const isTooLarge = outcome.status === "completed";
   const { handlerCode, retryable, details } = withFittingDetails(outcome, maxBytes);
@@ -327,5 +361,6 @@ function toAnswer(commandId: string, outcome: Outcome, maxBytes: number): UpMess
     handlerCode,
     retryable,
     details,
+    direct,
   };
 }

@@ -14,11 +14,13 @@ import {
   refused,
   uncompleted,
   withFittingDetails,
+  withRouteOffer,
 } from "../../calls/call.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
 import { isAmongClients } from "../../protocol/client-path.js";
 import { estimateBytes } from "../../protocol/codec.js";
+import { TICKET_REQUEST } from "../../protocol/direct.js";
 import {
   type CommandReply,
   type Origin,
@@ -27,6 +29,7 @@ import {
   type StatusRequest,
   type UpMessage,
   VERSION_WITH_ORIGINS,
+  VERSION_WITH_ROUTES,
 } from "../../protocol/messages.js";
 import { isPath, pathBelow } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
@@ -36,6 +39,7 @@ import type { NodeCore } from "../core/core.js";
 import type { Executor } from "../handlers/executor.js";
 import { refusalBy } from "./authorization.js";
 import { onlyLooks } from "./built-in-lane.js";
+import { checkTicketRequest, refuseOldRelease } from "./ticket-requests.js";
 import type { Destination, Way } from "./way.js";
 
 export interface RequestsPort {
@@ -120,6 +124,8 @@ export class Requests implements Way {
     const key = requestKey(link, requestId);
     // Wherever it is: what is served here may have changed since it came first.
     if (this.#isKnown(link, requestId, sink) || executor.rejoin(key, sink)) return;
+    // No rule on the way of a request has seen what it would be a ticket for.
+    if (name === TICKET_REQUEST) return sink.settle(NO_TICKET, requestId);
     const refusal = hasUplink ? null : this.#refusalOfClient(link, name);
     if (refusal !== null) return sink.settle(refusal, requestId);
     // One without a name was too large to be sent again.
@@ -142,9 +148,35 @@ export class Requests implements Way {
     const { requestId, path, name } = message;
     const sink = this.#replyDown(link, requestId);
     if (this.#isKnown(link, requestId, sink)) return;
+    if (name === TICKET_REQUEST) return this.#receiveTicketRequest(link, message, sink);
     const { core } = this.#port;
     const refusal = name === "" ? TOO_LARGE : refusalBy(core, { caller: originOf(link, message).caller, path, name });
     if (refusal !== null) return sink.settle(refusal, requestId);
+    this.#passOnCall(link, message, sink);
+  }
+
+  #receiveTicketRequest(link: ChildLink, message: StatusCall, sink: CallSink): void {
+    const checked = checkTicketRequest(this.#port.core, {
+      caller: originOf(link, message).caller,
+      path: message.path,
+      meta: message.meta,
+      peer: link.path,
+      version: link.channel?.version ?? 0,
+      isSubjectToRule: true,
+    });
+    if ("refusal" in checked) sink.settle(checked.refusal, message.requestId);
+    else this.#passOnCall(link, { ...message, meta: checked.meta }, sink);
+  }
+
+  /** A child of an older release drops the offer of a direct route. */
+  #noteLostOffer(link: ChildLink, message: FromBelow): void {
+    if (message.kind !== "status.call" || (link.channel?.version ?? Infinity) >= VERSION_WITH_ROUTES) return;
+    const route = { target: message.path, caller: originOf(link, message).caller ?? "", name: message.name };
+    refuseOldRelease(this.#port.core, route, link.path);
+  }
+
+  #passOnCall(link: ChildLink, message: StatusCall, sink: CallSink): void {
+    const { requestId, path, name } = message;
     const to = this.#port.wayTo(path, name);
     this.#passOn(link, message, sink, { id: idWithin(to.isElsewhere ? link.id : link.path, requestId), to });
   }
@@ -191,6 +223,7 @@ export class Requests implements Way {
         if (isLook) this.#looks--;
         else this.#memory.note(key, outcome, this.#relayed.get(key)?.session ?? sessionOf(link));
         this.#relayed.delete(key);
+        if (outcome.direct === true) this.#noteLostOffer(link, message);
         for (const asker of askers.values()) asker.settle(outcome, requestId);
       },
     };
@@ -234,7 +267,7 @@ export class Requests implements Way {
       status === "completed"
         ? completed(output)
         : uncompleted(status, code as Exclude<Outcome["code"], "">, text, message);
-    this.calls.answered(message.requestId, outcome);
+    this.calls.answered(message.requestId, message.direct === true ? withRouteOffer(outcome) : outcome);
   }
 
   #transmit(outgoing: OutgoingCall): void {
@@ -258,7 +291,7 @@ export class Requests implements Way {
         if (isOfItsSession(outcome) && session !== sessionOf(link)) return;
         const { status, code, message, handlerCode, output, retryable, details } = this.#sendable(outcome);
         const answer = { status: STATUSES.indexOf(status), code, message, handlerCode, output, retryable, details };
-        link.send({ kind: "command.reply", seq: 0, requestId, ...answer });
+        link.send({ kind: "command.reply", seq: 0, requestId, ...answer, direct: outcome.direct === true });
       },
     };
   }
@@ -317,6 +350,7 @@ function originAbove(path: string, origin: Origin | null): Origin | null {
 }
 
 const CANCELLED = uncompleted("cancelled", "CANCELLED", "cancelled by the caller");
+const NO_TICKET = refused("UNKNOWN_COMMAND", "a ticket is asked for by a call to a path, not by a request");
 const TOO_LARGE = refused("TOO_LARGE_FOR_HOP", "the call is larger than what the transport carries by now");
 const OLD_PARENT = refused(
   "UNAVAILABLE",

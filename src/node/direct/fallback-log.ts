@@ -1,0 +1,26 @@
+/** Tells the log why calls to a direct group go through the tree. */
+import type { NodeCore } from "../core/core.js";
+import type { FallbackReason } from "../options/activity.js";
+
+const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "info" | "warn", text: string]>> = {
+  noTicket: ["debug", "there is no valid ticket"],
+  connecting: ["debug", "the first session is being opened"],
+  commandId: ["info", "only the tree deduplicates calls with a commandId"],
+  minSyncVersion: ["info", "only the tree can wait for a minSyncVersion"],
+  noMember: ["info", "no member can take it"],
+  rejected: ["info", "the members that were tried rejected it"],
+  oldRelease: ["warn", "a member runs an older release"],
+  authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
+  noSession: ["warn", "members do not answer directly: check that they run, and the NATS permissions for direct routes"],
+};
+
+/** `denial` is what the node said that rejected the ticket request; empty if none did. */
+export function logFallback(
+  { log, path }: NodeCore,
+  fields: { readonly target: string; readonly name: string; readonly reason: FallbackReason },
+  denial: string,
+): void {
+  const [level, text] = EXPLANATIONS[fields.reason];
+  const message = `a call of ${fields.name} to ${fields.target} goes through the tree: ${denial || text}`;
+  log[level]({ event: "route.fallback", path, ...fields }, message);
+}
