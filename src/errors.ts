@@ -52,6 +52,7 @@ export type ErrorCode =
   | "TASK_FAILED"
   | "TASK_REVOKED"
   | ActorErrorCode
+  | MachineErrorCode
   | OrchestrationErrorCode
   | CommandErrorCode;
 
@@ -70,6 +71,15 @@ export type ActorErrorCode =
   | "ACTOR_OVERLOADED"
   | "ACTOR_UNAVAILABLE"
   | "ACTOR_HOST_CONFLICT";
+
+/** Why a call to the machine of a node failed. */
+export type MachineErrorCode =
+  | "MACHINE_NOT_FOUND"
+  | "MACHINE_EVENT_INVALID"
+  | "MACHINE_STATE_UNKNOWN"
+  | "MACHINE_NOT_RUNNING"
+  | "MACHINE_CRASHED"
+  | "MACHINE_VIEW_NOT_SENDABLE";
 
 type OrchestrationErrorCode =
   | "WORKFLOW_NOT_FOUND"
@@ -254,6 +264,19 @@ export class DependencyDownError extends FractalTreeError {
 
   constructor(message: string, options?: ErrorOptions) {
     super("DEPENDENCY_DOWN", message, options);
+  }
+}
+
+/** A call to the machine of a node failed for a reason that lies in the machine or the event. */
+export class MachineError extends FractalTreeError {
+  override readonly name = "MachineError";
+  declare readonly code: MachineErrorCode;
+  /** The path of the machine's node. */
+  readonly path: string;
+
+  constructor(code: MachineErrorCode, path: string, problem: string, options?: ErrorOptions) {
+    super(code, `the machine at ${path}: ${problem}`, options);
+    this.path = path;
   }
 }
 

@@ -19,6 +19,7 @@ export {
   LogDamagedError,
   LogTooNewError,
   LogUnavailableError,
+  MachineError,
   NodeEndedError,
   NodeFencedError,
   NodeNotStartedError,
@@ -56,6 +57,8 @@ export { watchLeader } from "./log/leader.js";
 export { memoryLog } from "./log/memory-log.js";
 export { contract, operation } from "./node/options/contract.js";
 export { healthHandler, serveHealth } from "./node/health.js";
+export { callTree, nodeOf, nodeState } from "./node/machine/logic.js";
+export { machineAt } from "./node/machine/machine-at.js";
 export { pool } from "./node/pool.js";
 export { memberPath } from "./node/pools/member-path.js";
 export { poolAt } from "./node/pools/pool-at.js";
@@ -84,6 +87,11 @@ export { memoryTransport } from "./transport/memory.js";
 export type { SpareOptions } from "../machines/pools/sparing.js";
 export type { HealthHandler, HealthServer, ServeHealthOptions } from "./node/health.js";
 export type { Health } from "./node/obstacles.js";
+export type { MachineErrorCode } from "./errors.js";
+export type { CallTreeOptions, NodeStateEvent } from "./node/machine/logic.js";
+export type { MachineHandle } from "./node/machine/machine-at.js";
+export type { MachineChildSpec, MachineNodeOptions, MachineOptions, MachineTemplate } from "./node/machine/options.js";
+export type { MachineView, StateOf } from "./statechart/view.js";
 export type { PoolOptions } from "./node/options/pool-options.js";
 export type { CallAllOptions, MemberOutcome, Pool } from "./node/pools/pool-at.js";
 export type { PoolMember, PoolStatus } from "./node/pools/pool-status.js";

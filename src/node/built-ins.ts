@@ -1,6 +1,7 @@
 /** The operations that every node has. They are called by `call`, and travel as `routing/built-in-lane.ts` says. */
 import { SEQUENCE } from "../protocol/sequence.js";
 import { PROFILE, VIEW } from "../protocol/view.js";
+import { MACHINE_BUILT_INS } from "./machine/built-ins.js";
 import type { OperatedNode } from "./operating/operated-node.js";
 import { OPERATOR_BUILT_INS } from "./operating/operator-built-ins.js";
 import type { BuiltInContext } from "./routing/built-in-lane.js";
@@ -18,6 +19,7 @@ type BuiltIn = (node: BuiltInsPort, input: unknown, context: BuiltInContext) => 
 
 export const BUILT_INS: Readonly<Record<string, BuiltIn>> = {
   ...OPERATOR_BUILT_INS,
+  ...MACHINE_BUILT_INS,
   [SEQUENCE]: (node, input) => recordingOf(node).answer(input),
   [VIEW]: (node, input, context) => censusOf(node).answer(input, context),
   [PROFILE]: ({ work }) => work.profile,

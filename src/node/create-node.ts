@@ -1,4 +1,5 @@
 /** Makes nodes: the public face over the running parts. */
+import type { AnyStateMachine } from "xstate";
 import type { CoordinationState } from "../../machines/node/coordination.js";
 import { formatEpoch } from "../../machines/node/epoch.js";
 import { unlessAborted } from "../async/abort.js";
@@ -16,6 +17,9 @@ import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
 import type { DepartureOptions } from "./ending/departure.js";
 import { countSubtree } from "./heartbeat/reporter.js";
+import { hasMachine, withoutMachines, withStarter } from "./machine/children.js";
+import { MachineHost } from "./machine/host.js";
+import { type MachineChildSpec, type MachineNodeOptions, resolveMachine } from "./machine/options.js";
 import type { FailOptions, Node, NodeExtension, StopOptions } from "./node.js";
 import type { ChildSpec, DynamicChild } from "./options/child-options.js";
 import type {
@@ -50,10 +54,15 @@ import { type Health, healthOf } from "./obstacles.js";
  *
  * @throws InvalidOptionError, InvalidPathError
  */
-export function createNode(options: NodeOptions & NodeExtension): Node {
-  const resolved = resolveNodeOptions(options);
-  const node = new RunningNode(new NodeRuntime(options.path, resolved));
+export function createNode<Machine extends AnyStateMachine = AnyStateMachine>(
+  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions<Machine>,
+): Node {
+  const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));
+  const machine = resolveMachine("", options);
+  const runtime = new NodeRuntime(options.path, resolved);
+  const node = new RunningNode(runtime);
   resolved.telemetry?.attach(node);
+  if (machine !== null) new MachineHost(node, runtime, machine).attach();
   if (options.extend !== undefined) callable("extend", options.extend)(node);
   return node;
 }
@@ -194,8 +203,12 @@ export class RunningNode implements Node {
     this.#runtime.progressed();
   }
 
-  startChild(child: ChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo> {
-    return this.#within(options, "the start of a child", () => this.#runtime.operations.start(child));
+  startChild(child: ChildSpec | MachineChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo> {
+    return this.#within(options, "the start of a child", async () =>
+      this.#runtime.operations.start(
+        hasMachine(child) ? (withStarter("child", child, createNode) as ChildSpec) : child,
+      ),
+    );
   }
 
   terminateChild(id: string, options?: WaitOptions): Promise<void> {

@@ -5,6 +5,7 @@ import type { NodeWatch, WatchOptions } from "../watch/watch.js";
 import type { ClientView } from "./clients/client-desk.js";
 import type { EndReason, NodeEvents } from "./core/events.js";
 import type { Hook } from "./core/hooks.js";
+import type { MachineChildSpec } from "./machine/options.js";
 import type { ActivityListener } from "./options/activity.js";
 import type { Calls } from "./options/calls.js";
 import type { Contract, ServedOperation, ServiceHandlers } from "./options/contract.js";
@@ -179,7 +180,7 @@ export interface Node extends Calls, AsyncDisposable {
    * await node.startChild({ id: "eu", start: ({ path, transport }) => createNode({ path, transport, commands }) });
    * ```
    */
-  startChild(child: ChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo>;
+  startChild(child: ChildSpec | MachineChildSpec | DynamicChild, options?: WaitOptions): Promise<ChildInfo>;
   /**
    * Ends a child, also one that joined by itself; resolves when it is gone. Its declaration stays, unless it is temporary or
    * was made from the template.

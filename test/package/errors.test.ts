@@ -38,6 +38,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   ChildNotStartedError: () => new errors.ChildNotStartedError("shop.orders", "exit code 1"),
   NodeNotStartedError: () => new errors.NodeNotStartedError("shop", "database", new Error("no route")),
   DependencyDownError: () => new errors.DependencyDownError("no database"),
+  MachineError: () => new errors.MachineError("MACHINE_CRASHED", "plant.pump", "it ran dry"),
   WaitTimeoutError: () => new errors.WaitTimeoutError("SYNCHRONIZED", 5_000),
   NodeEndedError: () => new errors.NodeEndedError("shop", "stopped"),
   NodeFencedError: () => new errors.NodeFencedError("shop", "7.1"),

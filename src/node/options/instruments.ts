@@ -39,10 +39,10 @@ export class Instruments {
   /** Milliseconds. The real clock has whole ones only, and most calls take less than one. */
   readonly now: () => number;
   readonly complain: Complain = surfaceOnce("a node's telemetry fails");
-  readonly #listeners: readonly Listener[];
+  readonly listeners: readonly Listener[];
 
   constructor(listeners: readonly Listener[], clock: Clock) {
-    this.#listeners = listeners;
+    this.listeners = listeners;
     this.now = clock === realClock ? performance.now.bind(performance) : () => clock.now();
   }
 
@@ -53,13 +53,13 @@ export class Instruments {
 
   attach(node: object): void {
     this.lendTo(node);
-    for (const listener of this.#listeners) callUser(() => listener.attach?.(node), null, this.complain);
+    for (const listener of this.listeners) callUser(() => listener.attach?.(node), null, this.complain);
   }
 
   /** Undefined if nobody wants to hear of it. */
   begin(activity: Activity): Measured | undefined {
     let measured: Measured | undefined;
-    for (const listener of this.#listeners) {
+    for (const listener of this.listeners) {
       try {
         const measurement = listener.begin?.(activity);
         if (measurement) (measured ??= new Measured(this, activity.meta)).add(measurement);

@@ -29,9 +29,12 @@ import { resolveTelemetry } from "./instruments.js";
 import type { NodeOptions, ResolvedNodeOptions } from "./options.js";
 import { sharedOptions, shareOptions } from "./shared-options.js";
 
-const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry")[] = [
+const OPTION_NAMES: readonly (keyof NodeOptions | "extend" | "telemetry" | "machine" | "input" | "machineOptions")[] = [
   "path",
   "transport",
+  "machine",
+  "input",
+  "machineOptions",
   "children",
   "supervision",
   "acceptJoining",
@@ -102,7 +105,8 @@ function resolveAnew(options: NodeOptions & { readonly telemetry?: unknown }): R
     commands: { ...options.commands },
     requests: { ...options.requests },
     authorize: options.authorize === undefined ? null : callable("authorize", options.authorize),
-    authorizeCacheMs: options.authorizeCacheMs === undefined ? null : delay("authorizeCacheMs", options.authorizeCacheMs),
+    authorizeCacheMs:
+      options.authorizeCacheMs === undefined ? null : delay("authorizeCacheMs", options.authorizeCacheMs),
     version: resolveVersion(options),
     treeId: options.treeId ?? transport.tree,
     ...resolveTimes(options),
@@ -181,7 +185,10 @@ function resolveBounds(options: NodeOptions) {
   return {
     clientsMax:
       options.clientsMax === 0 ? 0 : positiveInteger("clientsMax", options.clientsMax ?? NODE_DEFAULTS.clientsMax),
-    directSessionsMax: positiveInteger("directSessionsMax", options.directSessionsMax ?? NODE_DEFAULTS.directSessionsMax),
+    directSessionsMax: positiveInteger(
+      "directSessionsMax",
+      options.directSessionsMax ?? NODE_DEFAULTS.directSessionsMax,
+    ),
     hopsMax: positiveInteger("hopsMax", options.hopsMax ?? NODE_DEFAULTS.hopsMax),
     concurrency: positiveInteger("concurrency", options.concurrency ?? NODE_DEFAULTS.concurrency),
     queueMax: positiveInteger("queueMax", options.queueMax ?? NODE_DEFAULTS.queueMax),

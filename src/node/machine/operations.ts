@@ -1,0 +1,67 @@
+/** The calls by which callers and tools reach the machine of a node. */
+import type { MachineChart } from "../../statechart/describe.js";
+import type { PendingTimer } from "../../statechart/plain-actor.js";
+import type { MachineView } from "../../statechart/view.js";
+import { contract, operation } from "../options/contract.js";
+import type { Operation } from "../options/operation.js";
+
+/** A position in the steps of a node's machine. */
+export interface StepCursor {
+  /** The `boot` of the node that numbered the steps; empty before the first answer. */
+  readonly boot: string;
+  readonly after: number;
+}
+
+export interface FollowQuestion extends StepCursor {
+  /** Identifies a caller that will ask again; empty for a single read. */
+  readonly watcher: string;
+  /** If set, only the first view in which all these states are active, or the final view, is returned. */
+  readonly states?: readonly string[];
+  /** How long the node waits for a view before it answers with none, in milliseconds. */
+  readonly waitMs: number;
+}
+
+export interface FollowAnswer extends StepCursor {
+  readonly views: readonly MachineView[];
+}
+
+/** An event that the machine processed, and the state after it. */
+export interface StepRecord extends Pick<MachineView, "value" | "status" | "error"> {
+  readonly number: number;
+  /** Milliseconds since 1970, by the node's clock. */
+  readonly atMs: number;
+  readonly type: string;
+  /** The event's other fields and the context. Only a node with `revealPayloads` sends them, and only small ones. */
+  readonly data?: unknown;
+  readonly context?: unknown;
+}
+
+/** A node's machine, for operators. */
+export interface MachineDetail {
+  readonly boot: string;
+  readonly atMs: number;
+  /** Null if the question had this node's `boot`: the caller has the chart already. */
+  readonly chart: MachineChart | null;
+  /** The latest step; null before the machine has started. */
+  readonly current: StepRecord | null;
+  /** The steps after the cursor, oldest first. */
+  readonly steps: readonly StepRecord[];
+  readonly timers: readonly PendingTimer[];
+}
+
+/** Events are ordinary calls: they wait for readiness and capacity, and a hold or a drain applies to them. */
+export const machineContract = contract("ft-machine", 1, { send: operation<unknown, MachineView>() });
+
+/** Reads are built-in operations, so a waiting watcher takes no handler slot and does not delay a stop. */
+export const FOLLOW_MACHINE: Operation<FollowQuestion, FollowAnswer> = {
+  command: "ft.node.machine.follow",
+  input: null,
+  output: null,
+};
+
+/** Answers null at a node without a machine. */
+export const MACHINE_DETAIL: Operation<StepCursor, MachineDetail | null> = {
+  command: "ft.node.machine.detail",
+  input: null,
+  output: null,
+};
