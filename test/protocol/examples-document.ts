@@ -1,6 +1,6 @@
 /** Reads `docs/reference/protocol.md`: the layouts and examples of all kinds, and its tables. */
 import { existsSync, readFileSync } from "node:fs";
-import { LAYOUTS } from "../../src/protocol/layouts.js";
+import { type FieldType, LAYOUTS } from "../../src/protocol/layouts.js";
 import type { Message } from "../../src/protocol/messages.js";
 import type { KnownFrame } from "./arbitraries.js";
 
@@ -72,10 +72,16 @@ function toFrame(json: string): KnownFrame {
   return { ...frame, messages: frame.messages.map(withBytes) };
 }
 
+/** What an optional field that an example leaves out stands for. */
+const EMPTY: Partial<Record<FieldType, unknown>> = { bool: false, uint: 0, origin: null };
+
 function withBytes(message: Message): Message {
   const record = message as unknown as Record<string, string>;
-  const fields = LAYOUTS[message.kind].fields.filter(([, type]) => type === "bin");
-  return { ...message, ...Object.fromEntries(fields.map(([name]) => [name, toBytes(record[name] ?? "?")])) };
+  const values = LAYOUTS[message.kind].fields.map(([name, type, optional]) => {
+    if (type === "bin") return [name, toBytes(record[name] ?? (optional ? "" : "?"))] as const;
+    return [name, name in record || !optional ? record[name] : EMPTY[type]] as const;
+  });
+  return { ...message, ...Object.fromEntries(values) };
 }
 
 /** The rows of the table whose first column has this heading and which comes `nth`. */

@@ -21,6 +21,10 @@ const SESSIONLESS = new Set([
   "shutdown.duplicate",
   "error.fenced",
   "error.duplicate",
+  "init.connect",
+  "ready.session",
+  "error.connect",
+  "error.session",
 ]);
 
 function typeName(number: number): string | undefined {

@@ -78,7 +78,8 @@ export class CallerSessions {
     if (message.kind === "error.session") {
       return this.#byId.get(message.session)?.end("closed", `a member of ${this.#group} has forgotten the session`);
     }
-    if (message.kind !== "ready.session" && message.kind !== "error.connect") return core.drop(this.#group, "no session");
+    if (message.kind !== "ready.session" && message.kind !== "error.connect")
+      return core.drop(this.#group, "no session");
     const session = message.callerBoot === core.boot ? this.#byAttempt.get(message.attempt) : undefined;
     if (session?.channel !== null) return;
     if (message.kind === "error.connect") return session.end("refused", message.reason);

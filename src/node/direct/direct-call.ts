@@ -129,11 +129,11 @@ export class DirectCall implements OutgoingCall, CallSink {
   #giveUp(nowMs: number): void {
     if (this.#overload !== null) return this.#finish(this.#overload); // DD2
     this.#tickets.renewSoon(nowMs);
-    this.#sendThroughTree(this.#whyNoMember(), null);
+    this.#sendThroughTree(this.#whyNoMember(nowMs), null);
   }
 
-  #whyNoMember(): FallbackReason {
-    if (this.#port.members.silent.length > 0) return "noSession";
+  #whyNoMember(nowMs: number): FallbackReason {
+    if (this.#port.members.silent(nowMs).length > 0) return "noSession";
     if (this.#rejections > 0) return "rejected";
     return this.#tried === null ? "noMember" : "noTicket";
   }

@@ -11,7 +11,10 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
   rejected: ["info", "the members that were tried rejected it"],
   oldRelease: ["warn", "a member runs an older release"],
   authorizeNotCached: ["warn", "an authorize rule on the way has no authorizeCacheMs"],
-  noSession: ["warn", "members do not answer directly: check that they run, and the NATS permissions for direct routes"],
+  noSession: [
+    "warn",
+    "members do not answer directly: check that they run, and the NATS permissions for direct routes",
+  ],
 };
 
 /** `denial` is what the node said that rejected the ticket request; empty if none did. */

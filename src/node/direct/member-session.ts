@@ -197,7 +197,10 @@ export class MemberSession implements ChannelPort {
     const { caller } = this.connection;
     const ticket = this.#tickets.get(name);
     if (ticket === undefined || isExpired(ticket, this.heardAtMs)) {
-      return refused("UNAVAILABLE", this.#port.rejectTicket(caller, name, ticket === undefined ? "missing" : "expired"));
+      return refused(
+        "UNAVAILABLE",
+        this.#port.rejectTicket(caller, name, ticket === undefined ? "missing" : "expired"),
+      );
     }
     if (core.options.authorize === null || isFromAbove(core, caller)) return null;
     return refusalBy(core, { caller, name, path: core.path });

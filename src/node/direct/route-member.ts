@@ -15,6 +15,8 @@ export interface RouteMemberPort {
   readonly sessions: CallerSessions;
   /** Whether a member may have calls has changed. */
   changed(): void;
+  /** A silent member needs a new session, in which it can show that it is back. */
+  reconnectSoon(): void;
 }
 
 /** After this time a caller closes an unused session, and forgets an unused operation. */
@@ -92,6 +94,7 @@ export class RouteMember implements Choosable, Sparable, CallerSessionPort {
     this.#port.sessions.forget(session, this.outlet);
     this.setSilent(end === "silent");
     if (end === "left") this.pause(Infinity);
-    else if (end !== "closed") this.pause();
+    else if (end === "refused") this.pause();
+    else if (end === "silent") this.#port.reconnectSoon();
   }
 }

@@ -29,8 +29,10 @@ export class RouteMembers implements RouteMemberPort {
   /** Until when these three hold. */
   #reviewAtMs = -Infinity;
   #turn = 0;
+  readonly reconnectSoon: () => void;
 
-  constructor(core: NodeCore, group: string, sessions: CallerSessions) {
+  constructor(core: NodeCore, group: string, sessions: CallerSessions, reconnectSoon: () => void) {
+    this.reconnectSoon = reconnectSoon;
     this.core = core;
     this.group = group;
     this.sessions = sessions;
@@ -77,8 +79,9 @@ export class RouteMembers implements RouteMemberPort {
     return this.#usable;
   }
 
-  /** Listed members that did not answer, as of the last choice. Only a session that opens makes them usable again. */
-  get silent(): readonly RouteMember[] {
+  /** Listed members that do not answer. */
+  silent(nowMs: number): readonly RouteMember[] {
+    if (nowMs >= this.#reviewAtMs) this.#review(nowMs);
     return this.#silent;
   }
 

@@ -48,7 +48,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     this.#port = port;
     this.#group = group;
     this.#sessions = new CallerSessions(port, group);
-    this.members = new RouteMembers(port.core, group, this.#sessions);
+    this.members = new RouteMembers(port.core, group, this.#sessions, () => this.wakeAt(this.core.now()));
     this.#alarm.coverUntil(port.core.now() + TIDY_INTERVAL_MS);
   }
 
@@ -66,13 +66,13 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
 
   /** Takes a call. Returns false if its caller is to send it through the tree. */
   submit(call: RoutableCall): boolean {
-    const { name, key = null, minSyncVersion } = call.content;
+    const { name } = call.content;
     const tickets = this.#operations.get(name);
-    if (tickets === undefined) return !isReservedName(name) && this.#decline(call, pinnedReason(call) ?? "noTicket");
-    if (key !== null || minSyncVersion > 0) return this.#decline(call, pinnedReason(call) ?? "noTicket");
+    if (tickets === undefined && isReservedName(name)) return false;
+    const pinned = pinnedReason(call);
+    if (tickets === undefined || pinned !== null) return this.#decline(call, pinned ?? "noTicket");
     const nowMs = (tickets.usedAtMs = this.core.now());
     if (!tickets.isValid(nowMs)) return this.#decline(call, tickets.obstacle); // DR1
-    if (this.members.silent.length > 0) this.#connect(this.members.silent, tickets, nowMs);
     if (!this.#sessions.hasOpened) return this.#decline(call, this.#connectFirst(tickets, nowMs)); // DR2
     call.route = "direct";
     (call.directCall = new DirectCall(this, call, tickets)).place(nowMs);
@@ -124,6 +124,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     for (const tickets of this.#operations.values()) {
       if (nowMs - tickets.usedAtMs >= IDLE_MS) this.#operations.delete(tickets.name);
       else nextMs = Math.min(nextMs, tickets.renew(nowMs));
+      this.#connect(this.members.silent(nowMs), tickets, nowMs);
     }
     this.members.tidy(nowMs);
     if (this.#operations.size > 0 || this.#sessions.all().some(({ calls }) => calls.size > 0)) return nextMs;
@@ -149,7 +150,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
     const usable = this.members.usable(nowMs);
     const direct = usable.filter(({ isDirect }) => isDirect);
     this.#connect(direct.filter(({ session }) => session === null).slice(0, 1), tickets, nowMs);
-    if (this.members.silent.length > 0) return "noSession";
+    if (this.members.silent(nowMs).length > 0) return "noSession";
     if (usable.length === 0) tickets.renewSoon(nowMs);
     if (direct.length > 0) return "connecting";
     return usable.length > 0 ? "oldRelease" : "noMember";
@@ -158,7 +159,7 @@ export class Route implements DirectCallPort, RouteTicketsPort, AlarmPort {
   #connect(members: readonly RouteMember[], tickets: RouteTickets, nowMs: number): void {
     for (const member of members) {
       const ticket = member.session === null ? tickets.ticketFor(member, nowMs) : undefined;
-      if (ticket !== undefined && member.pausedUntilMs <= nowMs) member.connect(ticket, nowMs);
+      if (ticket !== undefined) member.connect(ticket, nowMs);
     }
   }
 

@@ -37,7 +37,11 @@ export class TicketIssuer {
   }
 
   /** Answers a ticket request with these headers, which every node on the way has allowed. */
-  issue(caller: string, meta: Meta | null, ticketMs: number): Pick<TicketGrant, "expiresAtMs" | "signature" | "lifetimeMs"> {
+  issue(
+    caller: string,
+    meta: Meta | null,
+    ticketMs: number,
+  ): Pick<TicketGrant, "expiresAtMs" | "signature" | "lifetimeMs"> {
     const allowedMs = Number(meta?.[LIFETIME_HEADER]);
     const lifetimeMs = Math.floor(allowedMs >= 1 ? Math.min(allowedMs, ticketMs) : ticketMs);
     const expiresAtMs = Math.max(0, Math.floor(this.#core.now())) + lifetimeMs;
