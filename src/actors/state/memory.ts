@@ -30,7 +30,8 @@ export function memoryActors({ shards = 1 }: MemoryActorsOptions = {}): ActorSta
     engine: "memory",
     open: async (kind, options = {}) => {
       assertToken("kind", kind);
-      const store = kinds.get(kind) ?? newKind(kind, { ...options, shards: options.shards ?? shards }, claims); // AST4
+      const wanted = { ...options, shards: shardCount(options.shards ?? shards) };
+      const store = kinds.get(kind) ?? newKind(kind, wanted, claims); // AST4
       kinds.set(kind, store);
       return store;
     },
@@ -40,7 +41,7 @@ export function memoryActors({ shards = 1 }: MemoryActorsOptions = {}): ActorSta
 }
 
 function newKind(kind: string, options: OpenKindOptions & { shards: number }, claims: Set<MemoryClaim>): KindStore {
-  const shards = shardCount(options.shards);
+  const { shards } = options;
   const identity = randomId(options.random ?? Math.random, 20);
   const latest = new Map<number, MemoryClaim>();
   return tableKind(

@@ -1,10 +1,11 @@
 /** `fractal-tree backup`: writes a copy of a running log to a file, or checks such a file. */
+import { DEFAULT_PREFIX } from "../../actors/state/log/names.js";
 import { backupLog, unknownLog } from "../../log/backup/backup.js";
 import { type BackupFileOptions, verifyBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import { JetStreamApi, type JetStreamConnection } from "../../log/jet-stream-api.js";
 import { jetStreamLog } from "../../nats.js";
-import { assertPath } from "../../protocol/path.js";
+import { assertPath, assertToken } from "../../protocol/path.js";
 import { backupRaftLog, inspectRaftFolder } from "../../raft.js";
 import { realClock } from "../../time/real-clock.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
@@ -12,6 +13,7 @@ import type { Transport } from "../../transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { environment } from "../environment.js";
 import { parseArguments, UsageError } from "../usage.js";
+import { backupActors, type TakeBackup } from "./actor-logs.js";
 import {
   COMMON_OPTIONS,
   describeBackup,
@@ -36,6 +38,8 @@ See docs/operations/backup.md.
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
   --dir FOLDER                                 reads a Raft folder instead, whether or not its member runs
   --log NAME           FRACTAL_TREE_ROOT       the log, named after its root. Default: the tree's name, or a folder's only log
+  --actors                                     backs up the logs of durable actors instead. FILE is then a folder, which
+                                               gets one file for each log, and --log is their prefix. Default: actors
   --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
   --overwrite                                  replaces FILE if it exists
   --verify                                     checks FILE and describes it, without writing anything
@@ -52,6 +56,7 @@ const OPTIONS = {
   ...JET_STREAM_OPTIONS,
   engine: TEXT,
   log: TEXT,
+  actors: FLAG,
   overwrite: FLAG,
   verify: FLAG,
 };
@@ -69,6 +74,7 @@ export async function backup(args: readonly string[]): Promise<number> {
   if (file === undefined) throw new UsageError("the name of the backup file is missing", USAGE);
   return runOperation(flags, USAGE, async (wait) => {
     const { verify = false, overwrite = false } = flags;
+    if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
     const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
     const text = `${file} ${verify ? "is intact, and holds" : "now holds"} ${describeBackup(info)}`;
     console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info }) : text);
@@ -76,22 +82,44 @@ export async function backup(args: readonly string[]): Promise<number> {
   });
 }
 
-async function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
-  const { dir, log = environment("FRACTAL_TREE_ROOT") } = flags;
+function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
+  const { log = environment("FRACTAL_TREE_ROOT") } = flags;
+  return withSource(flags, async (takeLog, defaultLog) => takeLog(log ?? (await defaultLog()), options));
+}
+
+async function takeActors(flags: Flags, options: BackupFileOptions): Promise<0> {
+  const { log: prefix = DEFAULT_PREFIX } = flags;
+  rejectFlags(flags, ["verify"], "with --actors; verify each file on its own", USAGE);
+  assertToken("--log", prefix);
+  const backups = await withSource(flags, (takeLog) => backupActors(prefix, takeLog, options));
+  const lines = backups.map((each) => `${each.file} now holds ${describeBackup(each)}`);
+  console.log(flags.json === true ? JSON.stringify({ ok: true, backups }) : lines.join("\n"));
+  return 0;
+}
+
+/** Runs `work` with the folder or the connection that the flags name. */
+async function withSource<Result>(
+  flags: Flags,
+  work: (takeLog: TakeBackup, defaultLog: () => Promise<string>) => Promise<Result>,
+): Promise<Result> {
+  const { dir } = flags;
   if (dir !== undefined) {
     rejectFlags(flags, Object.keys(JET_STREAM_OPTIONS), "with --dir", USAGE);
     if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which reads a Raft folder", USAGE);
-    return backupRaftLog(log ?? flags.tree ?? (await onlyLogIn(dir)), { ...options, dir });
+    const fromFolder: TakeBackup = (name, options) => backupRaftLog(name, { ...options, dir });
+    return work(fromFolder, async () => flags.tree ?? (await onlyLogIn(dir)));
   }
   const engine = engineOf(flags.engine, USAGE);
   await using transport = await openTransport(flags, USAGE);
-  const name = log ?? transport.tree;
-  assertPath("--log", name);
-  if (engine === "raft") return await backupRaftLog(name, { ...options, transport });
-  const address = jetStreamAddressOf(flags);
-  const jetStream = jetStreamLog(transport, address);
-  await assertStreamExists(transport, name, address);
-  return await backupLog(name, { ...options, log: jetStream });
+  const overNats: TakeBackup = async (name, options) => {
+    assertPath("--log", name);
+    if (engine === "raft") return backupRaftLog(name, { ...options, transport });
+    const address = jetStreamAddressOf(flags);
+    const jetStream = jetStreamLog(transport, address);
+    await assertStreamExists(transport, name, address);
+    return backupLog(name, { ...options, log: jetStream });
+  };
+  return await work(overNats, async () => transport.tree);
 }
 
 async function onlyLogIn(dir: string): Promise<string> {
