@@ -150,7 +150,9 @@ export class Jobs {
     const holder = { leaf, lease: await leaseOf(leaf), task, options, startedMs, isSuspect: job.killed >= 2 };
     const end = this.#holders.begin(holder, { isRevocable: kind === "endless" || kind === "cancelled" });
     await this.#act(job, leaf, task).finally(end);
-    if (!isSure(holder) && !signal.aborted) this.#stage.breaks(`${leaf.name} has lost ${task.id}, and is not told`);
+    // A handler whose wait ended in the moment of a kill still runs up to here.
+    const isUntold = leaf.host.isAlive && !isSure(holder) && !signal.aborted;
+    if (isUntold) this.#stage.breaks(`${leaf.name} has lost ${task.id}, and is not told`);
     signal.throwIfAborted();
     if (kind === "flaky" && this.#stage.random() < 0.6) throw this.#failure(job, task);
     job.returned.add(task.token);
