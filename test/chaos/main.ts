@@ -1,18 +1,19 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
-import { runDeploys } from "./deploys/run.js";
+import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
   --memory      the same with the log in the memory of one process, which is stopped but not killed
   --deploys N   so many rolling deploys of a pool of four under 1,000 calls a second, instead of faults
+  --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run
   --fast        shorter limits than the library's default options, and more faults
@@ -24,8 +25,8 @@ const EXIT_ABORTED = 130;
 class UsageError extends Error {}
 
 async function main(args: readonly string[]): Promise<void> {
-  const { deploys, engine, minutes, seed, pace, keeps, json } = parse(args);
-  if (deploys !== null) return await deploy(deploys, json);
+  const { deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
+  if (deploys !== null) return await deploy({ deploys, direct }, json);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
   await using programs = await compilePrograms();
@@ -49,9 +50,9 @@ async function agree(options: AgreementOptions, json: boolean): Promise<void> {
   process.exitCode = 1;
 }
 
-async function deploy(deploys: number, json: boolean): Promise<void> {
+async function deploy(plan: Pick<DeploysOptions, "deploys" | "direct">, json: boolean): Promise<void> {
   await using programs = await compilePrograms();
-  const result = await runDeploys({ programs: programs.folder, deploys, callsPerSecond: 1_000, calmMs: 4_000 });
+  const result = await runDeploys({ programs: programs.folder, ...plan, callsPerSecond: 1_000, calmMs: 4_000 });
   const report = { ok: result.lost + result.runTwice === 0, ...result };
   console.log(json ? JSON.stringify(report) : inspect(report));
   if (!report.ok) process.exitCode = 1;
@@ -66,6 +67,7 @@ function parse(args: readonly string[]) {
         raft: { type: "boolean" },
         memory: { type: "boolean" },
         deploys: { type: "string" },
+        direct: { type: "boolean" },
         minutes: { type: "string" },
         seed: { type: "string" },
         fast: { type: "boolean" },
@@ -80,11 +82,13 @@ function parse(args: readonly string[]) {
       keep = false,
       json = false,
     } = values;
+    if (values.direct === true && values.deploys === undefined) throw new UsageError("--direct needs --deploys");
     const pace: Pace = fast ? "fast" : "default";
     const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
       engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
       deploys: values.deploys === undefined ? null : positive("--deploys", values.deploys),
+      direct: values.direct === true,
       minutes: positive("--minutes", minutes),
       seed: positive("--seed", seed),
       pace,

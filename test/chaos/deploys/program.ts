@@ -8,6 +8,8 @@ export interface Role {
   readonly role: "root" | "member" | "gateway";
   readonly servers: string;
   readonly callsPerSecond: number;
+  /** Whether the pool is a direct pool. */
+  readonly direct?: boolean;
   /** For every limit of time, milliseconds; absent for the library's defaults. */
   readonly patienceMs?: number;
 }
@@ -22,7 +24,7 @@ export interface EndedCall {
 /** What a worker waits for each call, as for a database, milliseconds. */
 const WORK_MS = 5;
 
-const { role, servers, callsPerSecond, patienceMs: ms } = JSON.parse(process.argv[2] ?? "") as Role;
+const { role, servers, callsPerSecond, direct = false, patienceMs: ms } = JSON.parse(process.argv[2] ?? "") as Role;
 const transport = await connectNats({ servers, tree: "deploys" });
 const calling = {
   transport,
@@ -32,7 +34,7 @@ const common = { ...calling, ...(ms !== undefined && { initTimeoutMs: ms, shutdo
 const tell = (message: object): Promise<unknown> => new Promise((resolve) => void process.send?.(message, resolve));
 
 async function root(): Promise<void> {
-  await createNode({ ...common, path: "shop", children: [pool("orders", { membersMin: 4 })] }).start();
+  await createNode({ ...common, path: "shop", children: [pool("orders", { membersMin: 4, direct })] }).start();
   await tell({});
 }
 

@@ -1,6 +1,8 @@
 /**
  * Rolling deploys with real processes: a client calls a pool of four, none of its calls idempotent. In each deploy every member
  * is replaced as Kubernetes does it: the new process becomes ready, then the old one gets SIGTERM.
+ *
+ * With a direct pool, the root is also killed twice: once as an old member gets SIGTERM, and once as a new member starts.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
@@ -8,7 +10,7 @@ import { setTimeout as after } from "node:timers/promises";
 import { startNatsServer } from "../../support/nats-server.js";
 import type { EndedCall, Role } from "./program.js";
 
-export interface DeploysOptions extends Pick<Role, "callsPerSecond" | "patienceMs"> {
+export interface DeploysOptions extends Pick<Role, "callsPerSecond" | "direct" | "patienceMs"> {
   /** Folder of the compiled programs. */
   readonly programs: string;
   readonly deploys: number;
@@ -19,6 +21,7 @@ export interface DeploysOptions extends Pick<Role, "callsPerSecond" | "patienceM
 export interface DeploysResult {
   readonly calls: number;
   readonly replaced: number;
+  readonly rootsKilled: number;
   /** Calls that did not complete, or that no member ran. */
   readonly lost: number;
   readonly unknown: number;
@@ -29,6 +32,8 @@ export interface DeploysResult {
 }
 
 const MEMBERS = 4;
+/** Time from the kill of a root until the next one is launched, milliseconds. */
+const ROOT_ABSENT_MS = 1_000;
 
 export async function runDeploys({ programs, deploys, calmMs, ...load }: DeploysOptions): Promise<DeploysResult> {
   await using server = await startNatsServer();
@@ -41,23 +46,38 @@ export async function runDeploys({ programs, deploys, calmMs, ...load }: Deploys
     await nextMessage(child);
     return child;
   };
-  await start("root");
+  let root = start("root");
+  await root;
+  let rootsKilled = 0;
+  const killRoot = async (): Promise<void> => {
+    (await root).kill("SIGKILL");
+    rootsKilled++;
+    root = after(ROOT_ABSENT_MS).then(() => start("root"));
+  };
+  const isDue = (share: number): boolean =>
+    load.direct === true && ran.length === Math.floor(share * deploys * MEMBERS);
   const members = await Promise.all(Array.from({ length: MEMBERS }, () => start("member")));
   const gateway = await start("gateway");
   const warming = await after(calmMs).then(() => callsOf(gateway, "more"));
   const calm = await after(calmMs).then(() => callsOf(gateway, "more"));
   const ran: number[][] = [];
   while (ran.length < deploys * MEMBERS) {
+    if (isDue(2 / 3)) await killRoot();
     members.push(await start("member"));
+    if (isDue(1 / 3)) await killRoot();
     ran.push(await stop(members.shift() as ChildProcess));
   }
+  await root;
   const deploying = await callsOf(gateway, "last");
   const runs = [...ran, ...(await Promise.all(members.map(stop)))].flat();
   const p99Ms = { calm: p99Of(calm), deploying: p99Of(deploying) };
-  return { ...compare([...warming, ...calm, ...deploying], runs), replaced: ran.length, p99Ms };
+  return { ...compare([...warming, ...calm, ...deploying], runs), replaced: ran.length, rootsKilled, p99Ms };
 }
 
-function compare(calls: readonly EndedCall[], runs: readonly number[]): Omit<DeploysResult, "replaced" | "p99Ms"> {
+function compare(
+  calls: readonly EndedCall[],
+  runs: readonly number[],
+): Omit<DeploysResult, "replaced" | "rootsKilled" | "p99Ms"> {
   const ran = new Set(runs);
   const lost = calls.filter(({ n, status }) => status !== "completed" || !ran.has(n));
   return {
