@@ -19,6 +19,7 @@ import {
   streamOfLog,
   upSubject,
 } from "../protocol/subjects.js";
+import { directCallerSubjects, directTargetSubjects } from "./direct-permissions.js";
 import { apiPrefixOf, DEFAULT_API_PREFIX, type JetStreamAddress } from "./jet-stream-prefix.js";
 import { type ResolvedNatsSettings, resolveNatsSettings } from "./nats.js";
 
@@ -33,6 +34,16 @@ export interface NatsPermissionsOptions extends JetStreamAddress {
   readonly members?: boolean;
   /** Ids of the pools that the node declares: their nodes run in its process. @default none */
   readonly pools?: readonly string[];
+  /**
+   * The process takes direct calls: as an actor host, as a member of a direct pool (with `members`), or as the parent of direct
+   * pools (with `pools`). With `subtree`, pass an array instead to add pools and actor hosts below the path. @default false
+   */
+  readonly direct?: boolean | readonly string[];
+  /**
+   * Paths of the direct pools and actor hosts that the process calls directly. `"shop.hosts.*"` stands for every child of
+   * `shop.hosts`, and `"*"` for every path. Calls to other paths go through the tree. @default none
+   */
+  readonly directTo?: readonly string[];
   /** Paths of nodes elsewhere whose end the process wants to learn by `watch(path)`. @default none */
   readonly watch?: readonly string[];
   /** Paths that the process watches with all nodes below, by `watch(path, { subtree: true })`. @default none */
@@ -67,7 +78,8 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   const names = resolveNatsSettings(options);
   assertPath("path", path);
   assertNotReserved("path", path);
-  const held = flag("members", options.members ?? false) ? `${path}.*` : path;
+  const members = flag("members", options.members ?? false);
+  const held = members ? `${path}.*` : path;
   for (const id of list("pools", options.pools ?? [])) assertToken("pools", id);
   const pools = (options.pools ?? []).map((id) => `${held}.${id}`);
   for (const log of logs) assertPath("logs", log);
@@ -75,6 +87,8 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
   // A server in the domain itself maps requests to the default prefix before it checks permissions.
   const prefixes = [...new Set([DEFAULT_API_PREFIX, apiPrefixOf(options)])];
   const raft = options.raftMember === undefined ? null : raftPermissions({ ...names, member: options.raftMember });
+  const calling = directCallerSubjects(names, subtree ? [held, `${held}.>`] : [held], options.directTo);
+  const called = directTargetSubjects(names, { path, members, subtree, pools: options.pools ?? [] }, options.direct);
   return {
     publish: {
       allow: [
@@ -82,6 +96,8 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
         ...pools.flatMap((pool) => publishedByNode(names, pool)),
         ...logs.flatMap((log) => publishedForLog(names, log, prefixes)),
         ...(raft?.publish.allow ?? []),
+        ...calling.publish,
+        ...called.publish,
       ],
     },
     subscribe: {
@@ -93,6 +109,8 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
         ...heardByWatcher(names, options),
         ...(logs.length === 0 ? [] : [`${inboxPrefix}.>`]),
         ...(raft?.subscribe.allow ?? []),
+        ...calling.subscribe,
+        ...called.subscribe,
       ],
     },
   };
@@ -100,7 +118,7 @@ export function natsPermissions(path: string, options: NatsPermissionsOptions): 
 
 export interface ClientPermissionsOptions extends Pick<
   NatsPermissionsOptions,
-  "tree" | "namespace" | "watch" | "watchSubtrees"
+  "tree" | "namespace" | "watch" | "watchSubtrees" | "directTo"
 > {
   /** As for `createClient`. */
   readonly root: string;
@@ -109,13 +127,21 @@ export interface ClientPermissionsOptions extends Pick<
 }
 
 /**
- * The subjects of the clients of one name: they speak with the root alone, and as nobody else. What they may call is for the
+ * The subjects of the clients of one name: they speak with the root and the targets of `directTo`, and as nobody else. What they may call is for the
  * root's `authorize` to say.
  *
  * @throws InvalidOptionError, InvalidPathError
  */
 export function clientPermissions(options: ClientPermissionsOptions): NatsPermissions {
-  known("options", record("options", options), ["tree", "namespace", "root", "name", "watch", "watchSubtrees"]);
+  known("options", record("options", options), [
+    "tree",
+    "namespace",
+    "root",
+    "name",
+    "watch",
+    "watchSubtrees",
+    "directTo",
+  ]);
   const names = resolveNatsSettings(options);
   const { root, name } = options;
   assertToken("root", root);
@@ -124,7 +150,11 @@ export function clientPermissions(options: ClientPermissionsOptions): NatsPermis
   const fromRoot = [downSubject(names, replicas), broadcastSubject(names, clientsPath(root)), rootSubject(names, root)];
   const watched = heardByWatcher(names, options);
   const ends = watched.length === 0 ? [] : [endSubject(names, ">")];
-  return { publish: { allow: [upSubject(names, replicas)] }, subscribe: { allow: [...fromRoot, ...ends, ...watched] } };
+  const direct = directCallerSubjects(names, [replicas], options.directTo);
+  return {
+    publish: { allow: [upSubject(names, replicas), ...direct.publish] },
+    subscribe: { allow: [...fromRoot, ...ends, ...watched, ...direct.subscribe] },
+  };
 }
 
 export interface RaftPermissionsOptions extends Pick<NatsPermissionsOptions, "tree" | "namespace"> {

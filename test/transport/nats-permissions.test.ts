@@ -93,3 +93,47 @@ test("docs/concepts/security.md shows what formatNatsPermissions writes", () => 
   const text = readFileSync(new URL("../../docs/concepts/security.md", import.meta.url), "utf8");
   expect(text).toContain(formatNatsPermissions(natsPermissions("shop.orders", { tree: "prod" })));
 });
+
+describe("the options for direct routes", () => {
+  const added = (path: string, options: Partial<NatsPermissionsOptions>): readonly string[] => {
+    const { publish, subscribe } = natsPermissions(path, { tree: "prod", ...options });
+    const all = [...publish.allow.map((each) => `pub ${each}`), ...subscribe.allow.map((each) => `sub ${each}`)];
+    return all.filter((each) => /ft\.prod\.(?:to|from|members)\./.test(each));
+  };
+
+  test("add nothing unless they are given", () => {
+    expect(added("shop", { pools: ["orders"], subtree: true, direct: false, directTo: [] })).toEqual([]);
+  });
+
+  test("let a caller use only its own path", () => {
+    expect(added("shop.api", { directTo: ["shop.eu.orders"] })).toEqual([
+      "pub ft.prod.to.shop=eu.orders.*.*.shop.api",
+      "sub ft.prod.from.shop=eu.orders.shop.api.*",
+      "sub ft.prod.members.shop=eu.orders",
+    ]);
+  });
+
+  test("let members answer for their pool and for themselves", () => {
+    expect(added("shop.orders", { members: true, direct: true })).toEqual([
+      "pub ft.prod.from.shop.orders.>",
+      "pub ft.prod.from.shop=orders.*.>",
+      "sub ft.prod.to.shop.orders.*.*.>",
+      "sub ft.prod.to.shop=orders.*._self.*.>",
+    ]);
+  });
+
+  test.each<object>([
+    { directTo: "shop.orders" },
+    { directTo: ["shop.>"] },
+    { directTo: ["shop.*.orders"] },
+    { directTo: ["shop orders"] },
+    { directTo: [7] },
+    { direct: "yes" },
+    { direct: ["shop.eu.orders"] },
+    { direct: ["*"], subtree: true },
+    { direct: ["shop.us.orders"], subtree: true },
+    { direct: ["shop.eu.orders"], subtree: true, members: true },
+  ])("reject %j", (options) => {
+    expect(() => added("shop.eu", options)).toThrow(InvalidOptionError);
+  });
+});

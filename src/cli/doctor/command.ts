@@ -14,13 +14,14 @@ const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor U
 const HELP = `${USAGE}
 
 Checks the servers' versions, limits and security, the root's log and its durability, the clock, this user's permissions,
-the tree, dead tasks and stuck workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes nothing. The
-server logs each probe of a permission as a "Publish Violation", and delivers none.
+the tree, direct routes, dead tasks and stuck workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes
+nothing. The server logs each probe of a permission as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
   --node PATH          they are those of this node instead; the tree is then not checked. As for natsPermissions():
-  --subtree, --members, --pool ID, --log NAME, --raft-member NAME
+  --subtree, --members, --pool ID, --direct, --log NAME, --raft-member NAME
+  --direct-to PATH     the client or node calls this direct pool or actor host, as for the option directTo
   --tree-id ID         the nodes' option treeId, if they have one
   --monitor URL        a server's monitoring port: for its clock, connections, slow consumers and disk syncs
   --js-domain NAME     NATS_JS_DOMAIN. The log's JetStream domain, as for jetStreamLog()
@@ -33,12 +34,13 @@ ${CONNECTION_HELP}
 Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
 
 const [TEXT, TEXTS, FLAG] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
-const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
+const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, direct: FLAG, log: TEXTS, "raft-member": TEXT };
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
   ...OF_NODE,
   ...CLIENT_OPTIONS,
   node: TEXT,
+  "direct-to": TEXTS,
   monitor: TEXT,
   "js-domain": TEXT,
   "js-api-prefix": TEXT,
@@ -100,17 +102,18 @@ function userOf(
   nats: Examination["nats"],
   { root, name, treeId }: ReturnType<typeof identityOf>,
 ): Pick<Examination, "who" | "needed" | "client"> {
-  const { node, subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
+  const { node, subtree, members, pool: pools, direct, log: logs, "raft-member": raftMember } = flags;
   const stray = (node === undefined ? Object.keys(OF_NODE) : ["as"]).find((flag) => flag in flags);
   if (stray !== undefined)
     throw new UsageError(`--${stray} ${node === undefined ? "needs" : "excludes"} --node`, USAGE);
-  const names = { tree: nats.tree, ...present({ namespace: nats.namespace }) };
+  const names = { tree: nats.tree, ...present({ namespace: nats.namespace, directTo: flags["direct-to"] }) };
   if (node === undefined)
     return { who: `the client ${name}`, client: { name, treeId }, needed: clientPermissions({ ...names, root, name }) };
   const more = present({
     subtree,
     members,
     pools,
+    direct,
     logs,
     raftMember,
     inboxPrefix: nats.inboxPrefix,

@@ -2,13 +2,13 @@
 import type { ServerInfo } from "@nats-io/transport-node";
 import { textOf } from "../../mishaps.js";
 import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
-import type { NatsPermissions } from "../../transport/nats-permissions.js";
+import { clientPermissions, type NatsPermissions } from "../../transport/nats-permissions.js";
 import { addressesOf } from "../../transport/server-list.js";
 import type { PostgresStateOptions } from "../../workflows.js";
 import type { Finding } from "./finding.js";
 import { openLine } from "./line.js";
 import { checkMonitor, type Varz } from "./monitor.js";
-import { checkPermissions } from "./permissions.js";
+import { checkPermissions, refusedOf } from "./permissions.js";
 import { checkPostgres } from "./postgres.js";
 import { checkCluster, checkNode, checkServer } from "./servers.js";
 import { StreamChecks } from "./stream.js";
@@ -75,8 +75,14 @@ async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIte
   if (monitor === undefined) yield await stream.clock();
   const permissions = await attempt("permissions", () => checkPermissions(nats, who, needed));
   yield* permissions;
-  if (client !== null && permissions.every(({ status }) => status !== "fail"))
-    yield* await attempt("tree", () => checkTree({ root, ...client, transport }, timeoutMs));
+  if (client === null || permissions.some(({ status }) => status === "fail")) return;
+  const deniedSubjects = async (pool: string): Promise<readonly string[]> => {
+    // The terminal's own user makes too few calls to need direct routes.
+    if (client.name === "cli") return [];
+    const { tree, namespace } = transport;
+    return refusedOf(nats, clientPermissions({ tree, namespace, root, name: client.name, directTo: [pool] }));
+  };
+  yield* await attempt("tree", () => checkTree({ root, ...client, transport }, { timeoutMs, deniedSubjects }));
 }
 
 async function attempt(

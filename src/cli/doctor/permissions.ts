@@ -32,7 +32,8 @@ export async function checkPermissions(nats: NatsOptions, who: string, needed: N
   );
 }
 
-async function refusedOf(nats: NatsOptions, needed: NatsPermissions): Promise<readonly string[]> {
+/** Returns the subjects that the server denies, each as "publish SUBJECT" or "subscribe SUBJECT". */
+export async function refusedOf(nats: NatsOptions, needed: NatsPermissions): Promise<readonly string[]> {
   const refusals = new Set<string>();
   await using line = await openLine(nats);
   void collectRefusals(line.connection.status(), refusals);

@@ -6,19 +6,28 @@ import { tasks } from "../../services/tasks/tasks.js";
 import { realClock } from "../../time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
 import { type Finding, judged } from "./finding.js";
+import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
 
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
 
-export async function checkTree(options: ClientOptions, timeoutMs: number): Promise<readonly Finding[]> {
+export async function checkTree(
+  options: ClientOptions,
+  { timeoutMs, deniedSubjects }: Pick<RoutesCheck, "timeoutMs" | "deniedSubjects">,
+): Promise<readonly Finding[]> {
   await using client = createClient({ ...options, shutdownTimeoutMs: 1_000 });
   await client.ready({ timeoutMs });
   const rows = await client.tree(options.root, { timeoutMs });
   const unwell = rows.filter(({ state }) => state !== "SYNCHRONIZED");
   const found = `${rows.length - unwell.length} of ${rows.length} nodes are SYNCHRONIZED`;
   const cure = `check ${unwell.slice(-NAMED_MAX).map(troubleOf).join("; ")}`;
-  return [judged("tree", found, [unwell.length > 0, "warn", cure]), ...(await checkServices(client, timeoutMs))];
+  const routes = await checkRoutes({ client, rows, timeoutMs, deniedSubjects });
+  return [
+    judged("tree", found, [unwell.length > 0, "warn", cure]),
+    ...routes,
+    ...(await checkServices(client, timeoutMs)),
+  ];
 }
 
 function troubleOf({ path, state, problem, reasons }: TreeRow): string {
