@@ -2,6 +2,7 @@
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
+import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
 import { NODE_ACTIONS, NODE_READINGS } from "./nodes.js";
 import type { Given } from "./params.js";
 import { SCHEDULE_ACTIONS, SCHEDULE_READINGS } from "./schedules.js";
@@ -17,12 +18,14 @@ export const READINGS = {
   ...RUN_READINGS,
   ...SCHEDULE_READINGS,
   ...NODE_READINGS,
+  ...MACHINE_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
 };
 
 export const ACTIONS = {
   ...NODE_ACTIONS,
+  ...MACHINE_ACTIONS,
   ...TASK_ACTIONS,
   ...GROUP_ACTIONS,
   ...RUN_ACTIONS,

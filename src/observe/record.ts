@@ -13,7 +13,20 @@ interface Deed {
 }
 
 /** The parameters that say what an action is for. Others may be payloads, which are never recorded. */
-const NAMING = ["path", "id", "name", "step", "state", "status", "type", "capability", "tag", "waitsFor", "parent"];
+const NAMING = [
+  "path",
+  "kind",
+  "id",
+  "name",
+  "step",
+  "state",
+  "status",
+  "type",
+  "capability",
+  "tag",
+  "waitsFor",
+  "parent",
+];
 
 /** The codes with which a service refuses a change. After any other error, it may have been made. */
 const REFUSALS: ReadonlySet<string> = new Set<ErrorCode>([
@@ -26,6 +39,10 @@ const REFUSALS: ReadonlySet<string> = new Set<ErrorCode>([
   "REQUEST_REFUSED",
   "WORKFLOW_NOT_FOUND",
   "WORKFLOW_REFUSED",
+  "MACHINE_NOT_FOUND",
+  "MACHINE_EVENT_INVALID",
+  "MACHINE_NOT_RUNNING",
+  "MACHINE_CRASHED",
 ]);
 
 /** An action that could not be recorded has happened all the same: its effect says both. */
@@ -90,7 +107,7 @@ async function record(
 
 /** What a handler, a schema or the encoder says may quote the input. */
 function reasonOf(error: unknown): string {
-  if (codeOf(error) === "UNSUPPORTED_PAYLOAD") return "UNSUPPORTED_PAYLOAD";
+  if (/^(?:UNSUPPORTED_PAYLOAD$|MACHINE_|ACTOR_)/.test(codeOf(error))) return codeOf(error);
   const mayQuote = error instanceof CommandError && (error.status === "failed" || error.code === "INVALID_INPUT");
   return mayQuote ? error.handlerCode || error.code : textOf(error);
 }

@@ -29,6 +29,11 @@ export function isOfApplication(name: string): boolean {
   return !name.startsWith("ft-");
 }
 
+/** Whether the node runs a user's machine. */
+export function runsMachine({ serves }: Pick<TreeRow, "serves">): boolean {
+  return serves.includes("ft-machine@1");
+}
+
 export function signedBy(by: string, reason: string | undefined): { readonly by: string; readonly reason?: string } {
   return reason === undefined ? { by } : { by, reason };
 }

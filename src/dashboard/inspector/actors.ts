@@ -126,8 +126,18 @@ export class Actors {
   }
 
   #head(type: InspectionEvent["type"], sessionId: string, atMs = this.#now()): InspectionEvent {
-    return { type, sessionId, rootId: this.#top, id: null, createdAt: String(atMs), _version: FORMAT_VERSION };
+    return inspectionHead(type, sessionId, this.#top, atMs);
   }
+}
+
+/** The fields that every event for the inspector has. */
+export function inspectionHead(
+  type: InspectionEvent["type"],
+  sessionId: string,
+  rootId: string,
+  atMs: number,
+): InspectionEvent {
+  return { type, sessionId, rootId, id: null, createdAt: String(atMs), _version: FORMAT_VERSION };
 }
 
 /** All clients of one name are one actor. */

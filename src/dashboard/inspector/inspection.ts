@@ -4,8 +4,11 @@ import type { Endpoint } from "../../node/node.js";
 import type { TreeRow, TreeView } from "../../node/view/tree-view.js";
 import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
 import { readSequence, type Sequence } from "../../observe/sequence.js";
+import { runsMachine } from "../../observe/words.js";
 import { Actors, type InspectionEvent } from "./actors.js";
 import { interleave, type Witnessed } from "./interleave.js";
+import { machineIdOf, NodeMachines } from "./node-machines.js";
+import { UserMachines } from "./user-machines.js";
 
 export interface InspectionPlan {
   readonly path: string;
@@ -31,6 +34,8 @@ export class Inspection {
   readonly #endpoint: Endpoint;
   readonly #plan: InspectionPlan;
   readonly #actors: Actors;
+  readonly #machines: UserMachines;
+  readonly #nodeMachines: NodeMachines;
   readonly #closed = new AbortController();
   readonly #cursors = new Map<string, { readonly recording: string; readonly after: number }>();
   #view: TreeView | null = null;
@@ -42,11 +47,17 @@ export class Inspection {
     this.#endpoint = endpoint;
     this.#plan = plan;
     this.#actors = new Actors(plan.path, () => endpoint.clock.wallNow());
+    this.#machines = new UserMachines(plan.path, () => endpoint.clock.wallNow());
+    const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
+    this.#nodeMachines = new NodeMachines(source, plan.payloads);
   }
 
   /** All that a browser needs which has had no round. */
   replay(): InspectionNews {
-    return { events: this.#actors.replay(this.#history), status: this.#status };
+    return {
+      events: [...this.#actors.replay(this.#history), ...this.#machines.replay(this.#history)],
+      status: this.#status,
+    };
   }
 
   /** Never rejects: the status tells what went wrong. */
@@ -54,8 +65,12 @@ export class Inspection {
     try {
       this.#view ??= await this.#endpoint.followTree(this.#plan.path, { signal: this.#closed.signal });
       const { rows } = this.#view;
-      const answers = await Promise.all(this.#choose(rows).map((row) => this.#ask(row)));
-      const events = this.#take(answers);
+      const chosen = this.#choose(rows);
+      const [answers, machines] = await Promise.all([
+        Promise.all(chosen.map((row) => this.#ask(row))),
+        this.#readMachines(chosen),
+      ]);
+      const events = [...this.#take(answers), ...machines];
       this.#history = [...this.#history, ...events].slice(-HISTORY_MAX);
       return { events, status: (this.#status = statusOf(answers, rows.size)) };
     } catch (error) {
@@ -89,6 +104,14 @@ export class Inspection {
     } catch (error) {
       return { row, problem: `${path} does not answer: ${textOf(error)}` };
     }
+  }
+
+  /** A machine stays while its node is shown, also while the node restarts and serves nothing. */
+  async #readMachines(rows: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
+    const machines = this.#machines;
+    const paths = rows.filter((row) => runsMachine(row) || machines.has(machineIdOf(row.path))).map(({ path }) => path);
+    const news = await this.#nodeMachines.read(paths);
+    return [...news.flatMap((each) => machines.show(each)), ...machines.keepOnly(new Set(paths.map(machineIdOf)))];
   }
 
   /** An actor is introduced before its first event, and removed after its last. */

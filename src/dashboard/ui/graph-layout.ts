@@ -1,6 +1,8 @@
 /** Places the boxes and arrows of a graph. It is a file of its own, since dagre would be a third of the page's script. */
 import { graphlib, layout } from "@dagrejs/dagre";
 
+export { chartLaidOut } from "./chart-layout.js";
+
 interface Vertex {
   readonly id: string;
   readonly dependencies: readonly string[];

@@ -3,6 +3,8 @@ import type { ComponentType } from "preact";
 import type { Route } from "./router.js";
 import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
+import { MachineScreen } from "./screens/machine.js";
+import { MachinesScreen } from "./screens/machines.js";
 import { NodeScreen } from "./screens/node.js";
 import { RunScreen } from "./screens/run.js";
 import { SchedulesScreen } from "./screens/schedules.js";
@@ -43,6 +45,11 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
     view: SchedulesScreen,
     menu: { title: "Schedules", icon: "M12 3a9 9 0 1 0 0 18a9 9 0 0 0 0-18M12 7v5l3 3" },
   },
+  machines: {
+    view: MachinesScreen,
+    menu: { title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
+  },
+  machine: { view: MachineScreen, under: "machines" },
 };
 
 /** In the order of the keys 1, 2, 3, … */

@@ -2,7 +2,7 @@
 import type { NodeCore } from "../core/core.js";
 import type { BuiltInContext } from "../routing/built-in-lane.js";
 import { historyOf, machineFailure } from "./history.js";
-import { FOLLOW_MACHINE, type FollowQuestion, MACHINE_DETAIL, type StepCursor } from "./operations.js";
+import { FOLLOW_MACHINE, type FollowQuestion, MACHINE_DETAIL, type DetailQuestion } from "./operations.js";
 
 type BuiltIn = (node: { readonly core: NodeCore }, input: unknown, context: BuiltInContext) => unknown;
 
@@ -12,5 +12,5 @@ export const MACHINE_BUILT_INS: Readonly<Record<string, BuiltIn>> = {
     if (history === undefined) throw machineFailure("MACHINE_NOT_FOUND", "the node was created without a machine");
     return history.follow(input as FollowQuestion, signal);
   },
-  [MACHINE_DETAIL.command]: ({ core }, input) => historyOf(core)?.detail(input as StepCursor) ?? null,
+  [MACHINE_DETAIL.command]: ({ core }, input) => historyOf(core)?.detail(input as DetailQuestion) ?? null,
 };

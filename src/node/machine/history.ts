@@ -7,7 +7,7 @@
  */
 import { whenAborted } from "../../async/abort.js";
 import { InvalidOptionError, type MachineErrorCode, PayloadTooLargeError } from "../../errors.js";
-import { propertyOf, textOf } from "../../mishaps.js";
+import { textOf } from "../../mishaps.js";
 import { delayOrNone, list, record } from "../../option-checks.js";
 import { sendableText } from "../../protocol/fields.js";
 import { encodePayload } from "../../protocol/payload.js";
@@ -18,7 +18,14 @@ import { activeStates, type MachineView } from "../../statechart/view.js";
 import type { NodeCore } from "../core/core.js";
 import { fitting, fittingLast } from "../operating/fitting.js";
 import { HandlerError } from "../options/handler-error.js";
-import type { FollowAnswer, FollowQuestion, MachineDetail, StepCursor, StepRecord } from "./operations.js";
+import type {
+  DetailQuestion,
+  FollowAnswer,
+  FollowQuestion,
+  MachineDetail,
+  StepCursor,
+  StepRecord,
+} from "./operations.js";
 import type { ResolvedMachine } from "./options.js";
 
 interface Step extends PlainStep {
@@ -116,20 +123,26 @@ export class MachineHistory {
     return answer;
   }
 
-  detail(cursor: StepCursor): MachineDetail {
+  /** @throws InvalidOptionError */
+  detail(question: DetailQuestion): MachineDetail {
     const { boot, options } = this.#core;
-    const isKnown = propertyOf(cursor, "boot") === boot;
+    const { machine } = this.#spec;
+    const isKnown = record("input", question).boot === boot;
     const latest = this.#steps.at(-1);
-    const steps = this.#steps.filter(({ number }) => !isKnown || number > cursor.after);
-    return {
+    const brief = {
+      id: machine.id,
       boot,
       atMs: Math.floor(options.clock.wallNow()),
-      chart: isKnown ? null : describeMachine(this.#spec.machine),
+      revealsPayloads: options.revealPayloads,
       current: latest === undefined ? null : this.#record(latest),
-      steps: fittingLast(
-        steps.map((step) => this.#record(step)),
-        this.#roomBytes / 4,
-      ),
+    };
+    if (question.isBrief === true) return { ...brief, chart: null, steps: [], timers: [] };
+    const steps = this.#steps.filter(({ number }) => !isKnown || number > question.after);
+    const records = steps.map((step) => this.#record(step));
+    return {
+      ...brief,
+      chart: isKnown ? null : describeMachine(machine),
+      steps: fittingLast(records, this.#roomBytes / 4),
       timers: fitting(this.#timers().slice(0, TIMERS_MAX), this.#roomBytes / 8),
     };
   }

@@ -36,12 +36,21 @@ export interface StepRecord extends Pick<MachineView, "value" | "status" | "erro
   readonly context?: unknown;
 }
 
+export interface DetailQuestion extends StepCursor {
+  /** Asks for a row of a list: no chart, steps or timers. */
+  readonly isBrief?: boolean;
+}
+
 /** A node's machine, for operators. */
 export interface MachineDetail {
+  /** The machine's own `id`. */
+  readonly id: string;
   readonly boot: string;
   readonly atMs: number;
   /** Null if the question had this node's `boot`: the caller has the chart already. */
   readonly chart: MachineChart | null;
+  /** Whether the node sends contexts and event data. */
+  readonly revealsPayloads: boolean;
   /** The latest step; null before the machine has started. */
   readonly current: StepRecord | null;
   /** The steps after the cursor, oldest first. */
@@ -60,7 +69,7 @@ export const FOLLOW_MACHINE: Operation<FollowQuestion, FollowAnswer> = {
 };
 
 /** Answers null at a node without a machine. */
-export const MACHINE_DETAIL: Operation<StepCursor, MachineDetail | null> = {
+export const MACHINE_DETAIL: Operation<DetailQuestion, MachineDetail | null> = {
   command: "ft.node.machine.detail",
   input: null,
   output: null,

@@ -2,7 +2,7 @@
 import "./node.css";
 import type { NodeAction, NodeDetail } from "../../../node/operating/node-operations.js";
 import type { TreeRow } from "../../../node/view/tree-view.js";
-import { epochText, isOfApplication } from "../../../observe/words.js";
+import { epochText, isOfApplication, runsMachine } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { duration } from "../format.js";
 import { ActionButton, ReasonField } from "../parts/action.js";
@@ -130,6 +130,7 @@ function About({ row, detail }: { row: TreeRow; detail: NodeDetail | null }) {
         Epoch: epochText(row.epoch),
         Version: row.version,
         Serves: row.serves.filter(isOfApplication).join(", "),
+        Machine: runsMachine(row) && <a href={href("machine", row.path)}>Its statechart, events and timers</a>,
         Concurrency: detail?.concurrency,
         Strategy: detail?.children.some(({ supervision }) => supervision) && detail.strategy,
         "Last failure": detail?.failure,

@@ -1,0 +1,104 @@
+/** What the screens of machine nodes and of durable actors share. */
+import type { ComponentChildren } from "preact";
+import type { MachineChart } from "../../../statechart/describe.js";
+import { Field } from "./action.js";
+import { Badge, Card, Table, type TableProps, Time, type Tone } from "./layout.js";
+import { Deadline, Name, Prose, wordsOf } from "./services.js";
+
+const TONES: Readonly<Record<string, Tone>> = {
+  active: "active",
+  done: "good",
+  paused: "bad",
+  error: "bad",
+  unreachable: "bad",
+};
+
+export function toneOfStatus(status: string): Tone {
+  return TONES[status] ?? "warning";
+}
+
+export function Status({ of }: { of: string }) {
+  return <Badge tone={toneOfStatus(of)}>{wordsOf(of)}</Badge>;
+}
+
+interface Timer {
+  readonly event: string;
+  readonly dueAtMs: number;
+}
+
+export function Timers<Row extends Timer>({ of, more }: { of: readonly Row[]; more?: TableProps<Row>["columns"] }) {
+  return (
+    <Card title="Pending timers">
+      <Table
+        rows={of}
+        empty="No timer is pending."
+        columns={{
+          Event: ({ event }) => <Name of={event} />,
+          Due: ({ dueAtMs }) => <Deadline atMs={dueAtMs} />,
+          ...more,
+        }}
+      />
+    </Card>
+  );
+}
+
+interface Step {
+  readonly atMs: number;
+  readonly event: string;
+  readonly state: string;
+}
+
+export function RecentEvents<Row extends Step>({ of, more }: { of: readonly Row[]; more: TableProps<Row>["columns"] }) {
+  return (
+    <Card title="Recent events">
+      <Table
+        rows={of}
+        empty="No event has been processed."
+        columns={{
+          Time: ({ atMs }) => <Time atMs={atMs} />,
+          Event: ({ event }) => <Name of={event} />,
+          "State after it": ({ state }) => <Prose>{state}</Prose>,
+          ...more,
+        }}
+      />
+    </Card>
+  );
+}
+
+/** The fields of the form that sends an event. Any type can be typed, because a machine may have wildcard transitions. */
+export function EventFields({
+  chart,
+  handled,
+}: {
+  chart: MachineChart;
+  handled: readonly string[];
+}): ComponentChildren {
+  return (
+    <>
+      <p>
+        {handled.length > 0 ? `The current state has transitions for ${handled.join(", ")}. ` : ""}An event without a
+        transition is ignored.
+      </p>
+      <Field label="Event type">
+        <input name="type" list="event-types" required autocomplete="off" defaultValue={handled[0]} />
+      </Field>
+      <datalist id="event-types">
+        {[...new Set([...handled, ...chart.events])].map((type) => (
+          <option key={type} value={type} />
+        ))}
+      </datalist>
+      <Field label="Other fields, as a JSON object (optional)">
+        <textarea name="data" spellcheck={false} placeholder='{ "amount": 5 }' />
+      </Field>
+    </>
+  );
+}
+
+export function eventParams(form: FormData): { readonly type: string; readonly data: unknown } {
+  const text = (form.get("data") as string).trim();
+  try {
+    return { type: form.get("type") as string, data: JSON.parse(text || "{}") };
+  } catch (cause) {
+    throw new Error(`The other fields must be JSON, such as { "amount": 5 }, got ${text}`, { cause });
+  }
+}

@@ -1,0 +1,26 @@
+/** Words for the states and events of users' machines, for nodes and durable actors alike. It runs in browsers, too. */
+import type { StateValue } from "xstate";
+import type { MachineChart } from "../statechart/describe.js";
+import { activeStates } from "../statechart/view.js";
+
+/** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
+export function stateText(value: StateValue): string {
+  const paths = activeStates(value);
+  return paths.filter((path) => !paths.some((other) => other.startsWith(`${path}.`))).join(", ");
+}
+
+/** An event's type, or for one of XState's own events what it means: `after 30 d in unpaid`. */
+export function eventText(chart: MachineChart | null, type: string): string {
+  if (type === "xstate.init") return "start";
+  if (type === "xstate.stop") return "stop";
+  if (!type.startsWith("xstate.")) return type;
+  const transition = chart?.transitions.find(({ event }) => event === type);
+  if (transition === undefined) return type;
+  return transition.from === "" ? transition.label : `${transition.label} in ${transition.from}`;
+}
+
+/** The event types for which the active states have a transition. Guards may still prevent it. */
+export function handledEvents(chart: MachineChart, value: StateValue): string[] {
+  const active = new Set(["", ...activeStates(value)]);
+  return chart.events.filter((type) => chart.transitions.some(({ from, event }) => event === type && active.has(from)));
+}
