@@ -24,9 +24,14 @@ export interface Program extends AsyncDisposable {
   kill(): Promise<void>;
 }
 
-/** `module` is the URL of the program. */
-export function forkProgram(module: URL, input: object, flags: readonly string[] = []): Program {
-  const options = { execArgv: [...flags], env: { ...process.env, BENCH_ROOT: ROOT } };
+/** `module` is the URL of the program. `flags` are the arguments of `execPath` that come before the program. */
+export function forkProgram(
+  module: URL,
+  input: object,
+  flags: readonly string[] = [],
+  execPath = process.execPath,
+): Program {
+  const options = { execPath, execArgv: [...flags], env: { ...process.env, BENCH_ROOT: ROOT } };
   const child = fork(compiled(fileURLToPath(module)), [JSON.stringify(input)], options);
   running.add(child);
   child.once("exit", () => running.delete(child));
