@@ -1,0 +1,79 @@
+/** What a durable actor waits for, and when it next needs its host. */
+import type { StoredError } from "../state/stored-error.js";
+
+/** The failures of a timer, an invocation, or the first parked message. */
+export interface Retry {
+  /** The number of the timer or invocation, or `MESSAGE_SERIAL`. */
+  readonly serial: number;
+  readonly failures: number;
+  readonly retryAtMs: number;
+  readonly error: StoredError;
+  /** An invocation has been started again. */
+  readonly isStarted: boolean;
+}
+
+export const MESSAGE_SERIAL = 0;
+
+export interface Progress {
+  readonly isDone: boolean;
+  readonly updatedAtMs: number;
+  readonly pause: { readonly cause: string } | null;
+  /** In the order in which they fire. */
+  readonly timers: readonly { readonly serial: number; readonly dueAtMs: number }[];
+  readonly invocations: readonly { readonly serial: number }[];
+  readonly parked: readonly unknown[];
+  readonly retries: readonly Retry[];
+}
+
+export function retryOf({ retries }: Progress, serial: number): Retry | undefined {
+  return retries.length === 0 ? undefined : retries.find((retry) => retry.serial === serial);
+}
+
+/** When the first timer fires. While it waits for a retry, the later timers wait too. */
+export function timerAtMs(progress: Progress): number {
+  const [first] = progress.timers;
+  return first === undefined ? Infinity : (retryOf(progress, first.serial)?.retryAtMs ?? first.dueAtMs);
+}
+
+/** When the first parked message is applied. */
+export function messageAtMs(progress: Progress): number {
+  return progress.parked.length === 0 ? Infinity : (retryOf(progress, MESSAGE_SERIAL)?.retryAtMs ?? 0);
+}
+
+/** When an invocation that has failed starts again. */
+export function restartAtMs(progress: Progress, serial: number): number {
+  const retry = retryOf(progress, serial);
+  return retry === undefined || retry.isStarted ? Infinity : retry.retryAtMs;
+}
+
+/** Whether the invocation is to be running now. */
+export function isInvoked(progress: Progress, serial: number): boolean {
+  const isActive = progress.pause === null && progress.invocations.some((each) => each.serial === serial);
+  return isActive && restartAtMs(progress, serial) === Infinity;
+}
+
+/** When the present host must next step the actor, or delete it after `doneMs`. Null means never. */
+export function nextWakeAtMs(progress: Progress, doneMs: number | null): number | null {
+  if (progress.isDone) return doneMs === null ? null : Math.ceil(progress.updatedAtMs + doneMs);
+  if (progress.pause !== null) return null;
+  let atMs = Math.min(timerAtMs(progress), messageAtMs(progress));
+  for (const { serial } of progress.invocations) atMs = Math.min(atMs, restartAtMs(progress, serial));
+  return atMs === Infinity ? null : atMs;
+}
+
+/**
+ * When a later host must load the actor. That is at once if an invocation has to be started again, or if the snapshot
+ * did not fit, because that host may run a corrected machine.
+ */
+export function storedWakeAtMs(progress: Progress, doneMs: number | null): number | null {
+  const isRunning =
+    progress.pause === null && progress.invocations.some(({ serial }) => restartAtMs(progress, serial) === Infinity);
+  return isRunning || progress.pause?.cause === "snapshot" ? 0 : nextWakeAtMs(progress, doneMs);
+}
+
+/** Drops the retries of what is no longer pending. */
+export function liveRetries({ retries, timers, invocations, parked }: Progress): readonly Retry[] {
+  return retries.filter(({ serial }) =>
+    serial === MESSAGE_SERIAL ? parked.length > 0 : [...timers, ...invocations].some((each) => each.serial === serial),
+  );
+}

@@ -1,0 +1,49 @@
+/** The action with which one durable actor sends an event to another. */
+import type { ActionArgs, AnyEventObject, AnyStateMachine, EventObject, MachineContext } from "xstate";
+import { propertyOf } from "../../mishaps.js";
+import { messageAction } from "../../statechart/durable-logic.js";
+import { type ActorEvent, type ActorKind, assertKindName } from "./actor-kind.js";
+
+/** What the action leaves in its step. The id and the event are not yet checked. */
+export interface OutgoingMessage {
+  readonly kind: string;
+  readonly id: unknown;
+  readonly event: unknown;
+}
+
+type Computed<Value, Args, Params> = Value | ((args: Args, params: Params) => Value);
+
+type EventFor<Kind> =
+  Kind extends ActorKind<infer Machine extends AnyStateMachine> ? ActorEvent<Machine> : AnyEventObject;
+
+/**
+ * Returns an action that sends an event to another durable actor. The message is committed with the step. It is applied
+ * exactly once, after all earlier messages from the same sender to the same receiver, or becomes a dead letter.
+ *
+ * Give the kind by its name where it cannot be imported, as in a message to the machine's own kind.
+ *
+ * @throws InvalidOptionError
+ */
+export function sendToActor<
+  Kind extends ActorKind | string,
+  Context extends MachineContext,
+  Trigger extends EventObject,
+  Params,
+  Event extends EventObject,
+>(
+  kind: Kind,
+  id: Computed<string, ActionArgs<Context, Trigger, Event>, Params>,
+  event: Computed<EventFor<Kind>, ActionArgs<Context, Trigger, Event>, Params>,
+): (args: ActionArgs<Context, Trigger, Event>, params: Params) => void {
+  const name = typeof kind === "string" ? kind : propertyOf(kind, "name");
+  assertKindName("kind", name);
+  return messageAction("sendToActor", (args, params): OutgoingMessage => ({
+    kind: name,
+    id: compute(id, args, params),
+    event: compute(event, args, params),
+  }));
+}
+
+function compute(value: unknown, args: unknown, params: unknown): unknown {
+  return typeof value === "function" ? (value as (args: unknown, params: unknown) => unknown)(args, params) : value;
+}

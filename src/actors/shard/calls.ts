@@ -1,0 +1,110 @@
+/** Turns a caller's request into a step, whose `done` answers the caller. */
+import { ActorError, type ActorErrorCode } from "../../errors.js";
+import { toFailure } from "../../statechart/durable-actor.js";
+import { StepFailure } from "../../statechart/step-failure.js";
+import { failureError, type Validated } from "./checks.js";
+import { readStorage, type ShardContext } from "./context.js";
+import type { ActorRecord } from "./record.js";
+import type { Change, Stepper } from "./stepper.js";
+import type { Call } from "./steps.js";
+import { explanationOf, viewOf } from "./views.js";
+
+/** The actor that a call is for. */
+export interface Callee {
+  readonly id: string;
+  readonly stepper: Stepper;
+  /** The keys of its uncommitted steps. */
+  readonly keys: Set<string>;
+  /** Takes the call again, as the next input. */
+  retake(call: Call): void;
+}
+
+export function takeCall(context: ShardContext, callee: Callee, call: Call): void {
+  const { stepper, keys } = callee;
+  const { key } = call;
+  const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
+  const change = isDuplicate ? {} : changeFor(context, callee, call);
+  if (change instanceof ActorError)
+    return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
+  const record = change.record === undefined ? stepper.head : change.record;
+  const isNew = change.record !== undefined;
+  const done = (): void => {
+    change.done?.();
+    if (isDuplicate) context.observer.count?.("duplicate");
+    // A repeated deletion answers as the first one did, because only a deletion that found its actor stores its key.
+    if (call.type === "delete") call.resolve(isNew || isDuplicate);
+    else answer(context, callee.id, call, record, !isNew);
+  };
+  const isKept = !isDuplicate && (isNew || call.type !== "delete");
+  if (key !== undefined && isKept) keys.add(key);
+  stepper.add({ ...change, input: call, key: isKept ? key : undefined, done });
+}
+
+function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
+  const kind = context.kind.name;
+  const { head } = stepper;
+  const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
+  const checked = (what: string, change: Change | StepFailure): Change | ActorError =>
+    change instanceof StepFailure ? failureError(kind, id, what, change) : change;
+  if (call.type === "get" || call.type === "explain") return {};
+  if (call.type === "create") return head === null ? checked("its creation", creation(stepper, call.argument)) : {};
+  if (call.type === "delete") return head === null ? {} : stepper.deletion();
+  if (head === null) return notFound(kind, id);
+  if (call.type === "resume") {
+    if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
+    return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true));
+  }
+  const event = call.argument as Validated;
+  if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
+  if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
+  if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
+  return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, { source: "caller", event }));
+}
+
+function creation(stepper: Stepper, input: unknown): Change | StepFailure {
+  try {
+    return stepper.creation(input);
+  } catch (thrown) {
+    return toFailure(thrown);
+  }
+}
+
+function answer(
+  { kind }: ShardContext,
+  id: string,
+  call: Call,
+  record: ActorRecord | null,
+  isDuplicate: boolean,
+): void {
+  if (record === null) return call.type === "get" ? call.resolve(null) : call.reject(notFound(kind.name, id));
+  if (call.type === "explain") return call.resolve(explanationOf(kind.name, record));
+  const view = viewOf(record);
+  call.resolve(call.type === "create" || call.type === "send" ? Object.assign(view, { isDuplicate }) : view);
+}
+
+/** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */
+async function fail(context: ShardContext, callee: Callee, call: Call, error: ActorError): Promise<void> {
+  const { key } = call;
+  if (key !== undefined) {
+    const loaded = await readStorage(context, () => context.store.load([], [{ id: callee.id, key }]));
+    if (loaded === null)
+      return call.reject(unavailable(context.kind.name, callee.id, "its shard has ended", "notStarted"));
+    call.isDuplicate = loaded.keys.length > 0;
+    if (call.isDuplicate) return callee.retake(call);
+  }
+  context.observer.count?.("failure");
+  call.reject(error);
+}
+
+function notFound(kind: string, id: string): ActorError {
+  return new ActorError({ code: "ACTOR_NOT_FOUND", kind, id, reason: "it does not exist" });
+}
+
+export function unavailable(
+  kind: string,
+  id: string | null,
+  reason: string,
+  outcome: "notStarted" | "unknown",
+): ActorError {
+  return new ActorError({ code: "ACTOR_UNAVAILABLE", kind, id, reason, outcome });
+}

@@ -1,0 +1,74 @@
+/** Checks of what callers pass, and the errors for failed steps. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { AnyEventObject } from "xstate";
+import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../errors.js";
+import { textOf } from "../../mishaps.js";
+import { describeIssues } from "../../node/options/schema-issues.js";
+import { toStoredError } from "../../protocol/stored-error.js";
+import type { StepFailure } from "../../statechart/step-failure.js";
+import { eventProblem } from "../../statechart/view.js";
+import type { ActorKind } from "../kind/actor-kind.js";
+import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
+
+const NAME_RULE = `a string of 1 to ${NAME_BYTES_MAX} bytes without NUL`;
+const REASON_LENGTH_MAX = 1_000;
+
+/** @throws InvalidOptionError */
+export function checkId(id: unknown): asserts id is string {
+  if (!isStorableName(id)) throw new InvalidOptionError("id", id, NAME_RULE);
+}
+
+/** Accepts undefined. @throws InvalidOptionError */
+export function checkKey(key: unknown): void {
+  if (key !== undefined && !isStorableName(key)) throw new InvalidOptionError("idempotencyKey", key, NAME_RULE);
+}
+
+/** Checks the event's type, but not the kind's schema. @throws ActorError */
+export function checkEvent(kind: string, id: string, event: unknown): asserts event is AnyEventObject {
+  const reason = eventProblem(event);
+  if (reason !== null) throw new ActorError({ code: "ACTOR_INVALID_EVENT", kind, id, reason });
+}
+
+/** The event for the machine, or why there is none. */
+export type Validated = AnyEventObject | string;
+
+/** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
+export function validateEvent({ settings }: ActorKind, event: AnyEventObject): Validated | Promise<Validated> {
+  if (settings.events === undefined) return event;
+  const failed = (why: string): string => shortened(`the event ${shortened(event.type, 100)} fails its schema: ${why}`);
+  const read = (result: StandardSchemaV1.Result<AnyEventObject>): Validated =>
+    result.issues === undefined ? (eventProblem(result.value) ?? result.value) : failed(describeIssues(result.issues));
+  try {
+    const result = settings.events["~standard"].validate(event);
+    if (!("then" in result)) return read(result);
+    return Promise.resolve(result)
+      .then(read)
+      .catch((thrown: unknown) => failed(textOf(thrown)));
+  } catch (thrown) {
+    return failed(textOf(thrown));
+  }
+}
+
+/** Bounds a text, and makes it storable in every engine. */
+export function shortened(text: string, lengthMax = REASON_LENGTH_MAX): string {
+  return (text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text).toWellFormed();
+}
+
+const CODES: Readonly<Record<StepFailure["problem"], ActorErrorCode>> = {
+  threw: "ACTOR_STEP_FAILED",
+  endlessLoop: "ACTOR_ENDLESS_LOOP",
+  notStorable: "ACTOR_NOT_STORABLE",
+  tooLarge: "ACTOR_TOO_LARGE",
+  overloaded: "ACTOR_OVERLOADED",
+};
+
+/** `what` names the step, such as `the event pay`. */
+export function failureError(kind: string, id: string, what: string, failure: StepFailure): ActorError {
+  return new ActorError({
+    code: CODES[failure.problem],
+    kind,
+    id,
+    reason: shortened(`${shortened(what, 120)} failed: ${failure.message}`),
+    failure: failure.problem === "threw" ? toStoredError(failure.thrown) : undefined,
+  });
+}

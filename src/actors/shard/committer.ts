@@ -1,0 +1,262 @@
+/**
+ * Commits the steps of a shard in groups, one commit at a time. Idempotency keys are not looked up first: the storage
+ * rejects a commit that repeats one, and the steps of the affected actors are then taken again.
+ *
+ * CM1. Steps are committed in the order in which they were taken, each with all of its parts.
+ * CM2. The effects and the answer of a step follow its commit.
+ */
+import { sleep } from "../../async/sleep.js";
+import { textOf } from "../../mishaps.js";
+import type { ActorKey, Commit, DeadLetter, StoredKey, WriteFailure } from "../state/state.js";
+import { shortened } from "./checks.js";
+import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "./context.js";
+import type { EncodedMessage } from "./messages.js";
+import type { Numbered, Outbox } from "./outbox.js";
+import { type ActorRecord, toRow } from "./record.js";
+import { isCall, type Step, type StepOwner } from "./steps.js";
+import { WallAlarm } from "./wall-alarm.js";
+
+const STEPS_MAX = 2_048;
+/** What a row, key or message takes besides its content, roughly. */
+const ENTRY_BYTES = 256;
+const EXPIRE_INTERVAL_MS = 60_000;
+/** How long the removal of confirmed messages waits for a commit that can carry it. */
+const TRIM_DELAY_MS = 1_000;
+const DEAD_LETTERS = "deadLetters";
+
+export class Committer {
+  readonly #context: ShardContext;
+  readonly #outbox: Outbox;
+  readonly #bytesMax: number;
+  readonly #expiry: WallAlarm;
+  readonly #trimming: WallAlarm;
+  #queue: Step[] = [];
+  #inFlight: readonly Step[] = [];
+  /** After a repeated key, only the steps of the rejected commit are tried, so that new duplicates cannot starve them. */
+  #stepsMax = STEPS_MAX;
+  #isBusy = false;
+  #isExpiryDue = false;
+  #lastExpiryMs = 0;
+  #deadLetters: number;
+
+  constructor(context: ShardContext, outbox: Outbox, bytesMax: number) {
+    this.#context = context;
+    this.#outbox = outbox;
+    this.#bytesMax = bytesMax;
+    this.#deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
+    this.#trimming = new WallAlarm(context.clock, () => this.flushTrims());
+    this.#expiry = new WallAlarm(context.clock, () => {
+      this.#isExpiryDue = true;
+      this.#schedule();
+    });
+    this.#expiry.setBy(context.clock.wallNow() + EXPIRE_INTERVAL_MS);
+  }
+
+  get size(): number {
+    return this.#queue.length + this.#inFlight.length;
+  }
+
+  add(step: Step): void {
+    this.#queue.push(step);
+    this.#schedule();
+  }
+
+  /** Resolves with true when all earlier steps are committed, and with false if the shard ends first. */
+  barrier(): Promise<boolean> {
+    if (this.#context.signal.aborted) return Promise.resolve(false);
+    return new Promise((resolve) =>
+      this.add({ owner: undefined, done: () => resolve(true), abandoned: () => resolve(false) }),
+    );
+  }
+
+  trimSoon(): void {
+    if (!this.#context.signal.aborted) this.#trimming.setBy(this.#context.clock.wallNow() + TRIM_DELAY_MS);
+  }
+
+  flushTrims(): void {
+    if (this.#outbox.trims().length > 0) this.add({ owner: undefined });
+  }
+
+  /** Returns the steps that may have been stored, and those that were not. */
+  stop(): { readonly unknown: readonly Step[]; readonly notStarted: readonly Step[] } {
+    this.#expiry.clear();
+    this.#trimming.clear();
+    const steps = { unknown: this.#inFlight, notStarted: this.#queue };
+    this.#inFlight = [];
+    this.#queue = [];
+    return steps;
+  }
+
+  #schedule(): void {
+    if (this.#isBusy || this.#context.signal.aborted) return;
+    this.#isBusy = true;
+    this.#context.clock.defer(() => void this.#work());
+  }
+
+  async #work(): Promise<void> {
+    try {
+      if (this.#queue.length > 0) await this.#commit();
+      if (this.#isExpiryDue && !this.#context.signal.aborted) await this.#expire();
+    } catch (thrown) {
+      this.#context.end("failed", textOf(thrown));
+    }
+    this.#isBusy = false;
+    if (this.#queue.length > 0 || this.#isExpiryDue) this.#schedule();
+  }
+
+  async #commit(): Promise<void> {
+    const { clock, store, signal, observer } = this.#context;
+    const steps = this.#take();
+    const { commit, messages } = this.#build(steps);
+    const startedMs = clock.now();
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const outcome = await store.commit(commit);
+      if (signal.aborted) return;
+      if (outcome.status === "duplicate") return this.#retake(outcome.keys);
+      if (outcome.status === "committed") {
+        observer.commit?.({
+          steps: steps.length,
+          actors: commit.actors?.length ?? 0,
+          durationMs: clock.now() - startedMs,
+        });
+        this.#outbox.committed(messages, commit.trims ?? []);
+        return this.#finish(steps);
+      }
+      const delayMs = outcome.status === "failed" ? STORAGE_RETRY_DELAYS_MS[attempt] : undefined;
+      if (delayMs === undefined) return this.#fail(outcome);
+      await sleep(clock, delayMs, signal);
+    }
+  }
+
+  #take(): readonly Step[] {
+    const sizes = new Map<StepOwner | undefined, number>();
+    let bytes = 0;
+    let count = 0;
+    for (const { owner, record, key, messages = [], deadLetters = [] } of this.#queue) {
+      if (record !== undefined && record !== null) {
+        const size = bytesOf(record);
+        bytes += size - (sizes.get(owner) ?? 0);
+        sizes.set(owner, size);
+      }
+      const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
+      if (key !== undefined) bytes += 3 * key.length + idBytes;
+      for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
+      for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
+      if (count >= this.#stepsMax || (count > 0 && bytes > this.#bytesMax)) break;
+      count++;
+    }
+    this.#stepsMax = STEPS_MAX;
+    return (this.#inFlight = this.#queue.splice(0, count)); // CM1
+  }
+
+  #build(steps: readonly Step[]): { readonly commit: Commit; readonly messages: readonly Numbered[] } {
+    const { doneMs, keysMs } = this.#context.kind.settings;
+    const nowMs = wholeNowMs(this.#context);
+    const records = new Map<string, ActorRecord | null>();
+    const counters = new Map<string, number>();
+    const keys: StoredKey[] = [];
+    const outgoing: EncodedMessage[] = [];
+    for (const { owner, record, key, input, messages } of steps) {
+      if (owner === undefined) continue;
+      if (record !== undefined) records.set(owner.id, record);
+      if (key !== undefined) keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
+      if (input?.type === "message") counters.set(input.counter, input.sequence);
+      if (messages !== undefined) for (const message of messages) outgoing.push(message);
+    }
+    const messages = this.#outbox.number(outgoing, counters);
+    const deadLetters = this.#deadLettersOf(steps, nowMs, counters);
+    this.#expireBy(nowMs, Math.max(keys[0]?.expiresAtMs ?? 0, deadLetters[0]?.expiresAtMs ?? 0));
+    const commit: Commit = {
+      actors: [...records.values()].filter((record) => record !== null).map((record) => toRow(record, doneMs)),
+      deletions: [...records.keys()].filter((id) => records.get(id) === null),
+      keys,
+      messages: messages.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data })),
+      trims: this.#outbox.trims(),
+      counters,
+      deadLetters,
+    };
+    return { commit, messages };
+  }
+
+  #deadLettersOf(steps: readonly Step[], atMs: number, counters: Map<string, number>): DeadLetter[] {
+    const expiresAtMs = Math.ceil(atMs + this.#context.kind.settings.deadLettersMs);
+    const letters: DeadLetter[] = [];
+    for (const { deadLetters } of steps) {
+      if (deadLetters === undefined) continue;
+      for (const { id, data, reason, key = `in-${++this.#deadLetters}` } of deadLetters) {
+        letters.push({ key, id, data, reason: shortened(reason), atMs, expiresAtMs });
+        counters.set(DEAD_LETTERS, this.#deadLetters);
+      }
+    }
+    return letters;
+  }
+
+  #finish(steps: readonly Step[]): void {
+    const { kind, logger, observer } = this.#context;
+    this.#inFlight = [];
+    for (const step of steps) {
+      step.owner?.committed(step); // CM2
+      step.done?.();
+      for (const { id, reason } of step.deadLetters ?? []) {
+        logger.warn({ event: "actor.deadLetter", kind: kind.name, id }, shortened(`a message was given up: ${reason}`));
+        observer.count?.("deadLetter");
+      }
+    }
+  }
+
+  /** Takes the steps of the actors with a repeated key again, in their places among the other steps (CM1). */
+  #retake(repeated: readonly ActorKey[]): void {
+    const names = new Set(repeated.map(({ id, key }) => `${id}\0${key}`));
+    const [rejected, later] = [this.#inFlight, this.#queue];
+    const owners = new Set<StepOwner>();
+    for (const { owner, input } of [...rejected, ...later]) {
+      if (owner === undefined || !isCall(input) || input.key === undefined) continue;
+      if (!names.has(`${owner.id}\0${input.key}`)) continue;
+      input.isDuplicate = true;
+      owners.add(owner);
+    }
+    this.#inFlight = [];
+    this.#queue = [];
+    for (const owner of owners) owner.rollBack();
+    const retake = (step: Step): void => {
+      if (step.owner === undefined || !owners.has(step.owner)) this.#queue.push(step);
+      else if (step.input !== undefined) step.owner.replay(step.input);
+    };
+    rejected.forEach(retake);
+    this.#stepsMax = Math.max(1, this.#queue.length);
+    later.forEach(retake);
+    for (const owner of owners) owner.replay(undefined);
+  }
+
+  #fail(outcome: WriteFailure): void {
+    if (outcome.status !== "unknown") {
+      this.#queue = [...this.#inFlight, ...this.#queue];
+      this.#inFlight = [];
+    }
+    if (outcome.status === "fenced") this.#context.end("fenced", "another host has claimed the shard");
+    else this.#context.end("failed", `a commit failed: ${outcome.error.message}`);
+  }
+
+  /** A busy shard purges once a minute. An idle one purges once more, when all that it wrote has expired. */
+  #expireBy(nowMs: number, expiresAtMs: number): void {
+    this.#lastExpiryMs = Math.max(this.#lastExpiryMs, expiresAtMs);
+    this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
+  }
+
+  async #expire(): Promise<void> {
+    const nowMs = wholeNowMs(this.#context);
+    const outcome = await this.#context.store.expire(nowMs);
+    if (this.#context.signal.aborted) return;
+    this.#isExpiryDue = outcome.status === "committed" && outcome.hasMore;
+    if (outcome.status === "failed") this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
+    else if (outcome.status !== "committed") this.#fail(outcome);
+    else if (this.#lastExpiryMs > nowMs) this.#expiry.setBy(this.#lastExpiryMs);
+  }
+}
+
+function bytesOf({ id, snapshot, parked, recent, retries, index }: ActorRecord): number {
+  let bytes = 3 * id.length + snapshot.length + ENTRY_BYTES * (1 + recent.length / 4 + 2 * retries.length);
+  for (const data of parked) bytes += data.length;
+  for (const name in index) bytes += name.length + String(index[name]).length;
+  return bytes;
+}

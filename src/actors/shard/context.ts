@@ -1,0 +1,41 @@
+/** What the parts of one shard's runtime share. */
+import { textOf } from "../../mishaps.js";
+import { sleep } from "../../async/sleep.js";
+import type { Logger } from "../../node/options/options.js";
+import type { Clock, Random } from "../../time/clock.js";
+import type { ShardStore } from "../state/state.js";
+import type { Surroundings } from "./activation.js";
+import type { ShardEnd, ShardObserver } from "./ports.js";
+
+export interface ShardContext extends Surroundings {
+  readonly store: ShardStore;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly observer: ShardObserver;
+  /** Aborts when the shard has ended. */
+  readonly signal: AbortSignal;
+  end(cause: ShardEnd["cause"], reason: string): void;
+}
+
+/** The delays between the attempts of a read or write that had no effect. After the last one, the shard ends. */
+export const STORAGE_RETRY_DELAYS_MS: readonly number[] = [50, 200, 800];
+
+/** Reads from the storage. Resolves with null if the shard has ended, or ends because the read keeps failing. */
+export async function readStorage<Value>(context: ShardContext, read: () => Promise<Value>): Promise<Value | null> {
+  for (let attempt = 0; !context.signal.aborted; attempt++) {
+    try {
+      const value = await read();
+      return context.signal.aborted ? null : value;
+    } catch (thrown) {
+      const delayMs = STORAGE_RETRY_DELAYS_MS[attempt];
+      if (delayMs === undefined) context.end("failed", `the storage cannot be read: ${textOf(thrown)}`);
+      else await sleep(context.clock, delayMs, context.signal);
+    }
+  }
+  return null;
+}
+
+export function wholeNowMs({ clock }: Pick<ShardContext, "clock">): number {
+  return Math.floor(clock.wallNow());
+}

@@ -1,0 +1,251 @@
+/** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
+import type { AnyEventObject } from "xstate";
+import { nextWakeAtMs, storedWakeAtMs } from "../../../machines/actors/progress.js";
+import { ActorError } from "../../errors.js";
+import { callUser, toError } from "../../mishaps.js";
+import type { Effect } from "../../statechart/durable-logic.js";
+import { StepFailure } from "../../statechart/step-failure.js";
+import type { StoredActor } from "../state/state.js";
+import { tooNewReason } from "./activation.js";
+import { type Callee, takeCall } from "./calls.js";
+import type { ShardContext } from "./context.js";
+import { Invocations } from "./invocations.js";
+import { type ActorRecord, fromRow } from "./record.js";
+import { type Change, Stepper } from "./stepper.js";
+import { type Call, type Input, isCall, type Step, type StepOwner } from "./steps.js";
+import { viewOf } from "./views.js";
+import { WallAlarm } from "./wall-alarm.js";
+
+export interface ResidentPort {
+  /** How many inputs and steps of one actor may wait. */
+  readonly pendingMax: number;
+  isClosing(): boolean;
+  addStep(step: Step): void;
+  hasOutboxCapacity(kind: string): boolean;
+  /** Gives an input to the actor with this id, and loads the actor if it sleeps. */
+  post(id: string, input: Input): void;
+  /** The inbox has grown or shrunk by this many inputs. */
+  countInputs(change: number): void;
+  setWake(id: string, atMs: number | null): void;
+  publish(id: string, record: ActorRecord | null, emitted: readonly AnyEventObject[]): void;
+  /** The actor may have become idle. */
+  onSettled(resident: Resident): void;
+}
+
+export class Resident implements StepOwner, Callee {
+  readonly id: string;
+  readonly stepper: Stepper;
+  readonly keys = new Set<string>();
+  /** Monotonic time of its last input. */
+  usedAtMs = 0;
+  /** While above 0, it stays in memory. */
+  holds = 0;
+  isLoaded = false;
+  /** Why this host must leave the actor alone. */
+  tooNew: string | null = null;
+  readonly #context: ShardContext;
+  readonly #port: ResidentPort;
+  readonly #inbox: Input[] = [];
+  #committed: ActorRecord | null = null;
+  #uncommitted = 0;
+  #isDraining = false;
+  #invocations: Invocations | undefined;
+  /** For the timers of an actor whose stored wake time says only that it has an invocation. */
+  #alarm: WallAlarm | undefined;
+
+  constructor(context: ShardContext, port: ResidentPort, id: string) {
+    this.id = id;
+    this.#context = context;
+    this.#port = port;
+    const stepperPort = { add: (change: Change) => this.#add(change), hasOutboxCapacity: port.hasOutboxCapacity };
+    this.stepper = new Stepper(context, stepperPort, id, null);
+  }
+
+  get pending(): number {
+    return this.#inbox.length + this.#uncommitted;
+  }
+
+  get invocations(): number {
+    return this.#invocations?.size ?? 0;
+  }
+
+  get exists(): boolean {
+    return this.#committed !== null;
+  }
+
+  /** Whether it can be dropped from memory. */
+  get isIdle(): boolean {
+    return this.isLoaded && this.pending === 0 && this.holds === 0 && this.invocations === 0 && !this.#isDraining;
+  }
+
+  loaded(row: StoredActor | undefined): void {
+    this.isLoaded = true;
+    this.tooNew = row === undefined ? null : tooNewReason(this.#context.kind, row);
+    if (row !== undefined && this.tooNew !== null) this.#context.observer.tooNew?.(row.version);
+    else if (row !== undefined) {
+      this.#committed = fromRow(row);
+      this.stepper.reset(this.#committed);
+      this.#context.observer.count?.("activation");
+    }
+    this.drain();
+  }
+
+  post(input: Input): void {
+    this.#inbox.push(input);
+    this.#port.countInputs(1);
+    this.drain();
+  }
+
+  retake(call: Call): void {
+    this.#port.post(this.id, call);
+  }
+
+  /** Takes the inputs in the inbox, up to the first one that still waits for its schema. */
+  drain(): void {
+    if (!this.isLoaded || this.#isDraining || this.#context.signal.aborted) return;
+    this.#isDraining = true;
+    for (let input = this.#inbox[0]; input !== undefined; input = this.#inbox[0]) {
+      if (isCall(input) && input.isValidating) break;
+      this.#inbox.shift();
+      this.#port.countInputs(-1);
+      this.replay(input);
+    }
+    this.#isDraining = false;
+    this.#settle();
+  }
+
+  replay(input: Input | undefined): void {
+    const { stepper } = this;
+    if (this.tooNew !== null) return this.#standBack(input, this.tooNew);
+    stepper.advance();
+    if (input === undefined || input.type === "wake") return;
+    if (isCall(input)) takeCall(this.#context, this, input);
+    else if (input.type === "report") stepper.report(input, this.pending > this.#port.pendingMax);
+    else if (input.type === "local") this.#takeLocal(input);
+    else stepper.park(input);
+    if (input.type === "message" || input.type === "resume") stepper.advance();
+  }
+
+  rollBack(): void {
+    this.#uncommitted = 0;
+    this.keys.clear();
+    this.stepper.reset(this.#committed);
+  }
+
+  committed({ record, key, effects = [], cause }: Step): void {
+    if (key !== undefined) this.keys.delete(key);
+    if (record !== undefined) this.#committed = record;
+    const current = this.#committed;
+    if (cause !== undefined && current !== null) {
+      const { kind, observer } = this.#context;
+      const { revision, updatedAtMs: atMs } = current;
+      const { source, event, dueAtMs } = cause;
+      observer.step?.({
+        kind: kind.name,
+        id: this.id,
+        revision,
+        source,
+        event,
+        key,
+        atMs,
+        dueAtMs,
+        view: () => viewOf(current),
+      });
+    }
+    const emitted: AnyEventObject[] = [];
+    for (const effect of effects) this.#run(effect, current as ActorRecord, emitted);
+    if (record !== undefined) this.#invocations?.follow(record);
+    if (cause !== undefined || record === null) this.#port.publish(this.id, current, emitted);
+    this.#uncommitted--;
+    if (record !== undefined && this.#uncommitted > 0) this.#schedule();
+    this.#settle();
+  }
+
+  /** Stops its invocations and its alarm. */
+  halt(): void {
+    this.#invocations?.close();
+    this.#alarm?.clear();
+  }
+
+  /** Empties the inbox. */
+  takeInputs(): readonly Input[] {
+    return this.#inbox.splice(0);
+  }
+
+  #add(change: Change): void {
+    this.#uncommitted++;
+    const { input, record, cause, key, effects, messages, deadLetters, done } = change;
+    this.#port.addStep({ owner: this, input, record, cause, key, effects, messages, deadLetters, done });
+  }
+
+  #settle(): void {
+    if (this.#uncommitted > 0) return;
+    this.#schedule();
+    this.#port.onSettled(this);
+  }
+
+  #schedule(): void {
+    const record = this.#committed;
+    const { doneMs } = this.#context.kind.settings;
+    const atMs = record && nextWakeAtMs(record, doneMs);
+    const isStored = record === null || atMs === storedWakeAtMs(record, doneMs);
+    this.#port.setWake(this.id, isStored ? atMs : null);
+    if (isStored || atMs === null || this.#port.isClosing()) return this.#alarm?.clear();
+    this.#alarm ??= new WallAlarm(this.#context.clock, () => this.#port.post(this.id, { type: "wake" }));
+    this.#alarm.setBy(atMs);
+  }
+
+  #standBack(input: Input | undefined, reason: string): void {
+    if (!isCall(input)) return;
+    input.reject(new ActorError({ code: "ACTOR_TOO_NEW", kind: this.#context.kind.name, id: this.id, reason }));
+  }
+
+  /** An event from the machine's own code has no caller to fail and is not stored, so its failure is only logged. */
+  #takeLocal(input: Extract<Input, { type: "local" }>): void {
+    const { stepper } = this;
+    const { head } = stepper;
+    const { event, path } = input;
+    if (head?.incarnation !== input.incarnation || head.isDone) return stepper.add({ input });
+    const rejected = (thrown: unknown): void => stepper.add({ input, done: () => this.#complain("send", thrown) });
+    if (typeof event === "string") return rejected(event);
+    if (head.pause !== null) return rejected("the actor is paused");
+    if (this.pending > this.#port.pendingMax) return this.#complain("send", "too many events wait for a commit");
+    const change = stepper.attempt({ type: "event", event, path }, { source: "action", event });
+    if (change instanceof StepFailure) rejected(change.thrown ?? change);
+    else stepper.add({ ...change, input });
+  }
+
+  #run(effect: Effect, record: ActorRecord, emitted: AnyEventObject[]): void {
+    if (effect.type === "action") callUser(effect.run, undefined, (thrown) => this.#complain(effect.name, thrown));
+    else if (effect.type === "emit") this.#emit(effect.event, emitted);
+    else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
+    else if (effect.type === "stop") this.#invocations?.stop(effect.serial);
+    else if (!this.#port.isClosing()) {
+      this.#invocations ??= new Invocations(this.#context, {
+        report: (incarnation, serial, report) => this.post({ type: "report", incarnation, serial, report }),
+        complain: (name, thrown) => this.#complain(name, thrown),
+      });
+      this.#invocations.add(effect.spec, record);
+    }
+  }
+
+  #emit(event: AnyEventObject, emitted: AnyEventObject[]): void {
+    const { name, settings } = this.#context.kind;
+    const { onEmit } = settings;
+    emitted.push(event);
+    if (onEmit === undefined) return;
+    callUser(
+      () => onEmit(event, { kind: name, id: this.id }),
+      undefined,
+      (thrown) => this.#complain("onEmit", thrown),
+    );
+  }
+
+  #complain(action: string, thrown: unknown): void {
+    const fields = { kind: this.#context.kind.name, id: this.id, action, err: toError(thrown) };
+    this.#context.logger.error(
+      { event: "actor.actionFailed", ...fields },
+      "an action failed after its step was committed",
+    );
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * The runtime of one claimed shard. It wires the parts, admits calls, and ends with its claim.
+ *
+ * An input goes to its actor (`resident.ts`), which is loaded if it sleeps (`residents.ts`). The actor steps at once
+ * (`stepper.ts`), and the steps of all actors are committed in groups (`committer.ts`). Effects and answers follow.
+ */
+import type { AnyEventObject } from "xstate";
+import { ActorError } from "../../errors.js";
+import { eventProblem } from "../../statechart/view.js";
+import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
+import { snapshotBytesMax } from "./activation.js";
+import { unavailable } from "./calls.js";
+import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
+import { Committer } from "./committer.js";
+import { readStorage, type ShardContext } from "./context.js";
+import { Feed } from "./feed.js";
+import { Outbox } from "./outbox.js";
+import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
+import { Receiver } from "./receiver.js";
+import type { Resident, ResidentPort } from "./resident.js";
+import { Residents } from "./residents.js";
+import { type Call, type Input, isCall } from "./steps.js";
+import { Waker } from "./waker.js";
+
+/** Starts to run the actors of a claimed shard: it wakes those that are due, and delivers their stored messages. */
+export function startShard(options: ShardOptions): Shard {
+  return new OwnedShard(options);
+}
+
+class OwnedShard implements Shard {
+  readonly ended: Promise<ShardEnd>;
+  readonly #context: ShardContext;
+  readonly #controller = new AbortController();
+  readonly #maxPending: number;
+  readonly #outbox: Outbox;
+  readonly #committer: Committer;
+  readonly #residents: Residents;
+  readonly #receiver: Receiver;
+  readonly #waker: Waker;
+  readonly #feed: Feed;
+  #resolveEnded: (end: ShardEnd) => void = () => {};
+  /** Inputs in the inboxes of all actors. */
+  #inputs = 0;
+  /** Why calls are rejected. */
+  #closed: string | null = null;
+
+  constructor(options: ShardOptions) {
+    const { store, messages, clock } = options;
+    const context = (this.#context = this.#contextOf(options));
+    this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
+    this.#maxPending = options.maxPending ?? 10_000;
+    this.#feed = new Feed(context);
+    this.#outbox = new Outbox(context, {
+      shardOf: (...args) => messages.shardOf(...args),
+      deliver: (...args) => messages.deliver(...args),
+      add: (step) => this.#committer.add(step),
+      onTrims: () => this.#committer.trimSoon(),
+    });
+    this.#committer = new Committer(context, this.#outbox, options.valueBytesMax / 2);
+    this.#residents = new Residents(context, this.#residentPort(options), options.maxAwake ?? 1_000);
+    this.#receiver = new Receiver(context, this.#residents, this.#committer);
+    this.#waker = new Waker({
+      clock,
+      read: (query) => readStorage(context, () => store.wakeTimes(query)),
+      wake: (ids) => ids.forEach((id) => this.#post(id, { type: "wake" })),
+      settled: (ids) => this.#whenCommitted(ids),
+    });
+    void store.ended.then(() => this.#end("fenced", "the claim of the shard has ended"));
+    this.#outbox.start();
+    this.#waker.start();
+  }
+
+  create(id: string, input: unknown, key?: string): Promise<ActorAnswer> {
+    return this.#call("create", id, input, key);
+  }
+
+  send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
+    return this.#call("send", id, event, key);
+  }
+
+  get(id: string): Promise<ActorView | null> {
+    return this.#call("get", id, undefined, undefined);
+  }
+
+  explain(id: string): Promise<ActorExplanation> {
+    return this.#call("explain", id, undefined, undefined);
+  }
+
+  resume(id: string, options: { readonly discard?: boolean } = {}, key?: string): Promise<ActorView> {
+    return this.#call("resume", id, options.discard, key);
+  }
+
+  delete(id: string, key?: string): Promise<boolean> {
+    return this.#call("delete", id, undefined, key);
+  }
+
+  async receive(batch: MessageBatch): Promise<number> {
+    if (this.#closed !== null) throw unavailable(this.#context.kind.name, null, this.#closed, "notStarted");
+    return await this.#receiver.receive(batch);
+  }
+
+  subscribe(id: string, listener: (change: ActorChange | null) => void): () => void {
+    return this.#feed.subscribe(id, listener);
+  }
+
+  stats(): ShardStats {
+    let invocations = 0;
+    for (const resident of this.#residents.values()) invocations += resident.invocations;
+    const pending = this.#inputs + this.#committer.size;
+    return { awake: this.#residents.size, pending, invocations, outbox: this.#outbox.size };
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed === null) {
+      this.#halt("its shard is moving to another host");
+      this.#committer.flushTrims();
+      await this.#residents.whenLoaded();
+      // The effects of a commit may add steps, which get one more commit.
+      for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#committer.barrier();
+      this.#end("closed", "its shard has moved to another host");
+    }
+    await this.ended;
+  }
+
+  abort(reason: string): void {
+    this.#end("aborted", reason);
+  }
+
+  #contextOf({ kind, store, clock, random, logger, node, observer = {}, valueBytesMax }: ShardOptions): ShardContext {
+    return {
+      kind,
+      store,
+      clock,
+      random,
+      logger,
+      node,
+      observer,
+      bytesMax: snapshotBytesMax(kind, valueBytesMax),
+      signal: this.#controller.signal,
+      end: (cause, reason) => this.#end(cause, reason),
+      sendLocal: (id, incarnation, path, event) =>
+        this.#post(id, { type: "local", incarnation, path, event: eventProblem(event) ?? event }),
+    };
+  }
+
+  #residentPort({ maxOutbox = 10_000 }: ShardOptions): ResidentPort {
+    return {
+      pendingMax: Math.ceil(this.#maxPending / 2),
+      isClosing: () => this.#closed !== null,
+      addStep: (step) => this.#committer.add(step),
+      hasOutboxCapacity: (kind) => this.#outbox.sizeOf(kind) < maxOutbox,
+      post: (id, input) => this.#post(id, input),
+      countInputs: (change) => (this.#inputs += change),
+      setWake: (id, atMs) => this.#waker.set(id, atMs),
+      publish: (id, record, emitted) => this.#feed.publish(id, record, emitted),
+      onSettled: (resident) => this.#residents.settled(resident),
+    };
+  }
+
+  #call<Answer>(type: Call["type"], id: string, argument: unknown, key: string | undefined): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      checkId(id);
+      checkKey(key);
+      if (type === "send") checkEvent(this.#context.kind.name, id, argument);
+      const resident = this.#admit(id);
+      const call: Call = { type, argument, key, isValidating: false, isDuplicate: false, resolve, reject };
+      if (type === "send") this.#validate(call, resident);
+      resident.post(call);
+    });
+  }
+
+  #admit(id: string): Resident {
+    const kind = this.#context.kind.name;
+    if (this.#closed !== null) throw unavailable(kind, id, this.#closed, "notStarted");
+    if (this.#inputs + this.#committer.size < this.#maxPending) {
+      const resident = this.#residents.get(id);
+      if (resident.pending < this.#maxPending / 2) return resident;
+    }
+    throw new ActorError({ code: "ACTOR_OVERLOADED", kind, id, reason: "too many calls wait for a commit" });
+  }
+
+  #validate(call: Call, resident: Resident): void {
+    const validated = validateEvent(this.#context.kind, call.argument as AnyEventObject);
+    if (!(validated instanceof Promise)) return void (call.argument = validated);
+    call.isValidating = true;
+    void validated.then((event) => {
+      call.argument = event;
+      call.isValidating = false;
+      return resident.drain();
+    });
+  }
+
+  #post(id: string, input: Input): void {
+    if (!this.#context.signal.aborted) this.#residents.get(id).post(input);
+    else if (isCall(input)) input.reject(unavailable(this.#context.kind.name, id, "its shard has ended", "notStarted"));
+  }
+
+  async #whenCommitted(ids: readonly string[]): Promise<void> {
+    await this.#residents.whenLoaded(ids);
+    if (this.#committer.size > 0) await this.#committer.barrier();
+  }
+
+  #halt(reason: string): void {
+    this.#closed = reason;
+    this.#waker.stop();
+    for (const resident of this.#residents.values()) resident.halt();
+  }
+
+  #end(cause: ShardEnd["cause"], reason: string): void {
+    if (this.#context.signal.aborted) return;
+    this.#controller.abort();
+    this.#halt(reason);
+    const reject = (id: string, input: Input | undefined, outcome: "notStarted" | "unknown"): void => {
+      if (isCall(input)) input.reject(unavailable(this.#context.kind.name, id, reason, outcome));
+    };
+    const steps = this.#committer.stop();
+    for (const outcome of ["unknown", "notStarted"] as const) {
+      for (const { owner, input, abandoned } of steps[outcome]) {
+        if (owner !== undefined) reject(owner.id, input, outcome);
+        abandoned?.();
+      }
+    }
+    for (const resident of this.#residents.values()) {
+      for (const input of resident.takeInputs()) reject(resident.id, input, "notStarted");
+    }
+    this.#inputs = 0;
+    this.#residents.stop();
+    void this.#context.store.release().then(() => this.#resolveEnded({ cause, reason }));
+  }
+}

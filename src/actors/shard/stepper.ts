@@ -1,0 +1,290 @@
+/**
+ * Takes the steps of one actor, ahead of their commits. It turns each input into steps, and has no other effect.
+ *
+ * SP1. A step that fails leaves the record as it was: the machine is dropped, and restored from that record.
+ * SP2. A timer leaves the record in the step that it causes, and so does a message.
+ * SP3. Timers that are due fire before the next input is applied.
+ */
+import type { AnyEventObject, StateValue } from "xstate";
+import {
+  isInvoked,
+  liveRetries,
+  MESSAGE_SERIAL,
+  messageAtMs,
+  nextWakeAtMs,
+  restartAtMs,
+  retryOf,
+  timerAtMs,
+} from "../../../machines/actors/progress.js";
+import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
+import { StepFailure } from "../../statechart/step-failure.js";
+import { randomId } from "../../time/clock.js";
+import type { OutgoingMessage } from "../kind/send-to-actor.js";
+import { activate, newActor, steppedBy } from "./activation.js";
+import { shortened } from "./checks.js";
+import { type ShardContext, wholeNowMs } from "./context.js";
+import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
+import type { ActorRecord, Recent } from "./record.js";
+import type { Arrival, Cause, Input, Step } from "./steps.js";
+import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
+import { contentOf } from "./views.js";
+
+/** A step before it is given to its actor. */
+export type Change = Omit<Step, "owner">;
+
+export interface StepperPort {
+  add(change: Change): void;
+  /** Whether more messages for this kind can be kept. */
+  hasOutboxCapacity(kind: string): boolean;
+}
+
+/** A callback or observable that has worked for this long since its last restart gets its attempts back. */
+const HEALTHY_MS = 60_000;
+
+export class Stepper {
+  readonly #context: ShardContext;
+  readonly #port: StepperPort;
+  readonly #id: string;
+  /** The record after the last step. */
+  #head: ActorRecord | null;
+  #actor: DurableActor | null = null;
+  #isMisfit = false;
+
+  constructor(context: ShardContext, port: StepperPort, id: string, record: ActorRecord | null) {
+    this.#context = context;
+    this.#port = port;
+    this.#id = id;
+    this.#head = record;
+  }
+
+  get head(): ActorRecord | null {
+    return this.#head;
+  }
+
+  reset(record: ActorRecord | null): void {
+    this.#head = record;
+    this.#actor = null;
+    this.#isMisfit = false;
+  }
+
+  add(change: Change): void {
+    if (change.record !== undefined) this.#head = change.record;
+    this.#port.add(change);
+  }
+
+  /** Loads the machine, and does what is due (SP3). */
+  advance(): void {
+    if (this.#head === null) return;
+    this.#activate();
+    const wakeAtMs = nextWakeAtMs(this.#head, this.#context.kind.settings.doneMs);
+    const nowMs = this.#context.clock.wallNow();
+    if (wakeAtMs === null || wakeAtMs > nowMs) return;
+    if (this.#head.isDone) return this.add(this.deletion());
+    // The bound makes a cycle of timers without delay wait for a commit.
+    for (let left = this.#head.timers.length; left > 0 && this.#isDue(timerAtMs, nowMs); left--) this.#fireTimer();
+    while (this.#isDue(messageAtMs, nowMs)) this.#applyMessage();
+    this.#restartInvocations(nowMs);
+  }
+
+  /** Takes the initial step. The caller adds the change. @throws StepFailure */
+  creation(input: unknown): Change {
+    const incarnation = randomId(this.#context.random, 20);
+    const actor = newActor(this.#context, this.#id, incarnation);
+    const atMs = wholeNowMs(this.#context);
+    const result = actor.create(input, this.#context.clock.wallNow());
+    const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
+    const base = { ...blank, retries: [], parked: [], recent: [], ...steppedBy(this.#context, result) };
+    const change = this.#changeOf(base, result, { source: "create", event: { type: "xstate.init", input } });
+    this.#actor = actor;
+    return change;
+  }
+
+  /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
+  attempt(input: StepInput, cause: Cause, base: ActorRecord = this.#head as ActorRecord): Change | StepFailure {
+    try {
+      this.#activate();
+      if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
+      const result = this.#actor.step(input, this.#context.clock.wallNow());
+      return this.#changeOf({ ...base, ...steppedBy(this.#context, result) }, result, cause);
+    } catch (thrown) {
+      this.#actor = null; // SP1
+      return toFailure(thrown);
+    }
+  }
+
+  deletion(): Change {
+    const deadLetters = this.#undeliverable(this.#head?.parked ?? [], "the receiver was deleted");
+    this.#actor = null;
+    this.#isMisfit = false;
+    return { record: null, deadLetters, done: () => this.#context.observer.count?.("deletion") };
+  }
+
+  /** Ends a pause whose cause is not the snapshot. */
+  resumption(isDiscarding: boolean): Change | StepFailure {
+    const head = this.#head as ActorRecord;
+    const { cause: failed, serial = 0 } = head.pause ?? {};
+    const base = { ...head, pause: null, retries: [] };
+    const cause = runtimeCause("resumed");
+    if (isDiscarding && failed === "timer")
+      return this.attempt({ type: "timer", serial, isDiscarded: true }, cause, base);
+    const discarded = isDiscarding && failed === "message" ? 1 : 0;
+    const deadLetters = this.#undeliverable(head.parked.slice(0, discarded), "it was discarded by resume");
+    return { record: this.#revise({ ...base, parked: head.parked.slice(discarded) }, cause), cause, deadLetters };
+  }
+
+  /** Stores a message with its receiver. `advance` applies it. */
+  park(input: Arrival): void {
+    const head = this.#head;
+    const problem = input.problem ?? this.#whyNotParked(input.data);
+    if (head === null || problem !== null) {
+      return this.add({ input, deadLetters: this.#undeliverable([input.data], problem ?? "") });
+    }
+    this.add({ input, record: { ...head, parked: [...head.parked, input.data] } });
+  }
+
+  /** Applies what an invocation reports, unless its state was left or its run was given up. */
+  report(input: Extract<Input, { type: "report" }>, isOverloaded: boolean): void {
+    const { incarnation, serial, report } = input;
+    const head = this.#head;
+    // The step is added even so: if the steps before it are rolled back, the report may count after all.
+    if (head?.incarnation !== incarnation || !isInvoked(head, serial)) return this.add({ input });
+    const name = head.invocations.find((each) => each.serial === serial)?.path.at(-1) ?? "";
+    const event = report.type === "event" ? report.event : snapshotEvent(name, report.snapshot);
+    const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
+    const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
+    const change = isOverloaded
+      ? new StepFailure("overloaded", "it sends events faster than they can be committed")
+      : this.attempt({ type: "report", serial, report }, { source: "invocation", event }, base);
+    if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name }, change, input);
+    else this.add({ ...change, input });
+  }
+
+  #isDue(dueAtMs: (record: ActorRecord) => number, nowMs: number): boolean {
+    return this.#head !== null && this.#head.pause === null && dueAtMs(this.#head) <= nowMs;
+  }
+
+  #activate(): void {
+    const head = this.#head;
+    if (this.#actor !== null || this.#isMisfit || head === null || head.isDone) return;
+    const activation = activate(this.#context, head);
+    if (activation.actor === null) return this.#pauseAsMisfit(head, shortened(activation.reason));
+    this.#actor = activation.actor;
+    const { migrated, effects } = activation;
+    const wasMisfit = head.pause?.cause === "snapshot";
+    if (migrated === null && !wasMisfit) return effects.length === 0 ? undefined : this.add({ effects });
+    const cause = runtimeCause(migrated === null ? "resumed" : "migrated");
+    const record = this.#revise({ ...head, ...migrated, pause: wasMisfit ? null : head.pause }, cause);
+    this.add({ record, cause, effects });
+  }
+
+  #pauseAsMisfit(head: ActorRecord, reason: string): void {
+    this.#isMisfit = true;
+    if (head.pause?.reason === reason) return;
+    const pause = { cause: "snapshot", reason, atMs: wholeNowMs(this.#context), error: null, serial: 0 } as const;
+    this.#pause({ ...head, pause }, undefined);
+  }
+
+  #pause(paused: ActorRecord, input: Input | undefined): void {
+    const cause = runtimeCause("paused");
+    this.add({ input, record: this.#revise(paused, cause), cause, done: () => reportPause(this.#context, paused) });
+  }
+
+  #fireTimer(): void {
+    const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
+    const change = this.attempt({ type: "timer", serial }, { source: "timer", event: { type }, dueAtMs }); // SP2
+    if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type }, change, undefined);
+    else this.add(change);
+  }
+
+  #applyMessage(): void {
+    const head = this.#head as ActorRecord;
+    const event = decodeMessage(head.parked[0] as Uint8Array)?.event;
+    const retries = head.retries.filter(({ serial }) => serial !== MESSAGE_SERIAL);
+    const base = { ...head, parked: head.parked.slice(1), retries }; // SP2
+    if (event === undefined) {
+      return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
+    }
+    const change = this.attempt({ type: "event", event }, { source: "message", event }, base);
+    if (change instanceof StepFailure)
+      this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type }, change, undefined);
+    else this.add(change);
+  }
+
+  #restartInvocations(nowMs: number): void {
+    const head = this.#head as ActorRecord;
+    const due = head.invocations.filter(({ serial }) => restartAtMs(head, serial) <= nowMs).map(({ serial }) => serial);
+    if (due.length === 0 || head.pause !== null) return;
+    const retries = head.retries.map((retry) => (due.includes(retry.serial) ? { ...retry, isStarted: true } : retry));
+    this.add({ record: { ...head, retries } });
+  }
+
+  #failed(failing: Failing, failure: StepFailure, input: Input | undefined): void {
+    // The machine was dropped, but the snapshot could not be restored: the actor is paused already.
+    if (this.#isMisfit) return this.add({ input });
+    const record = afterFailure(this.#context, this.#head as ActorRecord, failing, failure);
+    if (record.pause !== null) this.#pause(record, input);
+    else this.add({ input, record, done: () => reportFailure(this.#context, this.#id, failing, failure) });
+  }
+
+  #whyNotParked(data: Uint8Array): string | null {
+    if (this.#head === null) return "the receiver does not exist";
+    const { isDone, parked } = this.#head;
+    if (isDone) return "the receiver has finished";
+    const bytes = parked.reduce((sum, { length }) => sum + length, data.length);
+    return bytes > this.#context.bytesMax
+      ? `the receiver cannot keep over ${this.#context.bytesMax} bytes of messages`
+      : null;
+  }
+
+  #undeliverable(messages: readonly Uint8Array[], reason: string): readonly Undeliverable[] {
+    return messages.map((data) => ({ id: this.#id, data, reason }));
+  }
+
+  /** @throws StepFailure */
+  #changeOf(stepped: ActorRecord, { value, effects, messages: outgoing }: StepResult, cause: Cause): Change {
+    const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[]);
+    if (!stepped.isDone) return { record: this.#revise(stepped, cause, value), cause, effects, messages };
+    const deadLetters = this.#undeliverable(stepped.parked, "the receiver has finished");
+    return { record: this.#revise({ ...stepped, parked: [] }, cause, value), cause, effects, messages, deadLetters };
+  }
+
+  #encode(outgoing: readonly OutgoingMessage[]): readonly EncodedMessage[] {
+    const { kind, bytesMax } = this.#context;
+    const from = { kind: kind.name, id: this.#id };
+    const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context)));
+    const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
+    if (bytes > bytesMax)
+      throw new StepFailure("tooLarge", `its messages have ${bytes} bytes, and the limit is ${bytesMax}`);
+    const full = messages.find((message) => !this.#port.hasOutboxCapacity(message.kind));
+    if (full !== undefined) throw new StepFailure("overloaded", `too many messages to ${full.kind} are undelivered`);
+    return messages;
+  }
+
+  /** Makes the next revision of a record. */
+  #revise(
+    record: ActorRecord,
+    { source, event }: Cause,
+    value: StateValue = contentOf(record.snapshot).value,
+  ): ActorRecord {
+    const updatedAtMs = wholeNowMs(this.#context);
+    const { recentEvents } = this.#context.kind.settings;
+    const entry: Recent = [shortened(String(event.type), 100), source, updatedAtMs, value];
+    const recent = recentEvents === 0 ? [] : [...record.recent, entry].slice(-recentEvents);
+    const retries = record.retries.length === 0 ? record.retries : liveRetries(record);
+    return { ...record, revision: record.revision + 1, updatedAtMs, recent, retries };
+  }
+}
+
+function runtimeCause(type: "migrated" | "paused" | "resumed"): Cause {
+  return { source: "runtime", event: { type } };
+}
+
+/** The event that XState gives the parent for this snapshot of a child. */
+function snapshotEvent(
+  actorId: string,
+  snapshot: { status: string; output?: unknown; error?: unknown },
+): AnyEventObject {
+  if (snapshot.status === "done") return { type: `xstate.done.actor.${actorId}`, output: snapshot.output, actorId };
+  if (snapshot.status === "error") return { type: `xstate.error.actor.${actorId}`, error: snapshot.error, actorId };
+  return { type: `xstate.snapshot.${actorId}`, snapshot };
+}

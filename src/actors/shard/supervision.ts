@@ -1,0 +1,68 @@
+/** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
+import { retryOf } from "../../../machines/actors/progress.js";
+import { retryDelayMs } from "../../../machines/workflows/retry.js";
+import { toError } from "../../mishaps.js";
+import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
+import type { StepFailure } from "../../statechart/step-failure.js";
+import { shortened } from "./checks.js";
+import { type ShardContext, wholeNowMs } from "./context.js";
+import type { ActorRecord } from "./record.js";
+
+export interface Failing {
+  readonly cause: "timer" | "message" | "invocation";
+  readonly serial: number;
+  /** The event's type, or the invocation's id. */
+  readonly name: string;
+}
+
+/** Each retry is stored with the actor, so it keeps only the beginning of the error. */
+const RETRY_MESSAGE_LENGTH_MAX = 200;
+
+/** Returns the record with the failure counted, and paused if no attempt is left. */
+export function afterFailure(
+  context: ShardContext,
+  record: ActorRecord,
+  failing: Failing,
+  failure: StepFailure,
+): ActorRecord {
+  const { cause, serial } = failing;
+  const error = failure.problem === "threw" ? toStoredError(failure.thrown) : { message: shortened(failure.message) };
+  // Overload is not the actor's fault, and uses up no attempt.
+  const isOverload = failure.problem === "overloaded";
+  const failures = (retryOf(record, serial)?.failures ?? 0) + Number(!isOverload);
+  const policy = context.kind.settings.retry;
+  const hinted = { name: "", message: "", ...retryHintsOf(failure.thrown) };
+  const delayMs = isOverload
+    ? Math.ceil(policy.initialDelayMs ?? 0)
+    : retryDelayMs(policy, { error: hinted, failures, random: context.random() });
+  const atMs = wholeNowMs(context);
+  const brief = {
+    ...(error.name !== undefined && { name: error.name }),
+    message: shortened(error.message, RETRY_MESSAGE_LENGTH_MAX),
+  };
+  const retry = { serial, failures, retryAtMs: atMs + Math.max(1, delayMs ?? 0), error: brief, isStarted: false };
+  const retries = [...record.retries.filter((each) => each.serial !== serial), retry];
+  if (delayMs !== null) return { ...record, retries };
+  const reason = shortened(
+    `${describe(failing)} failed ${failures === 1 ? "once" : `${failures} times`}: ${error.message}`,
+  );
+  return { ...record, retries, pause: { cause, serial, reason, atMs, error } };
+}
+
+function describe({ cause, name }: Failing): string {
+  return `the ${cause} ${shortened(name, 100)}`;
+}
+
+export function reportFailure(context: ShardContext, id: string, failing: Failing, failure: StepFailure): void {
+  const err = failure.problem === "threw" ? toError(failure.thrown) : failure;
+  const text = `${describe(failing)} failed, and will be retried`;
+  context.logger.warn({ event: "actor.retrying", kind: context.kind.name, id, err }, text);
+  context.observer.count?.("retry");
+}
+
+export function reportPause({ kind, logger, observer }: ShardContext, { id, pause }: ActorRecord): void {
+  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${pause?.reason}`;
+  logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause }, text);
+  observer.count?.("pause");
+  observer.incident?.(text);
+}

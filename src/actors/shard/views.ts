@@ -1,0 +1,83 @@
+/** Builds what callers see from a record. Each view is decoded anew, and shares nothing with the running machine. */
+import type { StateValue } from "xstate";
+import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
+import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
+import type { ActorExplanation, ActorRetry, ActorView } from "../kind/views.js";
+import { type ActorRecord, invocationKey, statusOf } from "./record.js";
+
+export function viewOf(record: ActorRecord): ActorView {
+  const { value, context, output } = contentOf(record.snapshot);
+  const view = {
+    id: record.id,
+    status: statusOf(record),
+    value,
+    context,
+    tags: [...record.tags],
+    version: record.version,
+    revision: record.revision,
+    createdAtMs: record.createdAtMs,
+    updatedAtMs: record.updatedAtMs,
+  };
+  return output === undefined ? view : { ...view, output };
+}
+
+export function contentOf(snapshot: Uint8Array): { value: StateValue; context: unknown; output?: unknown } {
+  try {
+    const { root, isMarked } = decodeSnapshot(snapshot);
+    if (!isMarked) return root;
+    return {
+      value: root.value,
+      context: unmark(root.context, AS_PLAIN_DATA),
+      output: unmark(root.output, AS_PLAIN_DATA),
+    };
+  } catch {
+    // The actor is paused, and says that its snapshot is damaged.
+    return { value: {}, context: {} };
+  }
+}
+
+export function explanationOf(kind: string, record: ActorRecord): ActorExplanation {
+  const { pause } = record;
+  const retry = (serial: number): ActorRetry | null => {
+    const found = retryOf(record, serial);
+    return found === undefined ? null : { failures: found.failures, retryAtMs: found.retryAtMs, error: found.error };
+  };
+  const details = {
+    summary: summaryOf(record),
+    pause: pause && { cause: pause.cause, reason: pause.reason, atMs: pause.atMs, error: pause.error },
+    timers: record.timers.map(({ type, dueAtMs, path, serial }) => ({ type, dueAtMs, path, retry: retry(serial) })),
+    invocations: record.invocations.map(({ path, src, serial }) => ({
+      path,
+      src,
+      idempotencyKey: invocationKey(kind, record, serial),
+      retry: retry(serial),
+    })),
+    parkedMessages: record.parked.length,
+    recentEvents: record.recent.map(([type, source, atMs, value]) => ({ type, source, atMs, value })),
+  };
+  return { ...viewOf(record), ...structuredClone(details) };
+}
+
+function summaryOf(record: ActorRecord): string {
+  const { states, pause, timers, invocations, retries } = record;
+  const leaves = states.filter((state) => !states.some((other) => other.startsWith(`${state}.`)));
+  const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
+  if (record.isDone) return `It has finished${where}.`;
+  if (pause !== null) return `It is paused${where}: ${pause.reason}`;
+  const retry = retries.find(({ isStarted }) => !isStarted);
+  if (retry !== undefined) {
+    const what =
+      retry.serial === MESSAGE_SERIAL ? "a message" : timers[0]?.serial === retry.serial ? "a timer" : "an invocation";
+    return `It retries ${what}${where} at ${timeOf(retry.retryAtMs)}: ${retry.error.message}`;
+  }
+  const awaited = [
+    ...invocations.slice(0, 3).map(({ path }) => `the invocation ${path.join("/")}`),
+    ...timers.slice(0, 1).map(({ dueAtMs }) => `a timer at ${timeOf(dueAtMs)}`),
+    "an event",
+  ];
+  return `It waits${where} for ${awaited.join(" or ")}.`;
+}
+
+function timeOf(atMs: number): string {
+  return new Date(atMs).toJSON() ?? String(atMs);
+}

@@ -1,0 +1,326 @@
+/**
+ * A machine and its children, stepped for storage. Each step returns the new snapshot as bytes, and the effects that are
+ * to follow its commit. The tree holds no real timer or invocation, so it can be dropped at any time.
+ *
+ * XS1. A step runs no action, invocation or listener of the user's.
+ * XS2. Restoring a snapshot takes no transition.
+ * XS3. A step ends, or fails, within `maxMicrosteps`.
+ */
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  createEmptyActor,
+  type InspectionEvent,
+  type Snapshot,
+  type StateValue,
+} from "xstate";
+import { textOf } from "../mishaps.js";
+import { type Effect, type Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
+import {
+  childOf,
+  isAttached,
+  isRunning,
+  optionsOf,
+  type Pending,
+  pendingOf,
+  persistMachine,
+  statusOf,
+  visitStored,
+} from "./durable-persist.js";
+import { TimerTable } from "./durable-timers.js";
+import { afterEventType } from "./fit.js";
+import { bindHost } from "./host.js";
+import type { InvocationReport } from "./invocation.js";
+import {
+  type ActorPath,
+  type DecodedSnapshot,
+  encodeSnapshot,
+  type Reviver,
+  type StoredReference,
+  toLiveError,
+  unmark,
+} from "./snapshot-codec.js";
+import { StepFailure } from "./step-failure.js";
+
+export interface DurableOptions {
+  readonly machine: AnyStateMachine;
+  /** Names the durable actor. It is the same for each of its activations. */
+  readonly name: string;
+  /** The id of the top machine. */
+  readonly id: string;
+  readonly maxMicrosteps: number;
+  readonly node?: object | undefined;
+  /** Receives an event that the user's code sent to one of the tree's actors outside a step. */
+  send(path: ActorPath, event: AnyEventObject): void;
+}
+
+export type StepInput =
+  | { readonly type: "event"; readonly event: AnyEventObject; readonly path?: ActorPath }
+  | { readonly type: "timer"; readonly serial: number; readonly isDiscarded?: boolean }
+  | { readonly type: "report"; readonly serial: number; readonly report: InvocationReport };
+
+export interface StepResult extends Pending {
+  readonly bytes: Uint8Array;
+  readonly value: StateValue;
+  /** The live context. */
+  readonly context: unknown;
+  readonly tags: ReadonlySet<string>;
+  readonly isDone: boolean;
+  readonly effects: readonly Effect[];
+  /** What the step's `messageAction`s returned. */
+  readonly messages: readonly unknown[];
+}
+
+/** After a method has thrown a `StepFailure`, drop the object and restore the last snapshot. */
+export class DurableActor implements Tree {
+  readonly name: string;
+  readonly #options: DurableOptions;
+  readonly #timers = new TimerTable(() => this.nextSerial());
+  /** The children that may be running. */
+  readonly #children = new Set<Member>();
+  #root: Member | undefined;
+  #mode: "idle" | "stepping" | "restoring" = "idle";
+  #serial = 1;
+  #microsteps = 0;
+  #failure: StepFailure | undefined;
+  #effects: Effect[] = [];
+  #messages: unknown[] = [];
+
+  constructor(options: DurableOptions) {
+    this.name = options.name;
+    this.#options = options;
+  }
+
+  /** Takes the initial step. @throws StepFailure */
+  create(input: unknown, nowMs: number): StepResult {
+    this.#run("stepping", nowMs, () => this.#createRoot({ input }).start());
+    return this.save();
+  }
+
+  /** Continues from a snapshot that fits the machine, and takes it over. Returns the starts of its invocations. */
+  restore({ root, serial, isMarked }: DecodedSnapshot): readonly Effect[] {
+    this.#serial = serial;
+    this.#run("restoring", 0, () => {
+      const ref = this.#createRoot({ snapshot: root as unknown as Snapshot<unknown> });
+      if (isMarked) this.#revive(root);
+      this.#restoreTimers(root);
+      ref.start();
+    });
+    return this.#effects.splice(0);
+  }
+
+  /** @throws StepFailure */
+  step(input: StepInput, nowMs: number): StepResult {
+    this.#run("stepping", nowMs, () => {
+      if (input.type === "event") this.#deliver(this.#find(input.path ?? []), input.event);
+      else if (input.type === "report") this.#report(input.serial, input.report);
+      else {
+        const timer = this.#timers.take(input.serial);
+        if (timer !== undefined && input.isDiscarded !== true) this.#deliver(members.get(timer.target), timer.event);
+      }
+    });
+    return this.save();
+  }
+
+  /** Encodes the present state. @throws StepFailure */
+  save(): StepResult {
+    try {
+      return this.#save(this.#root as Member);
+    } catch (thrown) {
+      throw toFailure(thrown);
+    }
+  }
+
+  admits(member: Member, event: AnyEventObject): boolean {
+    if (this.#mode === "idle" && !event.type.startsWith("xstate.")) this.#options.send(member.path, event);
+    if (this.#mode !== "stepping" || this.#failure !== undefined) return false; // XS2
+    if (member.type === "reducer") this.#countMicrostep();
+    return true;
+  }
+
+  effect(effect: Effect): void {
+    this.#effects.push(effect); // XS1
+  }
+
+  message(message: unknown): void {
+    this.#messages.push(message);
+  }
+
+  nextSerial(): number {
+    return this.#serial++;
+  }
+
+  fail(thrown: unknown): void {
+    this.#failure ??= toFailure(thrown);
+  }
+
+  #run(mode: "stepping" | "restoring", nowMs: number, work: () => unknown): void {
+    this.#mode = mode;
+    this.#microsteps = 0;
+    this.#timers.nowMs = nowMs;
+    try {
+      work();
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+    this.#mode = "idle";
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  #createRoot(from: { readonly input: unknown } | { readonly snapshot: Snapshot<unknown> }): AnyActorRef {
+    const { machine, id } = this.#options;
+    const ref = createActor(machine, { ...from, id, inspect: (event) => this.#inspect(event) });
+    ref.subscribe({ error: (thrown) => this.fail(thrown) });
+    return ref;
+  }
+
+  #inspect(event: InspectionEvent): void {
+    if (event.type === "@xstate.microstep") this.#countMicrostep();
+    else if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActorRef & { logic: AnyActorLogic });
+  }
+
+  #countMicrostep(): void {
+    const { maxMicrosteps } = this.#options;
+    if (++this.#microsteps <= maxMicrosteps) return;
+    const reason = `the step took more than ${maxMicrosteps} transitions; look for a cycle of always transitions or events`;
+    this.#failure ??= new StepFailure("endlessLoop", reason);
+    throw this.#failure; // XS3
+  }
+
+  /** XState announces each actor before it computes the actor's first snapshot. */
+  #adopt(ref: AnyActorRef & { logic: AnyActorLogic }): void {
+    const parentRef = optionsOf(ref).parent;
+    const parent = parentRef && members.get(parentRef);
+    // XState's default id comes from a counter of the process, and would repeat after a restart.
+    if (ref.id === ref.sessionId && this.#mode === "stepping" && parent !== undefined)
+      ref.id = `spawn:${this.nextSerial()}`;
+    const { type, logic } = wrapLogic(ref.logic);
+    const path = parent === undefined ? [] : [...parent.path, ref.id];
+    const member = {
+      tree: this,
+      ref,
+      parent,
+      path,
+      logic: ref.logic,
+      type,
+      serial: 0,
+      isStopped: false,
+      scope: undefined,
+    };
+    members.set(ref, member);
+    ref.logic = logic;
+    const { send } = ref;
+    ref.send = (event: AnyEventObject) => (this.#mode === "idle" ? this.#options.send(path, event) : send(event));
+    if (parent !== undefined) return void this.#children.add(member);
+    this.#root = member;
+    ref.system.scheduler = this.#timers;
+    if (this.#options.node !== undefined) bindHost(ref.system, this.#options.node);
+  }
+
+  #find(path: ActorPath): Member | undefined {
+    let member = this.#root;
+    for (const id of path) member &&= childOf(member, id);
+    return member;
+  }
+
+  #deliver(member: Member | undefined, event: AnyEventObject): void {
+    if (isRunning(member)) member.ref.send(event);
+  }
+
+  #report(serial: number, report: InvocationReport): void {
+    const member = [...this.#children].find((each) => each.serial === serial);
+    if (report.type === "event") this.#deliver(member?.parent, report.event);
+    else this.#deliver(member, updateEvent(report.snapshot));
+  }
+
+  #save(root: Member): StepResult {
+    const timers = this.#timers.timers.filter(
+      ({ source, target }) => isRunning(members.get(source)) && (source === target || this.#canReceive(target)),
+    );
+    this.#timers.timers = timers;
+    const stored = persistMachine(root, timers);
+    this.#forgetEndedChildren();
+    const { value, context, tags, status } = root.ref.getSnapshot() as AnyMachineSnapshot;
+    const pending = pendingOf(stored);
+    const result = {
+      bytes: encodeSnapshot(stored, this.#serial, (part) => this.#locate(part)),
+      value,
+      context,
+      tags,
+      isDone: status !== "active",
+      timers: pending.timers,
+      invocations: pending.invocations,
+      effects: this.#effects,
+      messages: this.#messages,
+    };
+    this.#effects = [];
+    this.#messages = [];
+    return result;
+  }
+
+  #canReceive(target: AnyActorRef): boolean {
+    const member = members.get(target);
+    if (member?.tree.name === this.name) return isRunning(member);
+    throw new StepFailure("notStorable", `a delayed event is addressed to ${target.id}, which is outside this actor`);
+  }
+
+  #forgetEndedChildren(): void {
+    for (const member of this.#children) {
+      if (isRunning(member)) continue;
+      this.#children.delete(member);
+      if (!member.isStopped && statusOf(member.ref) === "active" && isRunning(member.parent)) {
+        throw new StepFailure("notStorable", `two running children have the id ${member.ref.id}; stop the first one`);
+      }
+    }
+  }
+
+  #locate(value: object): StoredReference | undefined {
+    const member = members.get(value);
+    if (member?.tree.name !== this.name) return undefined;
+    return { path: member.path, isStopped: member.isStopped || !isAttached(member) };
+  }
+
+  /** The live snapshots share their contexts with the stored form. Other fields are copied to them. */
+  #revive(root: DecodedSnapshot["root"]): void {
+    const reviver: Reviver = { reference: (reference) => this.#resolve(reference), error: toLiveError };
+    const seen = new Set<object>();
+    visitStored(root, (stored, path) => {
+      const live = this.#find(path)?.ref.getSnapshot() as Record<string, unknown> | undefined;
+      for (const field of ["context", "input", "output", "error"]) {
+        if (live?.[field] !== undefined) live[field] = unmark(live[field], reviver, seen);
+      }
+      if (stored.timers !== undefined) unmark(stored.timers, reviver, seen);
+    });
+  }
+
+  #resolve({ path, isStopped }: StoredReference): AnyActorRef {
+    const found = isStopped ? undefined : this.#find(path);
+    if (found !== undefined) return found.ref;
+    const ref = Object.assign(createEmptyActor(), { id: path.at(-1) ?? "" });
+    ref.stop();
+    members.set(ref, { ...(this.#root as Member), ref, path, parent: this.#root, type: "reducer", isStopped: true });
+    return ref;
+  }
+
+  #restoreTimers(root: DecodedSnapshot["root"]): void {
+    visitStored(root, ({ timers = [] }, path) => {
+      for (const timer of timers) {
+        const source = this.#find(path)?.ref;
+        const target = timer.state === undefined ? this.#find(timer.target)?.ref : source;
+        if (source === undefined || target === undefined) throw new Error("a timer is addressed to a missing child");
+        const event = timer.state === undefined ? timer.event : { type: afterEventType(timer) };
+        const id = timer.state === undefined ? timer.id : event.type;
+        const serial = timer.serial ?? this.nextSerial();
+        this.#timers.add({ serial, source, target, event, id, dueAtMs: Math.ceil(timer.dueAtMs) });
+      }
+    });
+  }
+}
+
+export function toFailure(thrown: unknown): StepFailure {
+  return thrown instanceof StepFailure ? thrown : new StepFailure("threw", textOf(thrown), thrown);
+}

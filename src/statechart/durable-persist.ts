@@ -1,0 +1,171 @@
+/** Reads a live tree into its stored form, and lists what a stored form waits for. */
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, Snapshot } from "xstate";
+import { type Member, members } from "./durable-logic.js";
+import type { LiveTimer } from "./durable-timers.js";
+import { activeNodes, afterEventType } from "./fit.js";
+import type { ActorPath } from "./snapshot-codec.js";
+import { StepFailure } from "./step-failure.js";
+import type { StoredChild, StoredSnapshot, StoredTimer } from "./stored-snapshot.js";
+
+type Stored = StoredSnapshot<unknown>;
+
+export interface TimerEntry {
+  readonly serial: number;
+  readonly dueAtMs: number;
+  /** The type of its event. */
+  readonly type: string;
+  readonly path: ActorPath;
+}
+
+export interface InvocationEntry {
+  readonly serial: number;
+  readonly src: string;
+  readonly path: ActorPath;
+}
+
+export interface Pending {
+  /** In the order in which they fire. */
+  readonly timers: readonly TimerEntry[];
+  readonly invocations: readonly InvocationEntry[];
+}
+
+export function statusOf(ref: AnyActorRef): Snapshot<unknown>["status"] {
+  return (ref.getSnapshot() as Snapshot<unknown>).status;
+}
+
+/** Returns a child of an active machine. The children of a machine that has ended count as stopped. */
+export function childOf(parent: Member, id: string): Member | undefined {
+  if (parent.type !== "machine") return undefined;
+  const { status, children } = parent.ref.getSnapshot() as AnyMachineSnapshot;
+  const child = (children as Readonly<Record<string, AnyActorRef | undefined>> | undefined)?.[id];
+  return status === "active" && child !== undefined ? members.get(child) : undefined;
+}
+
+/** Whether the actor can be reached from the top machine, and so is stored. */
+export function isAttached(member: Member): boolean {
+  const { parent, ref } = member;
+  return parent === undefined || (childOf(parent, ref.id) === member && isAttached(parent));
+}
+
+export function isRunning(member: Member | undefined): member is Member {
+  return member !== undefined && statusOf(member.ref) === "active" && isAttached(member);
+}
+
+/** @throws StepFailure for a child that could not be restored */
+export function persistMachine(member: Member, timers: readonly LiveTimer[]): Stored {
+  const snapshot = member.ref.getSnapshot() as AnyMachineSnapshot;
+  const { status, value, context, output, error } = snapshot;
+  if (status !== "active") return { status, value, context, output, error } as Stored;
+  const nodes = activeNodes((member.logic as AnyStateMachine).root, value);
+  const own = timers.filter(({ source }) => source === member.ref);
+  const stored = {
+    status,
+    value,
+    context,
+    historyValue: persistHistory(snapshot),
+    children: persistChildren(snapshot, timers),
+    timers: own.length === 0 ? undefined : own.map((timer) => persistTimer(timer, nodes)),
+    settled: settledOf(nodes, own, snapshot),
+  };
+  return stored as Stored;
+}
+
+function persistHistory({ historyValue }: AnyMachineSnapshot): Stored["historyValue"] {
+  const entries = Object.entries(historyValue);
+  if (entries.length === 0) return undefined;
+  return Object.fromEntries(entries.map(([history, nodes]) => [history, nodes.map(({ id }) => ({ id }))]));
+}
+
+function persistChildren({ children }: AnyMachineSnapshot, timers: readonly LiveTimer[]): Stored["children"] {
+  const entries = Object.entries<AnyActorRef | undefined>(children);
+  if (entries.length === 0) return undefined;
+  return Object.fromEntries(entries.map(([id, child]) => [id, persistChild(id, child, timers)]));
+}
+
+function persistChild(id: string, child: AnyActorRef | undefined, timers: readonly LiveTimer[]): StoredChild {
+  const member = child && members.get(child);
+  if (member === undefined) throw notStorable(`the child ${id} has a source that is not among the machine's actors`);
+  const { src } = member.ref;
+  if (typeof src !== "string") {
+    throw notStorable(`the child ${id} was spawned from inline logic; name the logic in setup({ actors })`);
+  }
+  if (id !== member.ref.id) throw notStorable(`a child that runs ${src} has no id; give spawnChild an id`);
+  const { systemId, syncSnapshot } = optionsOf(member.ref);
+  const isActive = statusOf(member.ref) === "active";
+  return {
+    src,
+    snapshot: member.type === "machine" ? persistMachine(member, timers) : persistLeaf(member),
+    ...(isActive && systemId !== undefined && { systemId }),
+    ...(syncSnapshot === true && { syncSnapshot }),
+  };
+}
+
+interface RefOptions {
+  readonly parent?: AnyActorRef;
+  readonly systemId?: string;
+  readonly syncSnapshot?: boolean;
+}
+
+export function optionsOf(ref: object): RefOptions {
+  return (ref as { readonly options: RefOptions }).options;
+}
+
+function persistLeaf({ logic, ref, type, serial }: Member): object {
+  const persisted = logic.getPersistedSnapshot(ref.getSnapshot());
+  return type === "invocation" ? { ...persisted, serial } : persisted;
+}
+
+function persistTimer({ serial, dueAtMs, id, event, target }: LiveTimer, nodes: readonly AnyStateNode[]): StoredTimer {
+  for (const node of nodes) {
+    const after = node.after.find(({ eventType }) => eventType === id);
+    if (after !== undefined) return { serial, dueAtMs, state: node.id, after: String(after.delay) };
+  }
+  return { serial, dueAtMs, id, event, target: (members.get(target) as Member).path };
+}
+
+function settledOf(
+  nodes: readonly AnyStateNode[],
+  timers: readonly LiveTimer[],
+  { children }: AnyMachineSnapshot,
+): string[] | undefined {
+  const settled: string[] = [];
+  for (const node of nodes) {
+    for (const { eventType } of node.after) if (!timers.some(({ id }) => id === eventType)) settled.push(eventType);
+    for (const { id } of node.invoke) if (!Object.hasOwn(children as object, id)) settled.push(id);
+  }
+  return settled.length === 0 ? undefined : settled;
+}
+
+function notStorable(reason: string): StepFailure {
+  return new StepFailure("notStorable", reason);
+}
+
+/** Calls `visit` for the stored form and for each of its descendants, with the child's source. */
+export function visitStored(
+  stored: Stored,
+  visit: (stored: Stored, path: ActorPath, src: string) => void,
+  path: ActorPath = [],
+  src = "",
+): void {
+  visit(stored, path, src);
+  const { children } = stored;
+  for (const id in children) {
+    const child = children[id] as StoredChild;
+    visitStored(child.snapshot as Stored, visit, [...path, id], child.src);
+  }
+}
+
+export function pendingOf(root: Stored): Pending {
+  const timers: TimerEntry[] = [];
+  const invocations: InvocationEntry[] = [];
+  visitStored(root, (stored, path, src) => {
+    const { serial } = stored as { readonly serial?: number };
+    if (serial !== undefined && stored.status === "active") invocations.push({ serial, src, path });
+    for (const timer of stored.timers ?? []) {
+      const type = timer.state === undefined ? timer.event.type : afterEventType(timer);
+      timers.push({ serial: timer.serial ?? 0, dueAtMs: timer.dueAtMs, type, path });
+    }
+  });
+  timers.sort((one, other) => one.dueAtMs - other.dueAtMs || one.serial - other.serial);
+  return { timers, invocations };
+}

@@ -1,0 +1,102 @@
+/**
+ * Runs a promise, callback or observable of a durable actor. It runs as an XState actor of its own, outside the
+ * actor's tree, where a placeholder stands for it. So it can start after a commit, and survives a discarded step.
+ */
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  createActor,
+  type Snapshot,
+} from "xstate";
+import { bindHost } from "./host.js";
+
+/** What is needed to start an invocation, as often as necessary. */
+export interface InvocationSpec {
+  /** Unique among the timers and invocations of one durable actor. */
+  readonly serial: number;
+  readonly id: string;
+  readonly logic: AnyActorLogic;
+  /** The persisted snapshot, which holds the input. */
+  readonly snapshot: Snapshot<unknown>;
+  /** The system of the actor's tree. */
+  readonly system: AnyActorRef["system"];
+}
+
+/** What a running invocation tells its actor: an event for its parent, or its own new snapshot. */
+export type InvocationReport =
+  | { readonly type: "event"; readonly event: AnyEventObject }
+  | { readonly type: "snapshot"; readonly snapshot: Snapshot<unknown> };
+
+export interface InvocationOptions {
+  /** Returned by `detailsOf` for the invocation's `self`. */
+  readonly details: object;
+  readonly node: object | undefined;
+  report(report: InvocationReport): void;
+  /** Receives what the invocation throws while it is being stopped. */
+  complain(thrown: unknown): void;
+}
+
+export interface RunningInvocation {
+  start(): void;
+  send(event: AnyEventObject): void;
+  /** No report follows. */
+  stop(): void;
+}
+
+const STOP = { type: "stop" };
+const details = new WeakMap<object, object>();
+
+/** Returns undefined unless `self` is that of a durable actor's invocation. */
+export function detailsOf(self: object): object | undefined {
+  return details.get(self);
+}
+
+export function createInvocation(spec: InvocationSpec, options: InvocationOptions): RunningInvocation {
+  let isStopped = false;
+  const parent = createActor(
+    listener((event, scope) => {
+      if (event === STOP) scope.stopChild(actor);
+      else if (!isStopped && !isEndOf(spec.id, event)) options.report({ type: "event", event });
+    }),
+  );
+  Object.assign(parent.system, { get: spec.system.get, getAll: spec.system.getAll });
+  if (options.node !== undefined) bindHost(parent.system, options.node);
+  const actor: AnyActorRef = createActor(spec.logic, { id: spec.id, parent, snapshot: { ...spec.snapshot } });
+  details.set(actor, options.details);
+  let last: unknown = actor.getSnapshot();
+  const changed = (): void => {
+    const snapshot = actor.getSnapshot() as Snapshot<unknown>;
+    if (isStopped || snapshot === last) return;
+    last = snapshot;
+    options.report({ type: "snapshot", snapshot });
+  };
+  actor.subscribe({ next: changed, error: (thrown) => (isStopped ? options.complain(thrown) : changed()) });
+  parent.start();
+  return {
+    start: () => actor.start(),
+    send: (event) => {
+      if ((actor.getSnapshot() as Snapshot<unknown>).status === "active") actor.send(event);
+    },
+    stop: () => {
+      isStopped = true;
+      parent.send(STOP);
+    },
+  };
+}
+
+function isEndOf(id: string, { type }: AnyEventObject): boolean {
+  return type === `xstate.done.actor.${id}` || type === `xstate.error.actor.${id}`;
+}
+
+function listener(receive: (event: AnyEventObject, scope: AnyActorScope) => void): AnyActorLogic {
+  return {
+    getInitialSnapshot: () => ({ status: "active" }),
+    getPersistedSnapshot: (snapshot: Snapshot<unknown>) => snapshot,
+    transition: (snapshot: Snapshot<unknown>, event: AnyEventObject, scope) => {
+      receive(event, scope);
+      return snapshot;
+    },
+  };
+}

@@ -1,0 +1,114 @@
+/**
+ * Converts stored snapshots to bytes and back, with the payload codec. Two kinds of value that the codec rejects are
+ * common in a context, and are stored as markers: references to actors of the same tree, and errors.
+ */
+import { types } from "node:util";
+import type { StoredError } from "../../machines/state/stored-error.js";
+import { decodePayload } from "../protocol/payload.js";
+import { PayloadEncoder } from "../protocol/payload-encoder.js";
+import { toStoredError } from "../protocol/stored-error.js";
+import { isBytes, isPlainPrototype } from "../realms.js";
+import { StepFailure } from "./step-failure.js";
+import type { StoredSnapshot } from "./stored-snapshot.js";
+
+/** The ids of the children that lead from the top machine to an actor. */
+export type ActorPath = readonly string[];
+
+export interface DecodedSnapshot {
+  readonly root: StoredSnapshot<unknown>;
+  /** The next number for a timer or an invocation. */
+  readonly serial: number;
+  /** Whether `root` contains markers. */
+  readonly isMarked: boolean;
+}
+
+/** A reference to an actor of the same tree. */
+export interface StoredReference {
+  readonly path: ActorPath;
+  /** The actor had been stopped. Another one may have its path by now. */
+  readonly isStopped: boolean;
+}
+
+export interface Reviver {
+  reference(reference: StoredReference): unknown;
+  error(error: StoredError): unknown;
+}
+
+type Fields = Record<string, unknown>;
+/** Returns undefined for a value that is no actor of this tree. */
+type Locate = (value: object) => StoredReference | undefined;
+
+const MARKER = "fractal$";
+/** Deeper values are left to the encoder, which rejects them. */
+const DEPTH_MAX = 128;
+const encoder = new PayloadEncoder();
+
+/** @throws StepFailure that names the first part that cannot be stored */
+export function encodeSnapshot(root: StoredSnapshot<unknown>, serial: number, locate: Locate): Uint8Array {
+  const plain = encoder.encode([root, serial, false]);
+  if (isBytes(plain)) return plain;
+  const marked = encoder.encode([mark(root, locate, new Map(), 0), serial, true]);
+  if (isBytes(marked)) return marked;
+  const place = marked.place.replace(/^\[0\]\.?/, "") || "the snapshot";
+  throw new StepFailure(
+    "notStorable",
+    `${place} ${marked.rule.replace("; send ", "; use ").replace("travel", "be stored")}`,
+  );
+}
+
+/** Returns a new copy each time. @throws if the bytes are damaged */
+export function decodeSnapshot(bytes: Uint8Array): DecodedSnapshot {
+  const [root, serial, isMarked] = decodePayload(bytes, "the snapshot") as [StoredSnapshot, number, boolean];
+  if (typeof root?.status !== "string" || typeof serial !== "number") throw new Error("the snapshot is damaged");
+  return { root, serial, isMarked };
+}
+
+function mark(value: unknown, locate: Locate, seen: Map<object, unknown>, depth: number): unknown {
+  if (typeof value !== "object" || value === null || depth > DEPTH_MAX) return value;
+  if (seen.has(value)) return seen.get(value);
+  seen.set(value, value);
+  const marked = markObject(value, locate, (part) => mark(part, locate, seen, depth + 1));
+  seen.set(value, marked);
+  return marked;
+}
+
+function markObject(value: object, locate: Locate, markPart: (part: unknown) => unknown): unknown {
+  if (Array.isArray(value)) return value.map(markPart);
+  if (isPlainPrototype(Object.getPrototypeOf(value))) {
+    const fields = Object.fromEntries(Object.entries(value).map(([name, part]) => [name, markPart(part)]));
+    return MARKER in fields ? { [MARKER]: "data", value: fields } : fields;
+  }
+  // A DOMException, such as the reason of an aborted signal, is no native error.
+  if (types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]") {
+    return { [MARKER]: "error", value: toStoredError(value) };
+  }
+  const reference = locate(value);
+  return reference === undefined ? value : { [MARKER]: "actor", value: reference };
+}
+
+/** Replaces the markers in a decoded value. Arrays and objects are changed in place; other objects are left alone. */
+export function unmark(value: unknown, reviver: Reviver, seen = new Set<object>()): unknown {
+  if (typeof value !== "object" || value === null || seen.has(value)) return value;
+  if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value))) return value;
+  const { [MARKER]: type, value: inner } = value as Fields;
+  if (type === "error") return reviver.error(inner as StoredError);
+  if (type === "actor") return reviver.reference(inner as StoredReference);
+  const fields = (type === "data" ? inner : value) as Fields;
+  seen.add(fields);
+  for (const name of Object.keys(fields)) {
+    const revived = unmark(fields[name], reviver, seen);
+    if (revived !== fields[name]) fields[name] = revived;
+  }
+  return fields;
+}
+
+/** For callers: an actor becomes its id, and an error becomes plain data without its stack. */
+export const AS_PLAIN_DATA: Reviver = {
+  reference: ({ path }) => ({ id: path.at(-1) ?? "" }),
+  error: ({ name, message, code }) => ({ name, message, ...(code !== undefined && { code }) }),
+};
+
+/** Returns an `Error` with the stored name, message, code, stack and cause. Its class is not restored. */
+export function toLiveError({ message, cause, ...fields }: StoredError): Error {
+  return Object.assign(new Error(message, cause && { cause: toLiveError(cause) }), fields);
+}
