@@ -228,7 +228,7 @@ export class DurableActor implements Tree {
   }
 
   #deliver(member: Member | undefined, event: AnyEventObject): void {
-    if (isRunning(member)) member.ref.send(event);
+    if (isRunning(member)) member?.ref.send(event);
   }
 
   #report(serial: number, report: InvocationReport): void {

@@ -13,7 +13,7 @@ import type {
 } from "xstate";
 import { WrongStateError } from "../errors.js";
 import { isMachine } from "./describe.js";
-import { hasState } from "./fit.js";
+import { stateById } from "./fit.js";
 import type { InvocationSpec } from "./invocation.js";
 import type { ActorPath } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
@@ -125,14 +125,16 @@ function machineRestorer(machine: AnyStateMachine): (stored: AnySnapshot, scope:
   return (persisted, scope) => {
     const stored = persisted as unknown as StoredSnapshot & AnySnapshot;
     const { status, context, output, error } = stored;
-    const history = Object.entries(stored.historyValue ?? {}).filter(([id]) => hasState(machine, id));
+    const history = Object.entries(stored.historyValue ?? {}).filter(([id]) => stateById(machine, id) !== undefined);
     const children: Readonly<Record<string, StoredChild>> = stored.children ?? {};
-    const historyValue = Object.fromEntries(history);
+    const historyValue = Object.fromEntries(
+      history.map(([id, states]) => [id, states.map((state) => stateById(machine, state.id))]),
+    );
     // A child that has ended may be in a state that no longer exists.
     const value = status === "active" || hasValue(machine, stored) ? stored.value : {};
     // The context is added afterwards, so that XState does not search users' data for its own markers.
-    const bare = { status, value, output, error, children, historyValue, context: {} };
-    return { ...(machine.restoreSnapshot(bare as AnySnapshot, scope) as object), context };
+    const bare = { status, value, output, error, children, context: {} };
+    return { ...(machine.restoreSnapshot(bare as AnySnapshot, scope) as object), context, historyValue };
   };
 }
 

@@ -47,7 +47,7 @@ export function isAttached(member: Member): boolean {
   return parent === undefined || (childOf(parent, ref.id) === member && isAttached(parent));
 }
 
-export function isRunning(member: Member | undefined): member is Member {
+export function isRunning(member: Member | undefined): boolean {
   return member !== undefined && statusOf(member.ref) === "active" && isAttached(member);
 }
 

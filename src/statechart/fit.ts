@@ -9,6 +9,8 @@ import { isStateValue } from "./view.js";
 
 type Stored = StoredSnapshot<unknown>;
 
+const statesByMachine = new WeakMap<AnyStateMachine, ReadonlyMap<string, AnyStateNode>>();
+
 /** The type of the event that an `after` timer sends, which is also the timer's id. */
 export function afterEventType({ after, state }: Pick<StoredAfter, "after" | "state">): string {
   return `xstate.after.${after}.${state}`;
@@ -53,21 +55,23 @@ function stateMisfit(node: AnyStateNode, value: StateValue): string | null {
 
 function historyMisfit(machine: AnyStateMachine, { historyValue = {} }: Stored): string | null {
   for (const [history, states] of Object.entries(historyValue)) {
-    const unknown = states.find(({ id }) => !hasState(machine, id));
-    if (unknown !== undefined && hasState(machine, history)) {
+    const unknown = states.find(({ id }) => stateById(machine, id) === undefined);
+    if (unknown !== undefined && stateById(machine, history) !== undefined) {
       return `the history ${history} remembers ${unknown.id}, but the machine has no such state`;
     }
   }
   return null;
 }
 
-export function hasState(machine: AnyStateMachine, id: string): boolean {
-  try {
-    machine.getStateNodeById(`#${id}`);
-    return true;
-  } catch {
-    return false;
-  }
+/** Finds a state by its id. XState's own lookup reads the id as a path, and fails for a key that contains a dot. */
+export function stateById(machine: AnyStateMachine, id: string): AnyStateNode | undefined {
+  const states = statesByMachine.get(machine) ?? new Map(withDescendants(machine.root).map((node) => [node.id, node]));
+  statesByMachine.set(machine, states);
+  return states.get(id);
+}
+
+function withDescendants(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }
 
 function timerMisfit(nodes: readonly AnyStateNode[], { timers = [] }: Stored): string | null {
@@ -111,8 +115,7 @@ function logicOf(machine: AnyStateMachine, src: string): AnyActorLogic | undefin
   const [, place, stateId] = /^xstate\.invoke\.(\d+)\.(.*)$/s.exec(src) ?? [];
   const { actors } = machine.implementations;
   if (stateId === undefined) return Object.hasOwn(actors, src) ? (actors[src] as AnyActorLogic) : undefined;
-  if (!hasState(machine, stateId)) return undefined;
-  const invokes: unknown[] = [machine.getStateNodeById(`#${stateId}`).config.invoke].flat();
+  const invokes: unknown[] = [stateById(machine, stateId)?.config.invoke].flat();
   const source = (invokes[Number(place)] as { readonly src: string | AnyActorLogic } | undefined)?.src;
   return typeof source === "string" ? undefined : source;
 }

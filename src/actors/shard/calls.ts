@@ -24,6 +24,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { key } = call;
   const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
   const change = isDuplicate ? {} : changeFor(context, callee, call);
+  call.hasFailed = change instanceof ActorError;
   if (change instanceof ActorError)
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;
@@ -46,6 +47,8 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
   const checked = (what: string, change: Change | StepFailure): Change | ActorError =>
     change instanceof StepFailure ? failureError(kind, id, what, change) : change;
+  if (call.after?.hasFailed === true)
+    return unavailable(kind, id, "an earlier event of the same call failed", "notStarted");
   if (call.type === "get" || call.type === "explain") return {};
   if (call.type === "create") return head === null ? checked("its creation", creation(stepper, call.argument)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
@@ -92,7 +95,7 @@ async function fail(context: ShardContext, callee: Callee, call: Call, error: Ac
     call.isDuplicate = loaded.keys.length > 0;
     if (call.isDuplicate) return callee.retake(call);
   }
-  context.observer.count?.("failure");
+  if (error.code !== "ACTOR_UNAVAILABLE") context.observer.count?.("failure");
   call.reject(error);
 }
 

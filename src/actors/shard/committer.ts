@@ -45,10 +45,11 @@ export class Committer {
     this.#bytesMax = bytesMax;
     this.#deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
     this.#trimming = new WallAlarm(context.clock, () => this.flushTrims());
-    this.#expiry = new WallAlarm(context.clock, () => {
+    const expire = (): void => {
       this.#isExpiryDue = true;
       this.#schedule();
-    });
+    };
+    this.#expiry = new WallAlarm(context.clock, expire, EXPIRE_INTERVAL_MS);
     this.#expiry.setBy(context.clock.wallNow() + EXPIRE_INTERVAL_MS);
   }
 

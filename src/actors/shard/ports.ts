@@ -18,6 +18,11 @@ export interface Shard {
   readonly ended: Promise<ShardEnd>;
   create(id: string, input: unknown, key?: string): Promise<ActorAnswer>;
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer>;
+  /**
+   * Sends events that must not overtake each other. Once one has failed, the later ones are not applied, and reject with
+   * `ACTOR_UNAVAILABLE`. So a repeat of the list, after a lost answer, cannot apply the failed event after them.
+   */
+  sendAll(id: string, events: readonly { readonly event: unknown; readonly key?: string }[]): Promise<ActorAnswer>[];
   /** Resolves with null if there is no such actor. */
   get(id: string): Promise<ActorView | null>;
   explain(id: string): Promise<ActorExplanation>;

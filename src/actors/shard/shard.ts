@@ -27,6 +27,11 @@ export function startShard(options: ShardOptions): Shard {
   return new OwnedShard(options);
 }
 
+/** Calls of which each is applied only if the one before it has not failed. */
+interface Chain {
+  last: Call | undefined;
+}
+
 class OwnedShard implements Shard {
   readonly ended: Promise<ShardEnd>;
   readonly #context: ShardContext;
@@ -76,6 +81,11 @@ class OwnedShard implements Shard {
 
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
     return this.#call("send", id, event, key);
+  }
+
+  sendAll(id: string, events: readonly { readonly event: unknown; readonly key?: string }[]): Promise<ActorAnswer>[] {
+    const chain: Chain = { last: undefined };
+    return events.map(({ event, key }) => this.#call("send", id, event, key, chain));
   }
 
   get(id: string): Promise<ActorView | null> {
@@ -157,13 +167,31 @@ class OwnedShard implements Shard {
     };
   }
 
-  #call<Answer>(type: Call["type"], id: string, argument: unknown, key: string | undefined): Promise<Answer> {
+  #call<Answer>(
+    type: Call["type"],
+    id: string,
+    argument: unknown,
+    key: string | undefined,
+    chain?: Chain,
+  ): Promise<Answer> {
     return new Promise((resolve, reject) => {
+      const after = chain?.last;
+      const call: Call = {
+        type,
+        argument,
+        key,
+        isValidating: false,
+        isDuplicate: false,
+        hasFailed: true,
+        after,
+        resolve,
+        reject,
+      };
+      if (chain !== undefined) chain.last = call;
       checkId(id);
       checkKey(key);
       if (type === "send") checkEvent(this.#context.kind.name, id, argument);
       const resident = this.#admit(id);
-      const call: Call = { type, argument, key, isValidating: false, isDuplicate: false, resolve, reject };
       if (type === "send") this.#validate(call, resident);
       resident.post(call);
     });

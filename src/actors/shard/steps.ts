@@ -18,6 +18,10 @@ export interface Call {
   readonly key: string | undefined;
   /** The storage has reported the key as used. */
   isDuplicate: boolean;
+  /** The outcome of its latest step, or true if it was not admitted. */
+  hasFailed: boolean;
+  /** It is applied only if this call has not failed. */
+  readonly after: Pick<Call, "hasFailed"> | undefined;
   resolve(answer: unknown): void;
   reject(error: Error): void;
 }

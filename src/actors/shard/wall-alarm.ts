@@ -1,16 +1,16 @@
 /** A timer for a point in wall-clock time. It never rings early, even if that clock is set back. */
 import type { Clock, Timer } from "../../time/clock.js";
 
-/** The wall clock is read at least this often, in case it was set forward. */
-const SLEEP_MAX_MS = 3_600_000;
-
 export class WallAlarm {
   readonly #clock: Clock;
   readonly #ring: () => void;
+  readonly #checkMs: number;
   #timer: Timer | undefined;
   #atMs = Infinity;
 
-  constructor(clock: Clock, ring: () => void) {
+  /** The wall clock is read every `checkMs`, in case it has jumped forward. */
+  constructor(clock: Clock, ring: () => void, checkMs = 1_000) {
+    this.#checkMs = checkMs;
     this.#clock = clock;
     this.#ring = ring;
   }
@@ -20,7 +20,7 @@ export class WallAlarm {
     if (atMs >= this.#atMs) return;
     this.clear();
     this.#atMs = atMs;
-    const delayMs = Math.min(Math.max(0, Math.ceil(atMs - this.#clock.wallNow())), SLEEP_MAX_MS);
+    const delayMs = Math.min(Math.max(0, Math.ceil(atMs - this.#clock.wallNow())), this.#checkMs);
     this.#timer = this.#clock.setTimeout(() => {
       this.#timer = undefined;
       this.#atMs = Infinity;
