@@ -143,6 +143,11 @@ export class Channel implements AlarmPort, SequenceSenderPort {
     return this.#sender?.acknowledgedSeq ?? 0;
   }
 
+  /** The sequenced messages that may not have arrived; none once the channel is closed. */
+  get unacknowledged(): readonly Message[] {
+    return this.#sender?.unacknowledged ?? [];
+  }
+
   /** Sends by the end of this turn. `sequenced` overrides what the kind does by default. */
   send(message: Message, sequenced = !UNSEQUENCED.has(message.kind)): void {
     if (this.#closed) return;

@@ -32,6 +32,8 @@ export interface SequenceSender {
   readonly acknowledgedSeq: number;
   /** The latest message, as long as the peer has not acknowledged it. */
   readonly latest: Message | null;
+  /** The messages that may not have arrived, oldest first. */
+  readonly unacknowledged: readonly Message[];
   /** Another message can be kept. */
   readonly hasRoom: boolean;
   /** Numbers a message and keeps it. */
@@ -87,6 +89,10 @@ export class RetransmittingSender implements SequenceSender {
 
   get latest(): Message | null {
     return this.#unacked.latest;
+  }
+
+  get unacknowledged(): readonly Message[] {
+    return this.#unacked.first(Infinity);
   }
 
   get hasRoom(): boolean {
@@ -198,6 +204,10 @@ export class LocalSender implements SequenceSender {
 
   get latest(): Message | null {
     return this.#question;
+  }
+
+  get unacknowledged(): readonly Message[] {
+    return [];
   }
 
   get hasRoom(): boolean {

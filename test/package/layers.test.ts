@@ -83,7 +83,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "node/parent": ["node/core"],
   "node/handlers": ["node/core", "calls"],
   "node/coordination": ["node/core"],
-  "node/core": ["node/options", "session"],
+  "node/core": ["node/options", "session", "calls"],
   "node/options": ["supervision"],
   watch: ["transport"],
   statechart: ["protocol", "async"],

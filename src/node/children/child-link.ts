@@ -224,7 +224,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
     const { core } = this.#port;
     const { path, epoch, session, boot } = this;
     this.succession.displaced = this.isOpen && boot !== offer.boot ? { path, epoch, session } : null;
-    this.channel?.close();
+    core.closeSession(this.id, this.channel);
     this.succession.succeeded();
     // A process that left in order runs nothing that comes later.
     this.hasHadOthers ||= boot !== offer.boot && (this.isOpen || this.#mayLinger) && !this.#hasEnded;
@@ -257,7 +257,7 @@ export class ChildLink implements ChannelPort, CallTablePort, Speaker<ChildLink>
 
   /** Ends the session; `event` says why. Calls of a child that failed are kept: the same process will come back. */
   close(event: "child.died" | "child.failed" | "child.left", why: string): void {
-    this.channel?.close();
+    this.#port.core.closeSession(this.id, this.channel);
     this.channel = null;
     this.detector = null;
     this.endedWhy = why;

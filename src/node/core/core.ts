@@ -3,6 +3,7 @@ import type { CoordinationEvent } from "../../../machines/node/coordination.js";
 import type { Epoch } from "../../../machines/node/epoch.js";
 import { createDetector, type Detector } from "../../../machines/node/failure-detector.js";
 import { improve, worsen } from "../../../machines/node/local-health.js";
+import { LostAnswers } from "../../calls/lost-answers.js";
 import { codeOf, surface, textOf, toError } from "../../mishaps.js";
 import { OwnCalls } from "./own-calls.js";
 import { encodeFrame, FRAME_OVERHEAD_BYTES } from "../../protocol/codec.js";
@@ -11,6 +12,7 @@ import type { RouteRefusal } from "../../protocol/direct.js";
 import type { Frame } from "../../protocol/messages.js";
 import { parentPath, rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
+import type { Channel } from "../../session/channel.js";
 import type { Carried, FrameLetter } from "../../session/frame-letter.js";
 import { randomId } from "../../time/clock.js";
 import type { Route, Subscription } from "../../transport/transport.js";
@@ -89,6 +91,8 @@ export class NodeCore {
   directOffers: Map<string, { readonly ticketMs: number }> | null = null;
   /** The latest direct routes that this node did not let pass; null for none. */
   routeRefusals: Map<string, RouteRefusal> | null = null;
+  /** Null until a session ends with messages in flight. */
+  lostAnswers: LostAnswers | null = null;
   #ownCalls: OwnCalls | null = null;
   #dropped: Map<string, number> | null = null;
   #logged: Set<string> | null = null;
@@ -202,6 +206,17 @@ export class NodeCore {
     const owner = this.#owner;
     this.#owner = null;
     if (owner !== null) this.options.clock.defer(() => owner.ending.transportClosed(error));
+  }
+
+  needLostAnswers(): LostAnswers {
+    return (this.lostAnswers ??= new LostAnswers(this.options.outcomesMaxBytes));
+  }
+
+  /** Closes the session with a child, or with the parent if `peer` is empty. The peer may send its calls again in the next one. */
+  closeSession(peer: string, channel: Channel | null): void {
+    if (channel === null) return;
+    if (channel.acknowledgedSeq < channel.sentSeq) this.needLostAnswers().keep(peer, channel);
+    channel.close();
   }
 
   /** Finds out whether a transport that is disconnected is closed for good: it refuses then what it would drop otherwise. */

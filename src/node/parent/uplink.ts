@@ -276,7 +276,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     this.#announcer.stop();
     if (this.channel === null) return;
     this.#rivals.noteFormer(this.#asFormer(this.channel));
-    this.channel.close();
+    this.core.closeSession("", this.channel);
     this.channel = null;
     this.#detector = null;
     this.#isSilent = false;
@@ -471,7 +471,7 @@ export class Uplink implements ChannelPort, AnnouncerPort, ClaimsPort {
     const sameParent = message.parentBoot === this.parentBoot;
     if (this.channel !== null) {
       this.#rivals.noteFormer(this.#asFormer(this.channel));
-      this.channel.close();
+      this.core.closeSession("", this.channel);
     }
     this.parentBoot = message.parentBoot;
     this.isLocal = this.core.isLocal(message.parentBoot);

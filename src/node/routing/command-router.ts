@@ -9,6 +9,7 @@ import {
   uncompleted,
   withFittingDetails,
 } from "../../calls/call.js";
+import { noteTarget } from "../../calls/lost-answers.js";
 import { Registry } from "../../calls/registry.js";
 import { RelayMemory } from "../../calls/relay-memory.js";
 import { CLIENTS_ID } from "../../protocol/client-path.js";
@@ -188,11 +189,19 @@ export class CommandRouter implements CallSink, Way {
   }
 
   settle(outcome: Outcome, commandId: string): void {
+    this.#answer(outcome, commandId, "");
+  }
+
+  #answer(outcome: Outcome, commandId: string, target: string): void {
     const { core, uplink } = this.#port;
-    if (this.#earlier?.delete(commandId) === true && isOfItsSession(outcome)) return;
-    if (uplink?.channel === null)
-      rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
-    else uplink?.send(toAnswer(commandId, outcome, core.maxBodyBytes()), true);
+    const isEarlier = this.#earlier?.delete(commandId) === true;
+    if (uplink === null || (isEarlier && isOfItsSession(outcome))) return;
+    if (isEarlier || uplink.channel === null) core.needLostAnswers().note("", commandId, outcome, target);
+    if (uplink.channel === null)
+      return void rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
+    const answer = toAnswer(commandId, outcome, core.maxBodyBytes());
+    if (target !== "" && !uplink.isLocal) noteTarget(answer, target);
+    uplink.send(answer, true);
   }
 
   receiveCancel(commandId: string): void {
@@ -265,14 +274,15 @@ export class CommandRouter implements CallSink, Way {
 
   /** Sent again over a new session: it is answered, or will be, whatever state this node is in by now. */
   #isKnown({ commandId, target }: CommandRun): boolean {
-    if (target === "") return this.#executor.rejoin(commandId, this);
-    const relayed = this.#relayed.get(commandId);
+    if (target === "" && this.#executor.rejoin(commandId, this)) return true;
+    const relayed = target === "" ? undefined : this.#relayed.get(commandId);
     if (relayed !== undefined) {
       relayed.session = this.#session;
       return true;
     }
-    const outcome = this.#memory?.recall(commandId, this.#session, target);
-    if (outcome !== undefined) this.settle(outcome, commandId);
+    const lost = this.#port.core.lostAnswers?.recall("", commandId, this.#session, target);
+    const outcome = target === "" ? lost : (this.#memory?.recall(commandId, this.#session, target) ?? lost);
+    if (outcome !== undefined) this.#answer(outcome, commandId, target);
     return outcome !== undefined;
   }
 
@@ -326,7 +336,7 @@ export class CommandRouter implements CallSink, Way {
         this.#memory.note(commandId, outcome, this.#relayed.get(commandId)?.session ?? this.#session, target);
         this.#relayed.delete(commandId);
         if (outcome.direct === true) this.#noteLostOffer(message);
-        this.settle(outcome, commandId);
+        this.#answer(outcome, commandId, target);
       },
     };
   }

@@ -200,7 +200,8 @@ export class Requests implements Way {
       relayed.askers.set(link, sink);
       return true;
     }
-    const outcome = this.#memory.recall(key, sessionOf(link));
+    const lost = this.#port.core.lostAnswers?.recall(link.id, requestId, sessionOf(link));
+    const outcome = this.#memory.recall(key, sessionOf(link)) ?? lost;
     if (outcome !== undefined) sink.settle(outcome, requestId);
     return outcome !== undefined;
   }
@@ -289,6 +290,7 @@ export class Requests implements Way {
       progress: () => {},
       settle: (outcome) => {
         if (isOfItsSession(outcome) && session !== sessionOf(link)) return;
+        if (session !== sessionOf(link)) this.#port.core.needLostAnswers().note(link.id, requestId, outcome);
         const { status, code, message, handlerCode, output, retryable, details } = this.#sendable(outcome);
         const answer = { status: STATUSES.indexOf(status), code, message, handlerCode, output, retryable, details };
         link.send({ kind: "command.reply", seq: 0, requestId, ...answer, direct: outcome.direct === true });

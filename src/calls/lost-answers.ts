@@ -1,0 +1,58 @@
+/**
+ * Answers that may have been lost with their session. The caller then sends the call again in its next session, and the
+ * call must not run twice. The usual memory of outcomes cannot promise that, because other callers push outcomes out of it:
+ * a busy root forgets an outcome long before a client that was cut off returns.
+ *
+ * Only the end of a session adds to this memory, and only `outcomesMaxBytes` bounds it.
+ */
+import { type Message, STATUSES } from "../protocol/messages.js";
+import { completed, type Outcome, uncompleted } from "./call.js";
+import { RelayMemory } from "./relay-memory.js";
+
+/** Where a relayed command went. Its answer does not say, and a user may give one id to several nodes. */
+const targets = new WeakMap<Message, string>();
+
+export function noteTarget(answer: Message, target: string): void {
+  targets.set(answer, target);
+}
+
+/** What `LostAnswers.keep` reads of a session that ends. */
+interface EndingSession {
+  readonly unacknowledged: readonly Message[];
+}
+
+export class LostAnswers {
+  #memory: RelayMemory | null = null;
+  readonly #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Keeps the answers that `peer` has not acknowledged. `peer` is a child's id, or empty for the parent. */
+  keep(peer: string, { unacknowledged }: EndingSession): void {
+    for (const message of unacknowledged) {
+      const answer = answerIn(message);
+      if (answer !== null) this.note(peer, answer.id, answer.outcome, targets.get(message));
+    }
+  }
+
+  /** Keeps the outcome of a call whose session ended while it was under way. */
+  note(peer: string, id: string, outcome: Outcome, target = ""): void {
+    (this.#memory ??= new RelayMemory(Infinity, this.#bytesMax)).note(`${peer}/${id}`, outcome, "", target);
+  }
+
+  /** Call it for every call that arrives, as for `RelayMemory.recall`. */
+  recall(peer: string, id: string, session: number | string, target = ""): Outcome | undefined {
+    return this.#memory?.recall(`${peer}/${id}`, session, target);
+  }
+}
+
+function answerIn(message: Message): { readonly id: string; readonly outcome: Outcome } | null {
+  if (message.kind === "complete.command") return { id: message.commandId, outcome: completed(message.output) };
+  if (message.kind !== "error.command" && message.kind !== "command.reply") return null;
+  const status = STATUSES[message.status] ?? "unknown";
+  const id = message.kind === "command.reply" ? message.requestId : message.commandId;
+  if (status === "completed") return "output" in message ? { id, outcome: completed(message.output) } : null;
+  return { id, outcome: uncompleted(status, message.code as Exclude<Outcome["code"], "">, message.message, message) };
+}
