@@ -12,6 +12,7 @@ import { explain } from "./explain.js";
 import type { MutationResult, MutationRun } from "./mutations/hunt.js";
 import type { Mutation } from "./mutations/mutation.js";
 import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
+import { ROUTES } from "./routes/simulation.js";
 
 export interface Simulation {
   /** What it simulates, for the usage. */
@@ -45,6 +46,7 @@ export const TREES: Simulation = {
 /** By their flags. */
 export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   pools: POOLS,
+  routes: ROUTES,
   tasks: BOARDS,
   workstreams: WORKSTREAMS,
   agreement: {

@@ -1,0 +1,148 @@
+/** Records the calls, handlers and `authorize` decisions of a run, and checks the invariants between them. */
+import type { BrokenRule } from "../seed-worker.js";
+import {
+  type CallerName,
+  hasRule,
+  type Hop,
+  lifetimeMsOf,
+  mayGoDirect,
+  REQUEST_TIMEOUT_MS,
+  type Setup,
+  wayOf,
+} from "./setup.js";
+
+export type Invariant =
+  | "at-most-once"
+  | "true-outcome"
+  | "settles"
+  | "authorized"
+  | "true-caller"
+  | "stays-in-tree"
+  | "opt-in"
+  | "held"
+  | "loses-nothing"
+  | "root-is-idle"
+  | "idle-is-silent"
+  | "ends-clean"
+  | "recovers"
+  | "no-uncaught";
+
+export interface CallPlan {
+  readonly caller: CallerName;
+  readonly callerPath: string;
+  readonly operation: string;
+  readonly idempotent: boolean;
+  readonly hasCommandId: boolean;
+  readonly timeoutMs: number;
+  /** Nothing that the scenario does may fail this call. */
+  readonly mustComplete: boolean;
+  /** False once the caller's process has been killed. */
+  readonly isAwaited: () => boolean;
+}
+
+export interface CallEnd {
+  readonly status: string;
+  /** The member that answered, or the error's message. */
+  readonly text: string;
+}
+
+export interface RecordedCall extends CallPlan {
+  readonly n: number;
+  readonly madeAtMs: number;
+  readonly ranAt: string[];
+  wentDirect: boolean;
+  end: CallEnd | null;
+}
+
+/** Deadlines are checked by coarse timers. */
+const TIMER_SLACK_MS = 150;
+
+export class History {
+  readonly calls: RecordedCall[] = [];
+  readonly broken: BrokenRule[] = [];
+  readonly journal: string[] = [];
+  authorizeCalls = 0;
+  readonly #setup: Setup;
+  readonly #now: () => number;
+  /** When each rule last allowed each caller and operation. */
+  readonly #allowedAtMs = new Map<string, number>();
+
+  constructor(setup: Setup, now: () => number) {
+    this.#setup = setup;
+    this.#now = now;
+  }
+
+  note(text: string): void {
+    this.journal.push(`${Math.round(this.#now())} ${text}`);
+  }
+
+  breaks(invariant: Invariant, what: string): void {
+    this.note(`BROKEN ${invariant}: ${what}`);
+    this.broken.push({ invariant, what: `${invariant}: ${what}`, atMs: this.#now() });
+  }
+
+  add(plan: CallPlan): RecordedCall {
+    const call = { ...plan, n: this.calls.length, madeAtMs: this.#now(), ranAt: [], wentDirect: false, end: null };
+    this.calls.push(call);
+    return call;
+  }
+
+  authorized(hop: Hop, caller: string | null, operation: string, isAllowed: boolean): void {
+    this.authorizeCalls++;
+    if (operation === "ft.pool.route") this.breaks("authorized", `${hop} was asked about ft.pool.route`);
+    if (isAllowed) this.#allowedAtMs.set(`${hop} ${caller} ${operation}`, this.#now());
+  }
+
+  sentDirectly(n: number): void {
+    const call = this.#call(n);
+    call.wentDirect = true;
+    if (call.hasCommandId || !mayGoDirect(this.#setup, call.caller)) this.breaks("stays-in-tree", describe(call));
+  }
+
+  started(n: number, member: string, caller: string | null): void {
+    const call = this.#call(n);
+    if (call.ranAt.push(member) > 1 && !call.idempotent) this.breaks("at-most-once", describe(call));
+    if (caller !== call.callerPath) this.breaks("true-caller", `${describe(call)}; the handler saw ${caller}`);
+    // A call may wait at its member for as long as its own timeout.
+    const ageMaxMs = lifetimeMsOf(this.#setup, call.caller) + REQUEST_TIMEOUT_MS + call.timeoutMs;
+    for (const hop of wayOf(this.#setup, call.caller).filter((each) => hasRule(this.#setup.hops[each]))) {
+      const ageMs = this.#now() - (this.#allowedAtMs.get(`${hop} ${call.callerPath} ${call.operation}`) ?? -Infinity);
+      if (ageMs > (call.wentDirect ? ageMaxMs : Number.MAX_VALUE))
+        this.breaks("authorized", `${describe(call)}; ${hop} last allowed it ${Math.round(ageMs)} ms ago`);
+    }
+  }
+
+  /** `resumedAtMs`: when the caller's process last woke from a pause. */
+  ended(call: RecordedCall, end: CallEnd, resumedAtMs: number): void {
+    call.end = end;
+    const lateMs = this.#now() - Math.max(call.madeAtMs + call.timeoutMs, resumedAtMs);
+    if (lateMs > TIMER_SLACK_MS) this.breaks("settles", `${describe(call)}, ${Math.round(lateMs)} ms late`);
+    if (call.mustComplete && end.status !== "completed") this.breaks("loses-nothing", describe(call));
+  }
+
+  get open(): readonly RecordedCall[] {
+    return this.calls.filter(({ end, isAwaited }) => end === null && isAwaited());
+  }
+
+  /** Call it last, because a handler can start after its call has ended. */
+  checkOutcomes(): void {
+    for (const call of this.open) this.breaks("settles", describe(call));
+    for (const call of this.calls) {
+      const { end, ranAt } = call;
+      const isFalse =
+        end?.status === "completed" ? !ranAt.includes(end.text) : end?.status === "notStarted" && ranAt.length > 0;
+      if (isFalse) this.breaks("true-outcome", describe(call));
+    }
+  }
+
+  #call(n: number): RecordedCall {
+    const call = this.calls[n];
+    if (call === undefined) throw new Error(`there is no call ${n}`);
+    return call;
+  }
+}
+
+export function describe({ n, caller, operation, madeAtMs, wentDirect, ranAt, end }: RecordedCall): string {
+  const made = `call ${n} (${operation} by ${caller} at ${Math.round(madeAtMs)}, ${wentDirect ? "direct" : "tree"})`;
+  return `${made} ran at [${ranAt.join()}]${end === null ? "" : ` and ended as ${end.status}: ${end.text}`}`;
+}

@@ -1,0 +1,85 @@
+/** Known bugs of direct routes, which the simulator has to notice. */
+import type { Edit, Mutation } from "../mutations/mutation.js";
+
+function edit(file: string, find: string, replace: string): Edit {
+  return { file: `src/node/${file}`, find, replace };
+}
+
+function known(name: string, bug: string, ...edits: readonly Edit[]): Mutation {
+  return { name: `route-${name}`, bug, edits, withinSeeds: 500 };
+}
+
+const MEMBER_SESSION = "direct/member-session.ts";
+const TICKET_REQUESTS = "routing/ticket-requests.ts";
+
+export const ROUTE_MUTATIONS: readonly Mutation[] = [
+  known(
+    "resends",
+    "a call whose session was lost is sent again in a new one",
+    edit(
+      "direct/direct-call.ts",
+      'if (outcome.status === "notStarted" && FOR_ANOTHER',
+      'if (outcome.status === "unknown" || FOR_ANOTHER',
+    ),
+  ),
+  known(
+    "trusts-list",
+    "removal from the member list counts as a graceful leave",
+    edit("direct/route-members.ts", "session?.calls.recall(", 'session?.end("left", '),
+  ),
+  known(
+    "caller-names-session",
+    "the caller chooses the session's id, so late duplicates revive a session",
+    edit(MEMBER_SESSION, "randomId(port.core.options.random, 12)", "`${connection.callerBoot}${connection.attempt}`"),
+  ),
+  known(
+    "credit-from-queue",
+    "credit follows the member's free slots, so other callers can use it up",
+    edit(MEMBER_SESSION, "this.#answered + this.#port.window", "this.#received + this.#port.executor.freeSlots"),
+  ),
+  known(
+    "leaves-unheard",
+    "a stopping member waits for no acknowledgement",
+    edit(MEMBER_SESSION, "if (acknowledgedSeq >= this.#leavingSeq) return false;", "return false;"),
+  ),
+  known(
+    "authorizes-request",
+    "authorize is asked about the ticket request instead of the operation",
+    edit(
+      TICKET_REQUESTS,
+      "refusalBy(core, { caller, path, name })",
+      'refusalBy(core, { caller, path, name: "ft.pool.route" })',
+    ),
+  ),
+  known(
+    "waits-for-parent",
+    "a member that waits to hear from its parent keeps its direct calls",
+    edit("handlers/executor.ts", "call.isDirect === true && !this.#port.mayStart(nowMs)", "false"),
+    edit("handlers/executor.ts", "return this.#refuseDirect(this.#queue.values(), AWAITS_PARENT);", "return;"),
+  ),
+  known(
+    "passes-strict-rule",
+    "a ticket is issued past a rule without authorizeCacheMs",
+    edit(TICKET_REQUESTS, "authorizeCacheMs === null && !seesEveryCall", "false"),
+  ),
+  known(
+    "outlasts-rule",
+    "a ticket lasts longer than a rule's authorizeCacheMs",
+    edit("direct/tickets.ts", "Math.min(allowedMs, ticketMs)", "ticketMs"),
+  ),
+  known(
+    "renews-late",
+    "a ticket is renewed only shortly before it expires",
+    edit("direct/route-tickets.ts", "lifetimeMs / 3", "lifetimeMs * 0.9"),
+  ),
+  known(
+    "keeps-listening",
+    "a caller's subscription outlives it",
+    edit("direct/route.ts", "this.#lists?.unsubscribe();", ""),
+  ),
+  known(
+    "forgets-lost-answers",
+    "an answer that was lost with its session is forgotten, so the tree runs the call again",
+    edit("core/core.ts", "this.needLostAnswers().keep(peer, channel);", ";"),
+  ),
+];

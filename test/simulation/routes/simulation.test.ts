@@ -1,0 +1,29 @@
+/** Direct routes in virtual time. `npm run simulate -- --routes --seeds 1000` runs more seeds. */
+import { readFile } from "node:fs/promises";
+import { expect, it } from "vitest";
+import { applyEdit } from "../mutations/mutation.js";
+import { ROUTE_MUTATIONS } from "./mutations.js";
+import { RoutesRun } from "./routes-run.js";
+
+it("keeps every invariant with 41 seeds, and most calls go direct", async () => {
+  const calls = [];
+  for (let seed = 1; seed <= 41; seed++) {
+    const run = new RoutesRun(seed);
+    expect((await run.run()).broken, `npm run simulate -- --routes --seed ${seed}`).toEqual([]);
+    calls.push(...run.history.calls);
+  }
+  expect(calls.filter(({ wentDirect }) => wentDirect).length).toBeGreaterThan(calls.length / 2);
+});
+
+it("replays a seed exactly", async () => {
+  const [one, other] = [new RoutesRun(2), new RoutesRun(2)];
+  expect(await one.run()).toEqual(await other.run());
+  expect(one.history.journal).toEqual(other.history.journal);
+});
+
+it("has mutations that fit the sources", async () => {
+  for (const edit of ROUTE_MUTATIONS.flatMap(({ edits }) => edits)) {
+    const text = await readFile(new URL(`../../../${edit.file}`, import.meta.url), "utf8");
+    expect(applyEdit(text, edit)).not.toBe(text);
+  }
+});
