@@ -13,6 +13,7 @@ import {
   nodeOf,
   nodeState,
   type NodeStateEvent,
+  type StartContext,
 } from "../../src/index.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { eventually } from "../support/eventually.js";
@@ -123,6 +124,36 @@ describe("a caller", () => {
     await Promise.all([handle.send({ type: "start", rpm: 1 }), handle.send({ type: "retire" })]);
     expect((await brief).context).toEqual({ rpm: 1 });
     expect(await never).toMatchObject({ code: "MACHINE_NOT_RUNNING" });
+  });
+
+  it("still gets the final view after the node has ended", async () => {
+    const { plant, handle } = await pumpAt({ input: { rpm: 4 } });
+    await handle.send({ type: "retire" });
+    await eventually(() => expect(plant.whichChildren()).toMatchObject([{ state: "stopped" }]));
+    expect(await handle.until("retired")).toMatchObject({ status: "done", output: { rpm: 4 } });
+    expect((await handle.get()).status).toBe("done");
+    await expect(handle.until("idle")).rejects.toMatchObject({ code: "MACHINE_NOT_RUNNING" });
+  });
+
+  it.each([
+    ["machine", { machine: pump }],
+    ["start", { start: ({ path, transport }: StartContext) => createNode({ path, transport, machine: pump }) }],
+  ])("stops waiting for a terminated child that was declared with %s", async (_, spec) => {
+    const plant = await plantWith({ children: [{ id: "pump", ...spec }] });
+    const handle = machineAt<typeof pump>(plant, "plant.pump");
+    const { seen, ended } = await watching(handle.watch());
+    await plant.terminateChild("pump");
+    await ended;
+    expect(seen.map(({ status }) => status)).toEqual(["active", "stopped"]);
+    await expect(handle.until("idle")).rejects.toMatchObject({ code: "MACHINE_NOT_RUNNING" });
+  });
+
+  it("keeps watching a machine that is restarted with its sibling", async () => {
+    const children = ["a", "b"].map((id) => ({ id, machine: pump }));
+    const plant = await plantWith({ children, supervision: { strategy: "one_for_all", backoff: { baseMs: 100 } } });
+    const { seen } = await watching(machineAt(plant, "plant.b").watch());
+    await expect(machineAt(plant, "plant.a").send({ type: "jam" })).rejects.toThrow("a stone");
+    await eventually(() => expect(seen.map(({ status }) => status)).toEqual(["active", "stopped", "active"]));
   });
 
   it("times out, and does not hold up its own node's stop", async () => {

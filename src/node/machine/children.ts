@@ -5,6 +5,7 @@ import type { ChildTemplate } from "../options/child-options.js";
 import type { NodeOptions } from "../options/options.js";
 import type { NodeExtension } from "../node.js";
 import type { InnerStarter, NodeRuntime } from "../runtime.js";
+import { keepLastView } from "./last-views.js";
 import { type MachineChildSpec, type MachineNodeOptions, type MachineTemplate, resolveMachine } from "./options.js";
 
 export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions;
@@ -47,10 +48,12 @@ export function withStarter(
   }
   const start: InnerStarter = {
     start: () => Promise.reject(new InvalidOptionError("start", option, "called only by the child's parent")),
-    within: (parent) =>
-      inProcess(({ path, args = input }) =>
-        create({ ...inherited(parent), path, machine, machineOptions, input: args }),
-      ),
+    within: (parent, link) =>
+      inProcess(({ path, args = input }) => {
+        const node = create({ ...inherited(parent), path, machine, machineOptions, input: args });
+        keepLastView(link, node);
+        return node;
+      }),
   };
   return { ...rest, restart: rest.restart ?? "transient", start };
 }

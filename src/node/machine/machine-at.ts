@@ -31,11 +31,11 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
   get(options?: WaitOptions): Promise<MachineView<Machine>>;
   /**
    * Resolves with the first view that is in the state, now or later, also after a restart. Rejects with
-   * `MACHINE_NOT_RUNNING` if the machine finishes in another state, and with `WaitTimeoutError` after `timeoutMs`.
+   * `MACHINE_NOT_RUNNING` if the machine ends for good in another state, and with `WaitTimeoutError` after `timeoutMs`.
    */
   until(state: StateOf<Machine>, options?: WaitOptions): Promise<MachineView<Machine>>;
   /**
-   * Yields the current view and then each change, also across restarts. Ends after a final state, when the signal
+   * Yields the current view and then each change, also across restarts. Ends when the machine has ended for good, when the signal
    * aborts, or when the caller's own node stops.
    */
   watch(options?: WaitOptions): AsyncIterableIterator<MachineView<Machine>>;
@@ -110,8 +110,10 @@ async function until(endpoint: Endpoint, path: string, state: unknown, options: 
   using follower = new Follower(endpoint, path, options, `the state ${JSON.stringify(state)}`);
   const [view] = await follower.next({ states });
   const active = activeStates(view.value);
-  if (states.every((each) => active.includes(each))) return view;
-  throw new MachineError("MACHINE_NOT_RUNNING", path, `it has finished in the state ${JSON.stringify(view.value)}`);
+  const isAlive = view.status === "active" || view.status === "done";
+  if (isAlive && states.every((each) => active.includes(each))) return view;
+  const problem = `it has ended with the status "${view.status}" in the state ${JSON.stringify(view.value)}`;
+  throw new MachineError("MACHINE_NOT_RUNNING", path, problem);
 }
 
 /** Fetches views whether or not the consumer keeps up, because the node forgets them when it ends. */
@@ -127,15 +129,22 @@ async function* watch(endpoint: Endpoint, path: string, options: WaitOptions): A
 }
 
 async function fetchAll(follower: Follower, views: EventStream<MachineView>): Promise<void> {
-  for (;;) {
-    const next = await follower.next({});
-    for (const view of next) views.push(view);
-    if (next.at(-1)?.status === "done") return;
+  let last: MachineView | undefined;
+  while (last?.status !== "done" && !follower.isGone) {
+    const next = await follower.next({}).catch((error: unknown) => {
+      if (follower.isGone && last !== undefined) return [];
+      throw error;
+    });
+    // The parent repeats the last view, which the node itself may have delivered.
+    if (follower.isGone && last !== undefined && last.status !== "active") return;
+    for (const view of next) views.push((last = view));
   }
 }
 
 /** Asks a node for the views after a cursor, and repeats the question while the node is away. */
 class Follower implements Disposable {
+  /** True once the node has ended and its supervisor does not restart it. */
+  isGone = false;
   readonly #endpoint: Endpoint;
   readonly #path: string;
   readonly #deadline: Deadline;
@@ -163,6 +172,8 @@ class Follower implements Disposable {
       const views = await this.#ask(question);
       const [first, ...others] = views ?? [];
       if (first !== undefined) return [first, ...others];
+      if (this.isGone)
+        throw new MachineError("MACHINE_NOT_RUNNING", this.#path, "its node has ended and is not restarted");
       if (views === null) await sleep(this.#endpoint.clock, retryMs, signal);
       retryMs = views === null ? Math.min(2 * retryMs, RETRY_MAX_MS) : RETRY_MIN_MS;
     }
@@ -179,10 +190,11 @@ class Follower implements Disposable {
     const input = { ...this.#cursor, watcher: this.#id, waitMs: POLL_MS, ...question };
     try {
       const options = { signal, timeoutMs: 2 * POLL_MS };
-      const { views, ...cursor } = await this.#endpoint.call(this.#path, FOLLOW_MACHINE, input, options);
-      this.#cursor = cursor;
-      this.#problem = "";
-      return views;
+      const { views, absence, ...cursor } = await this.#endpoint.call(this.#path, FOLLOW_MACHINE, input, options);
+      this.#problem = absence?.why ?? "";
+      this.isGone = absence?.isGone === true;
+      if (absence === undefined) this.#cursor = cursor;
+      return absence === undefined || this.isGone ? views : null;
     } catch (error) {
       signal.throwIfAborted();
       // A node that joined by itself is unknown between two of its processes.

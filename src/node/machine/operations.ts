@@ -23,6 +23,8 @@ export interface FollowQuestion extends StepCursor {
 
 export interface FollowAnswer extends StepCursor {
   readonly views: readonly MachineView[];
+  /** Set if the node is not there and its parent answers. With `isGone`, `views` has the last view if that is known. */
+  readonly absence?: { readonly why: string; readonly isGone: boolean };
 }
 
 /** An event that the machine processed, and the state after it. */

@@ -35,7 +35,7 @@ export interface BuiltInContext {
   readonly caller: string | null;
   /** Aborts when nobody waits for the answer any more. */
   readonly signal: AbortSignal;
-  /** Of a restart, which a parent answers: the child that it is for. */
+  /** Set if a parent answers for its child, as for a restart: that child. */
   readonly child: ChildLink | undefined;
 }
 
@@ -56,6 +56,7 @@ interface UnderWay {
 }
 
 const RESTART = "ft.node.restart";
+const FOLLOW_MACHINE = "ft.node.machine.follow";
 
 const UNDER_WAY_MAX = 65_536;
 
@@ -82,9 +83,15 @@ export class BuiltInLane implements Way {
   submit(call: OutgoingCall, target: string): void {
     const entry = this.#admit(call);
     if (entry === null) return;
-    const child = call.content.name === RESTART ? this.#port.children.get(target) : undefined;
+    const child = this.#childAnsweredFor(call.content.name, target);
     if (target !== "" && child === undefined) this.#passOn(entry, target);
     else void this.#run(entry, child).then((outcome) => this.#settle(entry, outcome));
+  }
+
+  /** A parent answers for its child's restart, and for the machine of a child that has no session. */
+  #childAnsweredFor(name: string, target: string): ChildLink | undefined {
+    const child = name === RESTART || name === FOLLOW_MACHINE ? this.#port.children.get(target) : undefined;
+    return name === RESTART || child?.channel === null ? child : undefined;
   }
 
   /** As `submit`, but the child itself answers, whatever the operation. */

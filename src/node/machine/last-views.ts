@@ -1,0 +1,32 @@
+/** What a parent answers when a caller asks for the machine of a child that is not there. */
+import { sendableText } from "../../protocol/fields.js";
+import { decodePayload, encodeKept } from "../../protocol/payload.js";
+import type { MachineView } from "../../statechart/view.js";
+import type { StartableNode } from "../../supervision/in-process.js";
+import type { ChildLink } from "../children/child-link.js";
+import { coreOf } from "../core/endpoint-core.js";
+import type { OperatedNode } from "../operating/operated-node.js";
+import { historyOf } from "./history.js";
+import type { FollowAnswer } from "./operations.js";
+
+const lastViews = new WeakMap<ChildLink, Uint8Array>();
+
+/** Keeps the last view of the child's machine once the child has ended, unless that view cannot be sent. */
+export function keepLastView(link: ChildLink, child: StartableNode): void {
+  const core = coreOf(child);
+  const history = core && historyOf(core);
+  lastViews.delete(link);
+  child.ended
+    .then(() => history?.latest && lastViews.set(link, encodeKept(history.sendable(history.latest), "view")))
+    .catch(() => {});
+}
+
+export function answerForAbsent({ owned, coordinator }: OperatedNode, link: ChildLink): FollowAnswer {
+  const child = owned.has(link.id) ? owned.supervision.machine.get(link.id) : undefined;
+  const isLeftDown = child?.state === "stopped" && !child.wanted && !child.cycling && child.renewedFor === null;
+  // While the parent itself starts or recovers, a stopped child may only be waiting for its turn.
+  const isGone = isLeftDown && child.generation > 0 && coordinator.isAvailable;
+  const kept = isGone ? lastViews.get(link) : undefined;
+  const views = kept === undefined ? [] : [decodePayload(kept, "view") as MachineView];
+  return { boot: "", after: 0, views, absence: { why: sendableText(link.absence), isGone } };
+}
