@@ -57,7 +57,8 @@ export class Outbox {
   constructor(context: ShardContext, port: OutboxPort) {
     this.#context = context;
     this.#port = port;
-    this.#sent = context.store.counters.get(SENT) ?? 0;
+    // Tokens follow the wall clock, so a shard that was restored from a backup does not reuse its later numbers.
+    this.#sent = Math.max(context.store.counters.get(SENT) ?? 0, context.store.token);
     this.#stream = context.store.counters.get(STREAM) ?? Math.floor(context.random() * 2 ** 48);
   }
 
