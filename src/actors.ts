@@ -1,0 +1,58 @@
+/** The public subpath `fractal-tree/actors`: users' XState machines as durable actors, addressed by id. */
+export { actors } from "./actors/cluster/actors.js";
+export { actorKind } from "./actors/kind/actor-kind.js";
+export { attemptOf } from "./actors/kind/attempt.js";
+export { sendToActor } from "./actors/kind/send-to-actor.js";
+export { logActors } from "./actors/state/log/log-actors.js";
+export { actorLogNames } from "./actors/state/log/names.js";
+export { postgresActors } from "./actors/state/postgres/postgres-actors.js";
+export { ActorError } from "./errors.js";
+export type {
+  ActorCallOptions,
+  ActorCheck,
+  ActorCheckOptions,
+  ActorCountOptions,
+  ActorListOptions,
+  ActorLocation,
+  ActorResumeOptions,
+  Actors,
+  ActorsOf,
+  ActorsOfOptions,
+  ActorWriteOptions,
+  KindHostInfo,
+  KindInfo,
+} from "./actors/cluster/api.js";
+export type { ActorHost, ActorHostOptions } from "./actors/cluster/host.js";
+export type { HostedKindStatus } from "./actors/cluster/kind-host.js";
+export type { ActorCount, ListedActor } from "./actors/cluster/queries.js";
+export type {
+  ActorEvent,
+  ActorInput,
+  ActorKind,
+  ActorKindOptions,
+  ActorRetention,
+  ActorRetryOptions,
+} from "./actors/kind/actor-kind.js";
+export type { InvocationAttempt } from "./actors/kind/attempt.js";
+export type {
+  ActorAddress,
+  ActorAnswer,
+  ActorChange,
+  ActorDeadLetter,
+  ActorExplanation,
+  ActorPause,
+  ActorRetry,
+  ActorView,
+  DryRunReport,
+  PendingInvocation,
+  PendingTimer,
+  RecentEvent,
+  StepSource,
+} from "./actors/kind/views.js";
+export type { ShardLimits, ShardObserver, ShardStats, StepReport } from "./actors/shard/ports.js";
+export type { LogActorsOptions } from "./actors/state/log/log-actors.js";
+export type { ActorLogOptions } from "./actors/state/log/names.js";
+export type { PostgresActorsOptions, PostgresActorState } from "./actors/state/postgres/postgres-actors.js";
+export type { ActorState, IndexValue } from "./actors/state/state.js";
+export type { ActorErrorCode } from "./errors.js";
+export type { StoredChild, StoredSnapshot, StoredTimer } from "./statechart/stored-snapshot.js";

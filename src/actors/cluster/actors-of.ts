@@ -1,0 +1,185 @@
+/** `actors(node).of(kind)`: checks the arguments of each call, and passes it on. */
+import { shardOf } from "../../../machines/actors/placement.js";
+import type { WaitOptions } from "../../async/deadline.js";
+import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
+import { flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { encodePayload } from "../../protocol/payload.js";
+import type { MachineChart } from "../../statechart/describe.js";
+import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
+import { checkEvent, checkId, checkKey } from "../shard/checks.js";
+import type { ActorFilter } from "../state/state.js";
+import type { ActorCalls } from "./actor-calls.js";
+import type {
+  ActorCallOptions,
+  ActorCountOptions,
+  ActorListOptions,
+  ActorLocation,
+  ActorResumeOptions,
+  ActorsOf,
+  ActorWriteOptions,
+} from "./api.js";
+import { type Goal, statesOf, untilState, watchActor } from "./following.js";
+import type { ActorOperation } from "./messages.js";
+import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
+import type { Router } from "./router.js";
+import { untilAnswered, withinWait } from "./waits.js";
+import type { Watches } from "./watches.js";
+
+/** What all handles of one kind on one node share. */
+export interface KindClient {
+  readonly router: Router;
+  readonly calls: ActorCalls;
+  readonly watches: Watches;
+  /** Returns an idempotency key that no other call has. */
+  newKey(): string;
+}
+
+const WAIT = ["timeoutMs", "signal"];
+const WRITE = ["idempotencyKey", ...WAIT];
+const RESUME = ["discard", ...WRITE];
+const FILTER = ["state", "status", "version", "tags", "index", ...WAIT];
+
+export class KindHandle implements ActorsOf {
+  readonly kind: string;
+  readonly #client: KindClient;
+  readonly #queueMax: number;
+
+  constructor(client: KindClient, queueMax: number) {
+    this.kind = client.router.kind;
+    this.#client = client;
+    this.#queueMax = queueMax;
+  }
+
+  async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
+    checkCall(id, options, WRITE);
+    return await this.#write("create", id, this.#encode(id, input, "input"), options);
+  }
+
+  async send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
+    checkCall(id, options, WRITE);
+    checkEvent(this.kind, id, event);
+    const answer = await this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
+    // Only an earlier attempt of this very call can have used a generated key.
+    return answer.isDuplicate && options.idempotencyKey === undefined ? { ...answer, isDuplicate: false } : answer;
+  }
+
+  async get(id: string, options: ActorCallOptions = {}): Promise<ActorView | null> {
+    checkCall(id, options, WAIT);
+    return await this.#read("get", id, options);
+  }
+
+  async until(id: string, goal: Goal, options: WaitOptions = {}): Promise<ActorView> {
+    checkCall(id, options, WAIT);
+    return await untilState({ ...this.#client, id }, goal, options);
+  }
+
+  watch(id: string, options: Pick<WaitOptions, "signal"> = {}): AsyncIterableIterator<ActorChange> {
+    checkCall(id, options, ["signal"]);
+    return watchActor({ ...this.#client, id }, options);
+  }
+
+  async list(options: ActorListOptions = {}): Promise<readonly ListedActor[]> {
+    known("options", record("options", options), ["limit", "after", ...FILTER]);
+    const { router } = this.#client;
+    const { after } = options;
+    const limit = positiveInteger("limit", options.limit ?? 1_000);
+    const query = { ...filterOf(options), limit, ...(after !== undefined && { after: text("after", after) }) };
+    return await withinWait(router, options, (signal) => listActors(router, query, signal));
+  }
+
+  async count(options: ActorCountOptions = {}): Promise<ActorCount> {
+    known("options", record("options", options), FILTER);
+    const { router } = this.#client;
+    const query = { ...filterOf(options), limit: 0 };
+    return await withinWait(router, options, (signal) => countActors(router, query, signal));
+  }
+
+  async explain(id: string, options: ActorCallOptions = {}): Promise<ActorExplanation & ActorLocation> {
+    checkCall(id, options, WAIT);
+    const { router } = this.#client;
+    const explanation = await this.#read<ActorExplanation>("explain", id, options);
+    const shard = shardOf(id, router.shards);
+    return { ...explanation, shard, host: router.ownerOf(shard) ?? "" };
+  }
+
+  async resume(id: string, options: ActorResumeOptions = {}): Promise<ActorView> {
+    checkCall(id, options, RESUME);
+    return await this.#write(
+      "resume",
+      id,
+      encodePayload(flag("discard", options.discard ?? false), "discard"),
+      options,
+    );
+  }
+
+  async delete(id: string, options: ActorWriteOptions = {}): Promise<boolean> {
+    checkCall(id, options, WRITE);
+    return await this.#write("delete", id, NOTHING, options);
+  }
+
+  async deadLetters(options: ActorCallOptions & { readonly limit?: number } = {}): Promise<readonly ActorDeadLetter[]> {
+    known("options", record("options", options), ["limit", ...WAIT]);
+    const { router } = this.#client;
+    const limit = positiveInteger("limit", options.limit ?? 100);
+    return await withinWait(router, options, (signal) => listDeadLetters(router, limit, signal));
+  }
+
+  async describe(options: ActorCallOptions = {}): Promise<MachineChart> {
+    known("options", record("options", options), WAIT);
+    const { router } = this.#client;
+    return await withinWait(router, options, (signal) => untilAnswered(router, 0, "describe", {}, signal));
+  }
+
+  #write<Value>(operation: ActorOperation, id: string, data: Uint8Array, options: ActorWriteOptions): Promise<Value> {
+    const { idempotencyKey } = options;
+    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
+    const key = idempotencyKey ?? this.#client.newKey();
+    return this.#client.calls.call({ operation, id, key, data }, options, this.#queueMax) as Promise<Value>;
+  }
+
+  #read<Value>(operation: ActorOperation, id: string, options: ActorCallOptions): Promise<Value> {
+    const call = { operation, id, key: null, data: NOTHING };
+    return this.#client.calls.call(call, options, this.#queueMax) as Promise<Value>;
+  }
+
+  /** Encodes at the time of the call, so the caller may change its object afterwards. */
+  #encode(id: string, value: unknown, field: "input" | "event"): Uint8Array {
+    try {
+      return encodePayload(value, field);
+    } catch (error) {
+      if (!(error instanceof UnsupportedPayloadError)) throw error;
+      const code = field === "event" ? "ACTOR_INVALID_EVENT" : "ACTOR_NOT_STORABLE";
+      throw new ActorError({ code, kind: this.kind, id, reason: error.message });
+    }
+  }
+}
+
+const NOTHING: Uint8Array = new Uint8Array(0);
+
+function checkCall(id: string, options: object, names: readonly string[]): void {
+  checkId(id);
+  known("options", record("options", options), names);
+}
+
+function filterOf({ state, status, version, tags, index }: ActorCountOptions): ActorFilter {
+  return {
+    ...(state !== undefined && { states: statesOf(state).map((path) => text("state", path)) }),
+    ...(status !== undefined && { status: oneOf("status", status, ["active", "paused", "done"]) }),
+    ...(version !== undefined && { version: text("version", version) }),
+    ...(tags !== undefined && { tags: list("tags", tags).map((tag) => text("tags", tag)) }),
+    ...(index !== undefined && { index: checkIndex(index) }),
+  };
+}
+
+function checkIndex(index: NonNullable<ActorFilter["index"]>): NonNullable<ActorFilter["index"]> {
+  for (const [name, value] of Object.entries(record("index", index))) {
+    const isValid = value === null || typeof value === "boolean" || typeof value === "string" || Number.isFinite(value);
+    if (!isValid) throw new InvalidOptionError(`index.${name}`, value, "a string, a finite number, a boolean or null");
+  }
+  return { ...index };
+}
+
+function text(option: string, value: string): string {
+  if (typeof value === "string" && value.isWellFormed() && !value.includes("\0")) return value;
+  throw new InvalidOptionError(option, value, "a well-formed string without NUL");
+}

@@ -1,0 +1,145 @@
+/** `actors(node)`: one object for each node or client, made at the first call. */
+import type { AnyStateMachine } from "xstate";
+import { ownersOf } from "../../../machines/actors/hosts.js";
+import { type WaitOptions, withDeadline } from "../../async/deadline.js";
+import { sleep } from "../../async/sleep.js";
+import { NodeEndedError } from "../../errors.js";
+import { textOf } from "../../mishaps.js";
+import { type KindListing, LIST_KINDS } from "../../node/directory/protocol.js";
+import type { Endpoint } from "../../node/node.js";
+import type { NodeRuntime } from "../../node/runtime.js";
+import { known, positiveInteger, record, withMethods } from "../../option-checks.js";
+import { onAbort } from "../../shared-listeners.js";
+import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
+import { dryRun } from "../shard/dry-run.js";
+import { ActorCalls } from "./actor-calls.js";
+import { type KindClient, KindHandle } from "./actors-of.js";
+import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
+import { askDirectory, isTransient, runtimeOf } from "./directory-client.js";
+import { type ActorHost, type ActorHostOptions, checkKind, checkKinds, Hosts } from "./host.js";
+import { Router } from "./router.js";
+import { Watches } from "./watches.js";
+
+const byEndpoint = new WeakMap<Endpoint, Actors>();
+
+/**
+ * Returns the durable actors of the tree that a node or client is in.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * const { createMachine } = await import("xstate");
+ * const door = actorKind("door", createMachine({ initial: "shut", states: { shut: { on: { open: "open" } }, open: {} } }));
+ * await actors(node).host([door]);
+ * await actors(node).of(door).create("front");
+ * const { value } = await actors(node).of(door).send("front", { type: "open" });
+ * ```
+ */
+export function actors(node: Endpoint): Actors {
+  const made = byEndpoint.get(node) ?? new ActorsOfNode(node, runtimeOf(node));
+  byEndpoint.set(node, made);
+  return made;
+}
+
+const QUEUE_MAX = 100_000;
+const LIST_PAUSE_MS = 100;
+
+class ActorsOfNode implements Actors {
+  readonly #node: Endpoint;
+  readonly #runtime: NodeRuntime;
+  readonly #ended: AbortSignal;
+  readonly #clients = new Map<string, KindClient>();
+  #hosts: Hosts | null = null;
+  #keys = 0;
+
+  constructor(node: Endpoint, runtime: NodeRuntime) {
+    const ended = new AbortController();
+    const end = (): void => ended.abort(new NodeEndedError(node.path, "create a new one"));
+    this.#node = node;
+    this.#runtime = runtime;
+    this.#ended = ended.signal;
+    if (runtime.core.isOver) end();
+    else node.on("node.ended", end);
+    // With one listener that stays, none is added to the signal and removed again for each call.
+    onAbort(ended.signal, () => {});
+  }
+
+  async host(kinds: readonly ActorKind[], options: ActorHostOptions = {}): Promise<ActorHost> {
+    this.#ended.throwIfAborted();
+    const routerOf = (kind: string): Router => this.#clientOf(kind).router;
+    this.#hosts ??= new Hosts({ node: this.#node, runtime: this.#runtime, ended: this.#ended, routerOf });
+    return await this.#hosts.host(kinds, options);
+  }
+
+  of<Machine extends AnyStateMachine>(
+    kind: ActorKind<Machine> | string,
+    options: ActorsOfOptions = {},
+  ): ActorsOf<Machine> {
+    known("options", record("options", options), ["queueMax"]);
+    if (typeof kind === "string") assertKindName("kind", kind);
+    const client = this.#clientOf(typeof kind === "string" ? kind : checkKind("kind", kind));
+    const handle: ActorsOf = new KindHandle(client, positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX));
+    return handle as unknown as ActorsOf<Machine>;
+  }
+
+  async kinds(options: WaitOptions = {}): Promise<readonly KindInfo[]> {
+    const { clock, commandTimeoutMs } = this.#runtime.core.options;
+    let why = "";
+    const wait = { clock, signal: this.#ended, what: "the root's list of actor kinds", why: () => why };
+    const bounded = { ...record("options", options), timeoutMs: options.timeoutMs ?? commandTimeoutMs };
+    return await withDeadline(bounded, wait, async ({ signal }) => {
+      for (;;) {
+        try {
+          return (await askDirectory<readonly KindListing[]>(this.#runtime, LIST_KINDS, null, signal)).map(toKindInfo);
+        } catch (error) {
+          if (signal.aborted || !isTransient(error)) throw error;
+          why = textOf(error);
+        }
+        await sleep(clock, LIST_PAUSE_MS, signal);
+      }
+    });
+  }
+
+  async check(kinds: readonly ActorKind[], options: ActorCheckOptions): Promise<ActorCheck> {
+    checkKinds(kinds);
+    known("options", record("options", options), ["state", "maxProblems", "timeoutMs", "signal"]);
+    const { state, maxProblems = 100, ...wait } = options;
+    withMethods("state", state, ["open"]);
+    positiveInteger("maxProblems", maxProblems);
+    const { clock, random } = this.#runtime.core.options;
+    return await withDeadline(wait, { clock, what: "the check of the stored actors" }, async ({ signal }) => {
+      const reports = [];
+      for (const kind of kinds) {
+        const store = await state.open(kind.name, { clock, random, signal });
+        reports.push({ kind: kind.name, ...(await dryRun(kind, store, { signal, maxProblems })) });
+      }
+      return { ok: reports.every(({ ok }) => ok), kinds: reports };
+    });
+  }
+
+  #clientOf(kind: string): KindClient {
+    let client = this.#clients.get(kind);
+    if (client === undefined) {
+      const router = new Router(kind, this.#runtime, this.#ended);
+      const newKey = (): string => `~${this.#node.boot}.${(++this.#keys).toString(36)}`;
+      client = { router, calls: new ActorCalls(router), watches: new Watches(router), newKey };
+      this.#clients.set(kind, client);
+    }
+    return client;
+  }
+}
+
+function toKindInfo({ kind, hosts }: KindListing): KindInfo {
+  const shards = hosts[0]?.shards ?? 0;
+  const owners = ownersOf(hosts, shards);
+  return {
+    kind,
+    shards,
+    hosts: hosts.map((host) => ({
+      path: host.path,
+      version: host.version,
+      shards: [...owners.keys()].filter((shard) => owners[shard]?.host === host),
+      isLeaving: !host.isEligible,
+    })),
+  };
+}

@@ -1,0 +1,169 @@
+/** The public types of `actors(node)`. */
+import type { AnyStateMachine } from "xstate";
+import type { WaitOptions } from "../../async/deadline.js";
+import type { MachineChart } from "../../statechart/describe.js";
+import type { StateOf } from "../../statechart/view.js";
+import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
+import type {
+  ActorAnswer,
+  ActorChange,
+  ActorDeadLetter,
+  ActorExplanation,
+  ActorView,
+  DryRunReport,
+} from "../kind/views.js";
+import type { ActorState, IndexValue } from "../state/state.js";
+import type { ActorHost, ActorHostOptions } from "./host.js";
+import type { ActorCount, ListedActor } from "./queries.js";
+
+/** The durable actors of the tree that a node or client is in. */
+export interface Actors {
+  /**
+   * Runs actors of these kinds on this node until it stops. Nodes that host a kind on the same state share its shards.
+   * Resolves when the root has admitted the host, or as soon as the state is open if the node has not started yet.
+   *
+   * @throws ActorError (`ACTOR_HOST_CONFLICT`), InvalidOptionError, WrongStateError if the root is too old, WaitTimeoutError
+   */
+  host(kinds: readonly ActorKind[], options?: ActorHostOptions): Promise<ActorHost>;
+  /** Returns the actors of a kind, wherever they are hosted. Given a name instead of a kind, they are untyped. */
+  of<Machine extends AnyStateMachine = AnyStateMachine>(
+    kind: ActorKind<Machine> | string,
+    options?: ActorsOfOptions,
+  ): ActorsOf<Machine>;
+  /** Lists the kinds that have had a host since the root started, by name. */
+  kinds(options?: WaitOptions): Promise<readonly KindInfo[]>;
+  /** A dry run before a deploy: checks every stored actor against these machines, and changes no actor. It needs no host. */
+  check(kinds: readonly ActorKind[], options: ActorCheckOptions): Promise<ActorCheck>;
+}
+
+export interface ActorsOfOptions {
+  /** How many calls of this node may wait for the kind. Further calls fail with `ACTOR_OVERLOADED`. @default 100_000 */
+  readonly queueMax?: number;
+}
+
+/** A kind and its hosts, as the root knows them. */
+export interface KindInfo {
+  readonly kind: string;
+  /** 0 while the kind has no host. */
+  readonly shards: number;
+  readonly hosts: readonly KindHostInfo[];
+}
+
+export interface KindHostInfo {
+  readonly path: string;
+  /** The `version` of the host's machine; empty if it has none. */
+  readonly version: string;
+  /** The numbers of the shards that the host owns. */
+  readonly shards: readonly number[];
+  /** True while the host drains or has failed. */
+  readonly isLeaving: boolean;
+}
+
+export interface ActorCheckOptions extends WaitOptions {
+  readonly state: ActorState;
+  /** How many failed actors each report lists. @default 100 */
+  readonly maxProblems?: number;
+}
+
+export interface ActorCheck {
+  /** True if every actor of every kind would run. */
+  readonly ok: boolean;
+  readonly kinds: readonly (DryRunReport & { readonly kind: string })[];
+}
+
+export interface ActorCallOptions {
+  /** How long the call is repeated while its actor cannot be reached. @default the node's `commandTimeoutMs` */
+  readonly timeoutMs?: number;
+  /** Ends the wait, which then rejects with the signal's reason. The call may still take effect. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ActorWriteOptions extends ActorCallOptions {
+  /** Calls to one actor with the same key are applied once; 1 to 1,024 bytes. @default a new key for each call */
+  readonly idempotencyKey?: string;
+}
+
+export interface ActorResumeOptions extends ActorWriteOptions {
+  /** Drops the timer or message that paused the actor. @default false */
+  readonly discard?: boolean;
+}
+
+/** An actor matches if it meets every condition that is given. */
+export interface ActorCountOptions<Machine extends AnyStateMachine = AnyStateMachine> extends ActorCallOptions {
+  /** As `snapshot.matches` takes it. */
+  readonly state?: StateOf<Machine>;
+  readonly status?: ActorView["status"];
+  readonly version?: string;
+  readonly tags?: readonly string[];
+  /** Values of the fields that the kind's `index` option returns. */
+  readonly index?: Readonly<Record<string, IndexValue>>;
+}
+
+export interface ActorListOptions<
+  Machine extends AnyStateMachine = AnyStateMachine,
+> extends ActorCountOptions<Machine> {
+  /** The most actors to return. @default 1_000 */
+  readonly limit?: number;
+  /** The last id of the previous page. */
+  readonly after?: string;
+}
+
+type CreateArguments<Input> = undefined extends Input
+  ? [input?: Input, options?: ActorWriteOptions]
+  : {} extends Input
+    ? [input?: Input, options?: ActorWriteOptions]
+    : [input: Input, options?: ActorWriteOptions];
+
+/**
+ * The actors of one kind. One caller's calls to one actor are applied in the order in which they are made.
+ *
+ * Calls reject with `ActorError`, whose `outcome` says whether the call may have been committed. They also reject with
+ * `InvalidOptionError`, with `CommandError` if `authorize` forbids them, and with `NodeEndedError`.
+ */
+export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
+  readonly kind: string;
+  /** Creates an actor, and resolves after the commit. If the actor exists, it is returned unchanged. */
+  create(id: string, ...rest: CreateArguments<ActorInput<Machine>>): Promise<ActorAnswer<Machine>>;
+  /** Applies an event exactly once, and resolves with the actor's state after the commit. */
+  send(id: string, event: ActorEvent<Machine>, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
+  /** Returns the committed state of an actor, or null if there is no such actor. */
+  get(id: string, options?: ActorCallOptions): Promise<ActorView<Machine> | null>;
+  /**
+   * Waits until an actor is in a state, or until a function accepts it. By default there is no time limit.
+   *
+   * @throws WaitTimeoutError; ActorError if the actor does not exist, is deleted, or ends in another state
+   */
+  until(
+    id: string,
+    state: StateOf<Machine> | ((view: ActorView<Machine>) => boolean),
+    options?: WaitOptions,
+  ): Promise<ActorView<Machine>>;
+  /**
+   * Yields an actor's current state, and then each committed revision, until the actor is done or deleted, the signal
+   * aborts or the node ends. Revisions may be skipped when the actor moves to another host or the reader falls behind.
+   *
+   * @throws ActorError if the actor does not exist
+   */
+  watch(id: string, options?: Pick<WaitOptions, "signal">): AsyncIterableIterator<ActorChange<Machine>>;
+  /** Lists the matching actors in the order of their ids. It wakes none. */
+  list(options?: ActorListOptions<Machine>): Promise<readonly ListedActor[]>;
+  /** Counts the matching actors by status, state and version. */
+  count(options?: ActorCountOptions<Machine>): Promise<ActorCount>;
+  /** Tells what an actor waits for, why it is paused, and what has happened to it lately. */
+  explain(id: string, options?: ActorCallOptions): Promise<ActorExplanation<Machine> & ActorLocation>;
+  /** Continues a paused actor. */
+  resume(id: string, options?: ActorResumeOptions): Promise<ActorView<Machine>>;
+  /** Deletes an actor with its timers, and stops its invocations. Resolves with whether it existed. */
+  delete(id: string, options?: ActorWriteOptions): Promise<boolean>;
+  /** Lists the messages that this kind's shards have given up, the newest first. @default at most 100 */
+  deadLetters(options?: ActorCallOptions & { readonly limit?: number }): Promise<readonly ActorDeadLetter[]>;
+  /** Returns the statechart of the machine that one of the kind's hosts runs. */
+  describe(options?: ActorCallOptions): Promise<MachineChart>;
+}
+
+/** Where an actor runs. */
+export interface ActorLocation {
+  readonly shard: number;
+  /** The path of the shard's owner. */
+  readonly host: string;
+}

@@ -1,0 +1,64 @@
+/** How the actors' code calls the tree, and the root's directory of actor hosts in particular. */
+import { InvalidOptionError, WrongStateError } from "../../errors.js";
+import { codeOf } from "../../mishaps.js";
+import type { NodeCore } from "../../node/core/core.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
+import { directoryOf } from "../../node/directory/host-directory.js";
+import type { Endpoint } from "../../node/node.js";
+import type { NodeRuntime } from "../../node/runtime.js";
+import { rootOf } from "../../protocol/path.js";
+
+/** How long one request may take, in milliseconds. */
+const REQUEST_MS = 2_000;
+
+/** Codes of calls that would fail in the same way again. */
+const FINAL_CODES: ReadonlySet<string> = new Set([
+  "HANDLER_FAILED",
+  "OUTSIDE_TREE",
+  "FORBIDDEN",
+  "LOOP",
+  "INVALID_INPUT",
+  "RESULT_NOT_SENDABLE",
+  "TOO_LARGE_FOR_HOP",
+]);
+
+/** Whether a call that failed with this error may succeed later. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof Error && error.name === "CommandError" && !FINAL_CODES.has(codeOf(error));
+}
+
+/** @throws InvalidOptionError */
+export function runtimeOf(endpoint: Endpoint): NodeRuntime {
+  const owner = coreOf(endpoint)?.owner;
+  if (!owner) throw new InvalidOptionError("node", endpoint, "a running node or client of createNode or createClient");
+  return owner as NodeRuntime;
+}
+
+/** Makes a call that the node's stop does not wait for. Polls and renewals never end, and a user's call counts by itself. */
+export function inBackground<Value>({ ownCalls }: NodeCore, call: () => Promise<Value>): Promise<Value> {
+  const answer = call();
+  const restore = (): void => void ownCalls.underWay++;
+  ownCalls.underWay--;
+  answer.then(restore, restore);
+  return answer;
+}
+
+/** Makes one attempt. @throws CommandError, WrongStateError if the root is too old or the node has not started */
+export async function askDirectory<Answer>(
+  runtime: NodeRuntime,
+  name: string,
+  input?: unknown,
+  signal?: AbortSignal,
+): Promise<Answer> {
+  const { path } = runtime.core;
+  if (runtime.isRoot) return directoryOf(runtime).answer(name, input, path) as Answer;
+  try {
+    const options = { timeoutMs: REQUEST_MS, urgent: true, ...(signal && { signal }) };
+    return await inBackground(runtime.core, () => runtime.caller.request<Answer>(name, input, options));
+  } catch (error) {
+    if (codeOf(error) !== "UNKNOWN_COMMAND") throw error;
+    throw new WrongStateError(
+      `the root ${rootOf(path)} runs a release of fractal-tree without durable actors; update the root first`,
+    );
+  }
+}

@@ -1,0 +1,184 @@
+/** Answers the `ft.actor.<kind>.*` operations from the shards that one host has open. */
+import { shardOf } from "../../../machines/actors/placement.js";
+import { sleep } from "../../async/sleep.js";
+import { ActorError } from "../../errors.js";
+import { textOf } from "../../mishaps.js";
+import { InvalidInput } from "../../node/handlers/executor.js";
+import { isUint } from "../../protocol/fields.js";
+import { decodePayload } from "../../protocol/payload.js";
+import { describeMachine } from "../../statechart/describe.js";
+import type { Clock } from "../../time/clock.js";
+import type { ActorKind } from "../kind/actor-kind.js";
+import type { MessageBatch, Shard } from "../shard/ports.js";
+import { isStorableName } from "../state/names.js";
+import type { KindStore } from "../state/state.js";
+import type {
+  ActorOperation,
+  ActorRequest,
+  HostOperation,
+  ItemResult,
+  Query,
+  QueryAnswer,
+  QueryOperation,
+  Reply,
+  RequestItem,
+  WatchPoll,
+} from "./messages.js";
+import { QUERIES } from "./queries.js";
+import { detailsOf } from "./results.js";
+import type { HostCall, LocalHost } from "./router.js";
+import type { ShardKeeper } from "./shard-keeper.js";
+import type { OpenShard } from "./shard-slot.js";
+
+export interface Delivery {
+  readonly shard: number;
+  readonly batch: MessageBatch;
+}
+
+/** How long a call waits for a claim in progress, in milliseconds. It is shorter than the caller's attempt. */
+const CLAIM_WAIT_MS = 500;
+
+type Apply = (shard: Shard, id: string, data: unknown, key: string | undefined) => Promise<unknown>;
+
+const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
+  create: (shard, id, input, key) => shard.create(id, input, key),
+  get: (shard, id) => shard.get(id),
+  explain: (shard, id) => shard.explain(id),
+  resume: (shard, id, discard, key) => shard.resume(id, { discard: discard === true }, key),
+  delete: (shard, id, _, key) => shard.delete(id, key),
+};
+
+export class HostOperations implements LocalHost {
+  readonly #kind: ActorKind;
+  readonly #store: KindStore;
+  readonly #keeper: ShardKeeper;
+  readonly #clock: Clock;
+
+  constructor(kind: ActorKind, store: KindStore, keeper: ShardKeeper, clock: Clock) {
+    this.#kind = kind;
+    this.#store = store;
+    this.#keeper = keeper;
+    this.#clock = clock;
+  }
+
+  /** @throws InvalidInput */
+  answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>> {
+    if (typeof input !== "object" || input === null) throw malformed(operation);
+    switch (operation) {
+      case "watch":
+        return this.#watch(input as WatchPoll, call);
+      case "deliver":
+        return this.#deliver(input as Delivery);
+      case "describe":
+        return Promise.resolve({ value: describeMachine(this.#kind.machine) });
+      case "list":
+      case "count":
+      case "deadLetters":
+        return this.#query(operation, input as Query);
+      default:
+        return this.#apply(operation, input as ActorRequest);
+    }
+  }
+
+  #apply(operation: ActorOperation, { id, items }: ActorRequest): Promise<Reply<readonly ItemResult[]>> {
+    if (!isStorableName(id) || !Array.isArray(items as unknown) || !items.every(isItem)) throw malformed(operation);
+    const number = shardOf(id, this.#store.shards);
+    // Each item is an event, an input or an option.
+    const calls = items.map(({ data, key }) => ({ event: decodePayload(data, "input"), ...(key !== null && { key }) }));
+    const failed = (error: unknown): ItemResult => this.#failure(number, error);
+    return this.#inShard(number, ({ shard }) => {
+      const answers: readonly Promise<unknown>[] =
+        operation === "send"
+          ? shard.sendAll(id, calls)
+          : calls.map(({ event, key }) => APPLY[operation](shard, id, event, key));
+      return Promise.all(answers.map((answer) => answer.then(ok, failed)));
+    });
+  }
+
+  /** A caller waits for an actor that is too new for this host if a newer host is about to get its shard. */
+  #failure(shard: number, error: unknown): ItemResult {
+    if (!(error instanceof ActorError)) throw error;
+    const isPassing = error.code === "ACTOR_TOO_NEW" && this.#keeper.hasNewerHost(shard);
+    return { error: isPassing ? { ...detailsOf(error), code: "ACTOR_UNAVAILABLE" } : detailsOf(error) };
+  }
+
+  async #watch(poll: WatchPoll, call: HostCall): Promise<Reply<unknown>> {
+    if (!isWatchPoll(poll)) throw malformed("watch");
+    if (poll.shards !== this.#store.shards) return { owner: null, why: "has another number of shards" };
+    return await this.#inShard(poll.shard, ({ shard, watches }) => {
+      // Without the root, only the storage can tell this host that another one has the shard. Any read asks it.
+      if (this.#keeper.membership.isOutOfTouch) shard.get(poll.session).catch(() => {});
+      return watches.poll(poll, call);
+    });
+  }
+
+  async #deliver({ shard: number, batch }: Delivery): Promise<Reply<number>> {
+    if (!isUint(number) || !isBatch(batch)) throw malformed("deliver");
+    const isMisplaced = batch.messages.some(({ id }) => shardOf(id, this.#store.shards) !== number);
+    if (isMisplaced) return { owner: null, why: "has another number of shards" };
+    try {
+      return await this.#inShard(number, ({ shard }) => shard.receive(batch));
+    } catch (error) {
+      if (!(error instanceof ActorError)) throw error;
+      return { owner: null, why: `did not take the messages: ${error.reason}` };
+    }
+  }
+
+  /** On a log, a host reads only the shards that it has open. */
+  async #query(operation: QueryOperation, query: Query): Promise<Reply<QueryAnswer<unknown>>> {
+    if (!isUint(query.limit)) throw malformed(operation);
+    const asked = query.shards ?? [];
+    const shards = this.#store.isCentral ? null : asked.filter((shard) => this.#keeper.slots.get(shard)?.open);
+    const [first = 0] = asked;
+    if (shards !== null && !shards.includes(first)) return this.#notHere(first);
+    try {
+      const { shards: _, ...all } = query;
+      return { value: { shards, result: await QUERIES[operation](this.#store, shards ? { ...all, shards } : all) } };
+    } catch (error) {
+      return { owner: null, why: `cannot read its state: ${textOf(error)}` };
+    }
+  }
+
+  async #inShard<Value>(number: number, work: (open: OpenShard) => Promise<Value>): Promise<Reply<Value>> {
+    const slot = this.#keeper.slots.get(number);
+    if (slot !== undefined && slot.token === null) await this.#atMost(CLAIM_WAIT_MS, slot.claimed);
+    const open = slot?.open;
+    return open ? { value: await work(open) } : this.#notHere(number);
+  }
+
+  #notHere(shard: number): Reply<never> {
+    return { owner: this.#keeper.ownerOf(shard), why: this.#keeper.whyNot(shard) };
+  }
+
+  async #atMost(limitMs: number, event: Promise<void>): Promise<void> {
+    const over = new AbortController();
+    await Promise.race([event, sleep(this.#clock, limitMs, over.signal)]);
+    over.abort();
+  }
+}
+
+function ok(value: unknown): ItemResult {
+  return { value };
+}
+
+function malformed(operation: HostOperation): InvalidInput {
+  return new InvalidInput(`the input is not a request to ${operation}; use the methods of actors(node).of(kind)`);
+}
+
+function isItem(item: RequestItem | null): boolean {
+  return ArrayBuffer.isView(item?.data) && (item.key === null || isStorableName(item.key));
+}
+
+function isWatchPoll({ shard, session, round, received, watchers }: WatchPoll): boolean {
+  const isWatcher = (each: unknown): boolean => Array.isArray(each) && isUint(each[0]) && isStorableName(each[1]);
+  const hasWatchers = watchers === null || (Array.isArray(watchers) && watchers.every(isWatcher));
+  return [shard, round, received].every(isUint) && isStorableName(session) && hasWatchers;
+}
+
+function isBatch(batch: MessageBatch | null): boolean {
+  return (
+    isStorableName(batch?.source) &&
+    Array.isArray(batch.messages as unknown) &&
+    batch.messages.every((each) => isUint(each?.sequence) && isStorableName(each.id) && ArrayBuffer.isView(each.data))
+  );
+}

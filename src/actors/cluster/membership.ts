@@ -1,0 +1,147 @@
+/**
+ * Keeps one host registered in the root's directory, and holds the list of the kind's hosts.
+ *
+ * AM1. Without the root, the last list stays in force.
+ * AM2. Hosts that a new root does not list yet are assumed to live for one more lease.
+ */
+import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
+import { actorOperation, type Registration } from "../../node/directory/protocol.js";
+import type { NodeRuntime } from "../../node/runtime.js";
+import { rootOf } from "../../protocol/path.js";
+import { endSubject } from "../../protocol/subjects.js";
+import type { Timer } from "../../time/clock.js";
+import type { Subscription } from "../../transport/transport.js";
+import { askDirectory, isTransient } from "./directory-client.js";
+
+export interface MembershipPort {
+  readonly kind: string;
+  readonly runtime: NodeRuntime;
+  readonly leaseMs: number;
+  report(): HostReport;
+  /** Whether shards are moving, so that the host needs news soon. */
+  isMoving(): boolean;
+  /** The root has answered a request that was sent at `sentAtMs`. */
+  answered(rejection: HostRejection | null, sentAtMs: number): void;
+  /** The root has rejected the request for a reason that is no other host. */
+  failed(error: unknown): void;
+}
+
+const RENEWALS_PER_LEASE = 5;
+/** The first pause of a host that waits for news or for the root, in milliseconds. It doubles. */
+const PAUSE_MIN_MS = 20;
+const PAUSE_MAX_MS = 1_000;
+
+export class Membership {
+  /** The other hosts, without this one. */
+  others: readonly HostEntry[] = [];
+  /** True while the root's last answer admitted this host. */
+  isAdmitted = false;
+  /** True if the last request got no answer. */
+  isOutOfTouch = false;
+  readonly #port: MembershipPort;
+  readonly #closed = new AbortController();
+  readonly #rootEnds: Subscription;
+  #root = "";
+  /** Hosts that an earlier root listed and the present one has not, by path. */
+  readonly #assumed = new Map<string, { readonly host: HostEntry; readonly untilMs: number }>();
+  #needsRenewal = true;
+  #running: Promise<void> | null = null;
+  #isWanted = false;
+  #timer: Timer | null = null;
+  #pauseMs = PAUSE_MIN_MS;
+
+  constructor(port: MembershipPort) {
+    this.#port = port;
+    const { path, options } = port.runtime.core;
+    this.#rootEnds = options.transport.subscribe(endSubject(options.transport, rootOf(path)), () => this.renew());
+  }
+
+  /** Reports to the root and fetches the list, at the end of this turn or after the request in flight. */
+  renew(): void {
+    this.#pauseMs = PAUSE_MIN_MS;
+    this.#request();
+  }
+
+  /** Ends the renewals and takes the entry back. If the root does not answer, the entry expires. */
+  async leave(): Promise<void> {
+    const { kind, runtime } = this.#port;
+    this.#closed.abort();
+    this.#rootEnds.unsubscribe();
+    this.#clearTimer();
+    await this.#running;
+    const isReachable = runtime.isRoot || (runtime.uplink?.isOpen === true && runtime.core.options.transport.connected);
+    if (!isReachable || runtime.core.isOver) return;
+    const timeout = new AbortController();
+    const forget = runtime.core.wait(() => timeout.abort(), PAUSE_MAX_MS / 2);
+    await askDirectory(runtime, actorOperation(kind, "leave"), runtime.core.boot, timeout.signal).catch(() => {});
+    forget();
+  }
+
+  #request(): void {
+    if (this.#closed.signal.aborted) return;
+    this.#isWanted = true;
+    this.#running ??= this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#port.runtime.core.options;
+    this.#clearTimer();
+    while (this.#isWanted && !this.#closed.signal.aborted) {
+      await new Promise<void>((resolve) => clock.defer(resolve));
+      this.#isWanted = false;
+      await this.#register();
+    }
+    this.#running = null;
+    const delayMs = this.#closed.signal.aborted ? null : this.#nextDelayMs();
+    if (delayMs !== null) this.#timer = clock.setTimeout(() => this.#request(), delayMs);
+  }
+
+  async #register(): Promise<void> {
+    const port = this.#port;
+    const { runtime, kind } = port;
+    const { signal } = this.#closed;
+    if (signal.aborted || runtime.core.epoch.length === 0) return;
+    const sentAtMs = runtime.core.now();
+    try {
+      const answer = await askDirectory<Registration>(runtime, actorOperation(kind, "register"), port.report(), signal);
+      if (signal.aborted) return;
+      this.#accept(answer);
+      port.answered(answer.rejection, sentAtMs);
+    } catch (error) {
+      this.isOutOfTouch = true; // AM1
+      if (!signal.aborted && !isTransient(error)) port.failed(error);
+    }
+  }
+
+  #accept({ rejection, hosts, root, needsRenewal }: Registration): void {
+    const { core } = this.#port.runtime;
+    const nowMs = core.now();
+    if (root !== this.#root) {
+      for (const host of this.others) this.#assumed.set(host.path, { host, untilMs: nowMs + host.leaseMs }); // AM2
+    }
+    for (const [path, { untilMs }] of this.#assumed) {
+      if (untilMs <= nowMs || hosts.some((host) => host.path === path)) this.#assumed.delete(path);
+    }
+    const assumed = Array.from(this.#assumed.values(), ({ host }) => host);
+    this.others = [...hosts.filter(({ path }) => path !== core.path), ...assumed];
+    this.isAdmitted = rejection === null;
+    this.isOutOfTouch = false;
+    this.#root = root;
+    this.#needsRenewal = needsRenewal;
+  }
+
+  /** Null if only the root's notification or an event of the node can bring news. */
+  #nextDelayMs(): number | null {
+    const renewalMs = Math.ceil(this.#port.leaseMs / RENEWALS_PER_LEASE);
+    const isWaiting = this.isOutOfTouch || !this.isAdmitted || this.#assumed.size > 0 || this.#port.isMoving();
+    if (!isWaiting) return this.#needsRenewal ? renewalMs : null;
+    const pauseMs = Math.min(this.#pauseMs, renewalMs);
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
+    return pauseMs;
+  }
+
+  #clearTimer(): void {
+    if (this.#timer !== null) this.#port.runtime.core.options.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+}

@@ -1,0 +1,67 @@
+/** What callers and hosts of durable actors send each other. Each operation travels as `ft.actor.<kind>.<operation>`. */
+import type { ActorErrorDetails } from "../../errors.js";
+import type { ActorFilter } from "../state/state.js";
+
+/** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
+export const ACTOR_OPERATIONS = ["create", "send", "get", "explain", "resume", "delete"] as const;
+export type ActorOperation = (typeof ACTOR_OPERATIONS)[number];
+
+/** The operations that read many shards. They take a `Query`, and answer with a `QueryAnswer`. */
+export const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
+export type QueryOperation = (typeof QUERY_OPERATIONS)[number];
+
+export const HOST_OPERATIONS = [...ACTOR_OPERATIONS, ...QUERY_OPERATIONS, "watch", "deliver", "describe"] as const;
+export type HostOperation = (typeof HOST_OPERATIONS)[number];
+
+/** A host's answer. A rejection means that the call changed nothing, and `owner` is where to try next. */
+export type Reply<Value> = { readonly value: Value } | { readonly owner: string | null; readonly why: string };
+
+/** Calls of one caller to one actor, in their order. */
+export interface ActorRequest {
+  readonly id: string;
+  readonly items: readonly RequestItem[];
+}
+
+export interface RequestItem {
+  /** The idempotency key; null for a read. */
+  readonly key: string | null;
+  /** The encoded input, event or options. */
+  readonly data: Uint8Array;
+}
+
+export type ItemResult = { readonly value: unknown } | { readonly error: ActorErrorDetails };
+
+export interface Query extends ActorFilter {
+  readonly after?: string;
+  readonly limit: number;
+}
+
+export interface QueryAnswer<Result> {
+  /** The shards that the result covers; null for all. */
+  readonly shards: readonly number[] | null;
+  readonly result: Result;
+}
+
+/** One long poll for the changes of the actors that a caller watches in a shard. */
+export interface WatchPoll {
+  readonly shard: number;
+  /** The number of shards that the caller assumes. */
+  readonly shards: number;
+  /** Chosen by the caller. The host buffers a session's changes between two polls. */
+  readonly session: string;
+  /** Counts the session's polls, so that the host can ignore a late one. */
+  readonly round: number;
+  /** The number of the last change that the caller has received. */
+  readonly received: number;
+  /** The number and actor id of each watcher; null if they are as in the last poll. */
+  readonly watchers: readonly (readonly [watcher: number, id: string])[] | null;
+}
+
+/** `data` is an encoded `ItemResult` with an `ActorChange`, or with null if there is no such actor. */
+export type WatchedChange = readonly [number: number, watcher: number, data: Uint8Array];
+
+/** Null if the host does not know the session. */
+export type WatchAnswer = readonly WatchedChange[] | null;
+
+/** How long a host holds a poll without changes, in milliseconds. */
+export const POLL_MS = 3_000;

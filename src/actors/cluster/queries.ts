@@ -1,0 +1,132 @@
+/** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
+import { codeOf } from "../../mishaps.js";
+import type { ActorDeadLetter, ActorView } from "../kind/views.js";
+import { toDeadLetter } from "../shard/messages.js";
+import { compareIds } from "../state/names.js";
+import type { ActorSummary, IndexValue, KindStore } from "../state/state.js";
+import type { Query, QueryAnswer, QueryOperation } from "./messages.js";
+import type { Router } from "./router.js";
+
+/** One actor in the result of `list`. Use `get` for its context. */
+export interface ListedActor extends Pick<
+  ActorView,
+  "id" | "status" | "version" | "revision" | "tags" | "createdAtMs" | "updatedAtMs"
+> {
+  /** The paths of all active states, each after its parent: `["paid", "paid.shipped"]`. */
+  readonly states: readonly string[];
+  /** What the kind's `index` option returned. */
+  readonly index: Readonly<Record<string, IndexValue>>;
+}
+
+/** How many stored actors match a filter. States and versions without actors are left out. */
+export interface ActorCount {
+  readonly total: number;
+  readonly byStatus: Readonly<Record<ActorView["status"], number>>;
+  /** By the path of each active state, so an actor in a nested state also counts for its parents. */
+  readonly byState: Readonly<Record<string, number>>;
+  readonly byVersion: Readonly<Record<string, number>>;
+}
+
+type Tally = readonly (readonly [name: string, count: number])[];
+
+interface Tallies {
+  readonly total: number;
+  readonly byStatus: Tally;
+  readonly byState: Tally;
+  readonly byVersion: Tally;
+}
+
+export const QUERIES: Readonly<Record<QueryOperation, (store: KindStore, query: Query) => Promise<unknown>>> = {
+  list: async (store, query) => (await store.list(query)).map(toListed),
+  count: async (store, { limit: _, ...filter }): Promise<Tallies> => {
+    const { total, byStatus, byState, byVersion } = await store.count(filter);
+    return { total, byStatus: [...byStatus], byState: [...byState], byVersion: [...byVersion] };
+  },
+  deadLetters: async (store, query) => (await store.deadLetters(query)).map(toDeadLetter),
+};
+
+function toListed(actor: ActorSummary): ListedActor {
+  const { id, status, version, revision, states, tags, index, createdAtMs, updatedAtMs } = actor;
+  return { id, status, version, revision, states, tags, index, createdAtMs, updatedAtMs };
+}
+
+const PAGE_MAX = 1_000;
+
+/** Lists page by page, with smaller pages if one does not fit into a message. */
+export async function listActors(router: Router, query: Query, signal: AbortSignal): Promise<readonly ListedActor[]> {
+  const listed: ListedActor[] = [];
+  let pageMax = PAGE_MAX;
+  while (listed.length < query.limit) {
+    const limit = Math.min(pageMax, query.limit - listed.length);
+    const after = listed.at(-1)?.id ?? query.after;
+    const pageQuery = { ...query, limit, ...(after !== undefined && { after }) };
+    try {
+      const pages = await gather<readonly ListedActor[]>(router, "list", pageQuery, signal);
+      const page = pages.flat().toSorted((a, b) => compareIds(a.id, b.id));
+      listed.push(...page.slice(0, limit));
+      if (page.length < limit) break;
+    } catch (error) {
+      if (codeOf(error) !== "RESULT_NOT_SENDABLE" || limit === 1) throw error;
+      pageMax = Math.ceil(limit / 4);
+    }
+  }
+  return listed;
+}
+
+export async function countActors(router: Router, query: Query, signal: AbortSignal): Promise<ActorCount> {
+  const parts = await gather<Tallies>(router, "count", query, signal);
+  return {
+    total: parts.reduce((sum, { total }) => sum + total, 0),
+    byStatus: { active: 0, paused: 0, done: 0, ...summed(parts.flatMap(({ byStatus }) => byStatus)) },
+    byState: summed(parts.flatMap(({ byState }) => byState)),
+    byVersion: summed(parts.flatMap(({ byVersion }) => byVersion)),
+  };
+}
+
+function summed(tally: Tally): Readonly<Record<string, number>> {
+  const sums = new Map<string, number>();
+  for (const [name, count] of tally) sums.set(name, (sums.get(name) ?? 0) + count);
+  return Object.fromEntries(sums);
+}
+
+export async function listDeadLetters(
+  router: Router,
+  limit: number,
+  signal: AbortSignal,
+): Promise<readonly ActorDeadLetter[]> {
+  const parts = await gather<readonly ActorDeadLetter[]>(router, "deadLetters", { limit }, signal);
+  return parts
+    .flat()
+    .toSorted((a, b) => b.atMs - a.atMs)
+    .slice(0, limit);
+}
+
+/** Returns results that cover each shard exactly once. One host answers for all if the state is central. */
+async function gather<Result>(
+  router: Router,
+  operation: QueryOperation,
+  query: Query,
+  signal: AbortSignal,
+): Promise<readonly Result[]> {
+  const results: Result[] = [];
+  const missing = new Set(Array.from({ length: router.shards }, (_, shard) => shard));
+  const ask = async (shards: readonly number[]): Promise<void> => {
+    const [first = 0] = shards;
+    const attempt = await router.attempt<QueryAnswer<Result>>(first, operation, { ...query, shards }, { signal });
+    if (!("value" in attempt)) return signal.aborted ? undefined : router.backOff(first);
+    results.push(attempt.value.result);
+    if (attempt.value.shards === null) missing.clear();
+    for (const shard of attempt.value.shards ?? []) missing.delete(shard);
+  };
+  for (let round = 0; missing.size > 0; round++) {
+    signal.throwIfAborted();
+    await Promise.all((router.isCentral ? [[round % router.shards]] : byOwner(router, missing)).map(ask));
+  }
+  return results;
+}
+
+function byOwner(router: Router, shards: ReadonlySet<number>): readonly (readonly number[])[] {
+  const groups = new Map<string | null, number[]>();
+  for (const shard of shards) groups.set(router.ownerOf(shard), [...(groups.get(router.ownerOf(shard)) ?? []), shard]);
+  return [...groups.values()];
+}

@@ -1,0 +1,255 @@
+/**
+ * Claims and releases one kind's shards on one host, so that the host owns what the placement gives it.
+ *
+ * The storage is the fence, so a wrong decision here costs time and never an event.
+ *
+ * AK1. A shard is claimed only while no other listed host reports a claim of it.
+ * AK2. A host that was fenced claims again only by a list that it asked for afterwards.
+ * AK3. A shard is released only to an eligible host. The last host keeps its shards until it stops.
+ */
+import {
+  type HostEntry,
+  type HostRejection,
+  type HostReport,
+  ownersOf,
+  type ShardClaim,
+  type ShardOwner,
+  type VersionFloor,
+} from "../../../machines/actors/hosts.js";
+import { floorsToReport, placeShards } from "../../../machines/actors/placement.js";
+import { compareVersions } from "../../../machines/actors/versions.js";
+import type { NodeRuntime } from "../../node/runtime.js";
+import type { Shard, ShardEnd } from "../shard/ports.js";
+import type { KindStore, ShardStore } from "../state/state.js";
+import { Membership } from "./membership.js";
+import { ShardSlot } from "./shard-slot.js";
+
+export interface ShardKeeperPort {
+  readonly runtime: NodeRuntime;
+  readonly store: KindStore;
+  readonly version: string;
+  readonly leaseMs: number;
+  start(claim: ShardStore): Shard;
+  /** The list has changed. It includes this host. */
+  listed(hosts: readonly HostEntry[]): void;
+  /** The root has answered. */
+  answered(rejection: HostRejection | null): void;
+  failed(error: unknown): void;
+}
+
+/** Why a shard is not claimed again at once. */
+interface Setback {
+  readonly end: ShardEnd;
+  readonly atMs: number;
+  readonly pauseMs: number;
+}
+
+/** The pause after a shard has failed, in milliseconds. It doubles while failures follow each other. */
+const PAUSE_MIN_MS = 50;
+const PAUSE_MAX_MS = 2_000;
+
+export class ShardKeeper {
+  readonly membership: Membership;
+  readonly slots = new Map<number, ShardSlot>();
+  readonly #port: ShardKeeperPort;
+  readonly #setbacks = new Map<number, Setback>();
+  /** The versions that have written actors which this host cannot run, by shard. */
+  readonly #tooNew = new Map<number, string>();
+  #floors: readonly VersionFloor[] = [];
+  #placement: readonly string[] = [];
+  /** The claims of the other hosts. */
+  #owners: readonly (ShardOwner | undefined)[] = [];
+  #listedAtMs = -Infinity;
+  #isLeaving = false;
+  #isStopped = false;
+  #isReviewDue = false;
+  #forgetRetry: (() => void) | null = null;
+
+  constructor(port: ShardKeeperPort) {
+    this.#port = port;
+    this.membership = new Membership({
+      kind: port.store.kind,
+      runtime: port.runtime,
+      leaseMs: port.leaseMs,
+      report: () => this.#report(),
+      isMoving: () => this.#isMoving(),
+      answered: (rejection, sentAtMs) => {
+        this.#listedAtMs = sentAtMs;
+        this.#review();
+        port.answered(rejection);
+      },
+      failed: (error) => port.failed(error),
+    });
+  }
+
+  /** The host that a caller should try for a shard that is not open here. */
+  ownerOf(shard: number): string | null {
+    return this.#owners[shard]?.host.path ?? this.#placement[shard] ?? null;
+  }
+
+  /** Why a shard is not open here; for people. */
+  whyNot(shard: number): string {
+    const setback = this.#setbacks.get(shard);
+    if (this.ownerOf(shard) !== this.#path) return `does not own shard ${shard}`;
+    if (setback?.end.cause === "failed") return `cannot open shard ${shard}: ${setback.end.reason}`;
+    return `is waiting for shard ${shard}, which its former owner may still hold`;
+  }
+
+  /** The node's state has changed, or the root has news. */
+  refresh(): void {
+    this.#reviewSoon();
+    this.membership.renew();
+  }
+
+  /** An actor of the shard needs a newer machine version. */
+  needsVersion(shard: number, version: string): void {
+    if (compareVersions(version, this.#tooNew.get(shard) ?? "") <= 0) return;
+    this.#tooNew.set(shard, version);
+    this.refresh();
+  }
+
+  /** Whether a host is there that can run the shard's newer actors, and so will get the shard. */
+  hasNewerHost(shard: number): boolean {
+    const needed = this.#tooNew.get(shard);
+    if (needed === undefined) return false;
+    return this.membership.others.some(
+      ({ isEligible, version }) => isEligible && compareVersions(version, needed) >= 0,
+    );
+  }
+
+  /** Gives the shards to the other hosts, if there are any (AK3). */
+  async handOver(): Promise<void> {
+    this.#isLeaving = true;
+    for (const slot of this.slots.values()) slot.open?.watches.answerPolls();
+    this.#review();
+    this.membership.renew();
+    await Promise.all(Array.from(this.slots.values(), (slot) => slot.isClosing && slot.ended));
+  }
+
+  /** Releases all shards and leaves the directory. Once the signal aborts, uncommitted work is dropped. */
+  async stop(signal: AbortSignal | undefined): Promise<void> {
+    this.#isLeaving = this.#isStopped = true;
+    this.#forgetRetry?.();
+    const slots = [...this.slots.values()];
+    const abort = (): void => slots.forEach((slot) => slot.abort("its host has stopped"));
+    signal?.addEventListener("abort", abort, { once: true });
+    // A node that was fenced or has failed may have a successor already.
+    if (this.#port.runtime.core.isOver || signal?.aborted === true) abort();
+    for (const slot of slots) slot.close();
+    const left = this.#port.runtime.core.isOver ? this.membership.leave() : null;
+    await Promise.all(slots.map(({ ended }) => ended));
+    signal?.removeEventListener("abort", abort);
+    await (left ?? this.membership.leave());
+  }
+
+  get #path(): string {
+    return this.#port.runtime.core.path;
+  }
+
+  #report(): HostReport {
+    const { runtime, store, version, leaseMs } = this.#port;
+    const { boot, epoch } = runtime.core;
+    const { identity, isVolatile, isCentral, shards } = store;
+    const isEligible = !this.#isLeaving && !runtime.work.isDraining && runtime.coordinator.state !== "FAILED";
+    const claims = [...this.slots].flatMap(([shard, { token }]): ShardClaim[] =>
+      token === null ? [] : [[shard, token]],
+    );
+    const needed = Array.from(this.#tooNew, ([shard, floor]): VersionFloor => [floor, [shard]]);
+    const floors = [...this.#floors, ...needed];
+    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
+  }
+
+  #isMoving(): boolean {
+    return this.#placement.some((path, shard) =>
+      path === this.#path ? !this.slots.get(shard)?.open : this.#owners[shard]?.host.path !== path,
+    );
+  }
+
+  #reviewSoon(): void {
+    if (this.#isReviewDue) return;
+    this.#isReviewDue = true;
+    this.#port.runtime.core.options.clock.defer(() => {
+      this.#isReviewDue = false;
+      this.#review();
+    });
+  }
+
+  #review(): void {
+    if (this.#isStopped) return;
+    const { others, isAdmitted } = this.membership;
+    if (!isAdmitted) return this.#standBack();
+    const { shards } = this.#port.store;
+    const hosts = [...others, { ...this.#report(), path: this.#path }];
+    this.#placement = placeShards(hosts, shards, compareVersions);
+    this.#owners = ownersOf(others, shards);
+    const floors = floorsToReport(hosts, shards, compareVersions);
+    if (JSON.stringify(floors) !== JSON.stringify(this.#floors)) this.membership.renew();
+    this.#floors = floors;
+    for (let shard = 0; shard < shards; shard++) this.#reviewShard(shard);
+    this.#port.listed(hosts);
+  }
+
+  #standBack(): void {
+    this.#placement = [];
+    for (const slot of this.slots.values()) slot.close();
+  }
+
+  #reviewShard(shard: number): void {
+    const slot = this.slots.get(shard);
+    const rival = this.#owners[shard];
+    if (slot === undefined) {
+      if (this.#placement[shard] === this.#path && rival === undefined && this.#mayClaim(shard)) this.#claim(shard); // AK1
+    } else if (rival !== undefined && rival.token > (slot.token ?? Infinity)) {
+      slot.abort(`${rival.host.path} has claimed the shard`);
+    } else if ((this.#placement[shard] ?? this.#path) !== this.#path) {
+      slot.close(); // AK3
+    }
+  }
+
+  #mayClaim(shard: number): boolean {
+    const setback = this.#setbacks.get(shard);
+    if (setback === undefined) return true;
+    const { core } = this.#port.runtime;
+    if (setback.end.cause === "fenced" && this.#listedAtMs <= setback.atMs) return false; // AK2
+    const leftMs = setback.atMs + setback.pauseMs - core.now();
+    if (leftMs <= 0) return true;
+    this.#forgetRetry ??= core.wait(() => this.#retry(), leftMs);
+    return false;
+  }
+
+  #retry(): void {
+    this.#forgetRetry = null;
+    if (!this.#port.runtime.core.isOver) this.#review();
+  }
+
+  #claim(shard: number): void {
+    const { runtime, store } = this.#port;
+    const slot = new ShardSlot(shard, {
+      store,
+      clock: runtime.core.options.clock,
+      start: (claim) => this.#port.start(claim),
+      opened: () => this.refresh(),
+    });
+    this.slots.set(shard, slot);
+    void slot.ended.then((end) => this.#ended(shard, end));
+  }
+
+  #ended(shard: number, end: ShardEnd): void {
+    this.slots.delete(shard);
+    if (end.cause === "fenced" || end.cause === "failed") this.#noteSetback(shard, end);
+    else this.#setbacks.delete(shard);
+    this.refresh();
+  }
+
+  #noteSetback(shard: number, end: ShardEnd): void {
+    const { core } = this.#port.runtime;
+    const { kind } = this.#port.store;
+    const atMs = core.now();
+    const before = this.#setbacks.get(shard);
+    const isRepeated = before !== undefined && atMs - before.atMs < before.pauseMs + this.#port.leaseMs;
+    const pauseMs = isRepeated ? Math.min(2 * before.pauseMs, PAUSE_MAX_MS) : PAUSE_MIN_MS;
+    this.#setbacks.set(shard, { end, atMs, pauseMs });
+    const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
+    core.log[isRepeated ? "debug" : "warn"](fields, `shard ${shard} of ${kind} has stopped: ${end.reason}`);
+  }
+}

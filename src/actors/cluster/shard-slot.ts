@@ -1,0 +1,82 @@
+/** One shard on one host, from the start of its claim until the claim is released. */
+import { textOf } from "../../mishaps.js";
+import type { Clock } from "../../time/clock.js";
+import type { Shard, ShardEnd } from "../shard/ports.js";
+import type { KindStore, ShardStore } from "../state/state.js";
+import { WatchSessions } from "./watch-sessions.js";
+
+export interface ShardSlotPort {
+  readonly store: KindStore;
+  readonly clock: Clock;
+  start(claim: ShardStore): Shard;
+  /** The claim has been granted. */
+  opened(): void;
+}
+
+export interface OpenShard {
+  readonly shard: Shard;
+  readonly watches: WatchSessions;
+}
+
+export class ShardSlot {
+  /** Resolves when the shard is open, or will never be. */
+  readonly claimed: Promise<void>;
+  readonly ended: Promise<ShardEnd>;
+  /** Null until the claim is granted. */
+  token: number | null = null;
+  readonly #unwanted = new AbortController();
+  #open: OpenShard | null = null;
+
+  constructor(number: number, port: ShardSlotPort) {
+    const opening = this.#claim(number, port);
+    this.claimed = opening.then(() => {});
+    this.ended = opening.then(async (end) => {
+      if (end !== null) return end;
+      const { shard, watches } = this.#open as OpenShard;
+      const shardEnd = await shard.ended;
+      this.#unwanted.abort();
+      watches.close();
+      return shardEnd;
+    });
+  }
+
+  /** Null before the claim is granted, and once the shard is closing. */
+  get open(): OpenShard | null {
+    return this.isClosing ? null : this.#open;
+  }
+
+  get isClosing(): boolean {
+    return this.#unwanted.signal.aborted;
+  }
+
+  /** Commits what the shard has accepted, and releases it. */
+  close(): void {
+    if (this.isClosing) return;
+    this.#unwanted.abort();
+    const open = this.#open;
+    void open?.shard.close().finally(() => open.watches.close());
+  }
+
+  abort(reason: string): void {
+    this.#unwanted.abort();
+    this.#open?.shard.abort(reason);
+    this.#open?.watches.close();
+  }
+
+  /** Resolves with null if the shard is open. */
+  async #claim(number: number, port: ShardSlotPort): Promise<ShardEnd | null> {
+    let claim: ShardStore | undefined;
+    try {
+      claim = await port.store.claim(number, { signal: this.#unwanted.signal });
+      this.#unwanted.signal.throwIfAborted();
+      const shard = port.start(claim);
+      this.#open = { shard, watches: new WatchSessions(shard, port.clock) };
+    } catch (error) {
+      await claim?.release();
+      return { cause: this.isClosing ? "closed" : "failed", reason: textOf(error) };
+    }
+    this.token = claim.token;
+    port.opened();
+    return null;
+  }
+}

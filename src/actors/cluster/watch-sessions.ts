@@ -1,0 +1,164 @@
+/** The host's side of watches in one shard: it buffers each caller's changes, and answers that caller's long polls. */
+import { ActorError } from "../../errors.js";
+import { encodeKept } from "../../protocol/payload.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { Clock, Timer } from "../../time/clock.js";
+import type { Shard } from "../shard/ports.js";
+import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
+import { detailsOf } from "./results.js";
+import type { HostCall } from "./router.js";
+
+/** Beyond this, a session keeps only the latest change of each watcher. */
+const BUFFER_BYTES_MAX = 1_048_576;
+const ANSWER_BYTES_MAX = 32_768;
+/** How long a session outlives its last poll, in milliseconds. */
+const IDLE_MS = 2 * POLL_MS;
+
+export class WatchSessions {
+  readonly #shard: Shard;
+  readonly #clock: Clock;
+  readonly #sessions = new Map<string, Session>();
+
+  constructor(shard: Shard, clock: Clock) {
+    this.#shard = shard;
+    this.#clock = clock;
+  }
+
+  async poll(poll: WatchPoll, call: HostCall): Promise<WatchAnswer> {
+    let session = this.#sessions.get(poll.session);
+    if (session === undefined) {
+      if (poll.watchers === null || poll.received > 0) return null;
+      session = new Session(this.#shard, this.#clock, () => this.#sessions.delete(poll.session));
+      this.#sessions.set(poll.session, session);
+    }
+    return await session.poll(poll, call);
+  }
+
+  /** A node that stops waits for its handlers. */
+  answerPolls(): void {
+    for (const session of this.#sessions.values()) session.wake();
+  }
+
+  /** Answers the waiting polls, so that their callers look for the next owner. */
+  close(): void {
+    for (const session of this.#sessions.values()) session.close();
+  }
+}
+
+interface Subscribed {
+  readonly id: string;
+  readonly unsubscribe: () => void;
+}
+
+class Session {
+  /** Answers the waiting poll, if there is one. */
+  wake = (): void => {};
+  readonly #shard: Shard;
+  readonly #clock: Clock;
+  readonly #forget: () => void;
+  readonly #watchers = new Map<number, Subscribed>();
+  #buffer: WatchedChange[] = [];
+  #bytes = 0;
+  #bytesMax = BUFFER_BYTES_MAX;
+  #count = 0;
+  #round = 0;
+  #expiry: Timer | null = null;
+  #isClosed = false;
+
+  constructor(shard: Shard, clock: Clock, forget: () => void) {
+    this.#shard = shard;
+    this.#clock = clock;
+    this.#forget = forget;
+  }
+
+  async poll({ round, received, watchers }: WatchPoll, call: HostCall): Promise<WatchAnswer> {
+    if (round <= this.#round) return [];
+    this.#round = round;
+    this.wake();
+    if (this.#expiry !== null) this.#clock.clearTimeout(this.#expiry);
+    this.#keep(this.#buffer.filter(([number]) => number > received));
+    if (watchers !== null) this.#follow(new Map(watchers));
+    if (this.#buffer.length === 0) await this.#untilNews(call);
+    if (round !== this.#round) return [];
+    if (this.#isClosed) return this.#buffer.length === 0 ? null : this.#answer();
+    this.#expiry = this.#clock.setTimeout(() => this.close(), IDLE_MS);
+    return this.#answer();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#expiry !== null) this.#clock.clearTimeout(this.#expiry);
+    for (const { unsubscribe } of this.#watchers.values()) unsubscribe();
+    this.#watchers.clear();
+    this.#forget();
+    this.wake();
+  }
+
+  #follow(wanted: ReadonlyMap<number, string>): void {
+    for (const [watcher, { unsubscribe }] of this.#watchers) {
+      if (wanted.has(watcher)) continue;
+      unsubscribe();
+      this.#watchers.delete(watcher);
+    }
+    for (const [watcher, id] of wanted) if (!this.#watchers.has(watcher)) this.#subscribe(watcher, id);
+  }
+
+  /** A change that is committed while the current state is read takes the place of that state. */
+  #subscribe(watcher: number, id: string): void {
+    let hasChanged = false;
+    const unsubscribe = this.#shard.subscribe(id, (value) => {
+      hasChanged = true;
+      this.#push(watcher, { value });
+    });
+    this.#watchers.set(watcher, { id, unsubscribe });
+    this.#shard.get(id).then(
+      (view) => hasChanged || this.#push(watcher, { value: view && { ...view, emitted: [] } }),
+      (error: unknown) => {
+        const isFinal = error instanceof ActorError && error.code !== "ACTOR_UNAVAILABLE";
+        if (isFinal && error.code !== "ACTOR_OVERLOADED") this.#push(watcher, { error: detailsOf(error) });
+        else this.close();
+      },
+    );
+  }
+
+  #push(watcher: number, result: ItemResult): void {
+    if (!this.#watchers.has(watcher)) return;
+    const data = encodeKept(result, "change");
+    this.#buffer.push([++this.#count, watcher, data]);
+    this.#bytes += data.length;
+    if (this.#bytes > this.#bytesMax) this.#keepLatest();
+    this.wake();
+  }
+
+  #keepLatest(): void {
+    const latest = new Map(this.#buffer.map(([number, watcher]) => [watcher, number]));
+    this.#keep(this.#buffer.filter(([number, watcher]) => latest.get(watcher) === number));
+    this.#bytesMax = Math.max(BUFFER_BYTES_MAX, 2 * this.#bytes);
+  }
+
+  #keep(changes: WatchedChange[]): void {
+    this.#buffer = changes;
+    this.#bytes = changes.reduce((bytes, [, , data]) => bytes + data.length, 0);
+  }
+
+  #answer(): readonly WatchedChange[] {
+    let bytes = 0;
+    const end = this.#buffer.findIndex(([, , data]) => (bytes += data.length) > ANSWER_BYTES_MAX);
+    return this.#buffer.slice(0, end === -1 ? undefined : Math.max(1, end));
+  }
+
+  /** A caller on this node needs no sign of life, so its poll sets no timer. */
+  #untilNews(call: HostCall): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        if (timer !== null) this.#clock.clearTimeout(timer);
+        forget();
+        resolve();
+      };
+      const timer = call.remainingMs() === Infinity ? null : this.#clock.setTimeout(wake, POLL_MS);
+      const forget = onAbort(call.signal, wake);
+      this.wake = wake;
+      if (call.signal.aborted) wake();
+    });
+  }
+}

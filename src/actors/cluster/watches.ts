@@ -1,0 +1,169 @@
+/**
+ * Follows actors for one caller, with one long poll for each shard that has watchers.
+ *
+ * AW1. A watcher gets the current state first, and then revisions in order, none twice. It may skip some when the shard
+ *      moves or the watcher falls behind.
+ */
+import { shardOf } from "../../../machines/actors/placement.js";
+import { ActorError } from "../../errors.js";
+import { decodePayload } from "../../protocol/payload.js";
+import { randomId } from "../../time/clock.js";
+import type { ActorChange } from "../kind/views.js";
+import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
+import type { Router } from "./router.js";
+
+export interface Watcher {
+  readonly id: string;
+  /** Gets null if the actor does not exist, or has been deleted. */
+  changed(change: ActorChange | null): void;
+  failed(error: unknown): void;
+}
+
+interface Following {
+  readonly watcher: Watcher;
+  readonly number: number;
+  last: ActorChange | null;
+  polls: ShardPolls | null;
+}
+
+export class Watches {
+  readonly #router: Router;
+  /** By the number of shards and the shard. */
+  readonly #polls = new Map<string, ShardPolls>();
+  readonly #open = new Set<Following>();
+  #count = 0;
+
+  constructor(router: Router) {
+    this.#router = router;
+  }
+
+  /** Returns a function that ends the watch. */
+  add(watcher: Watcher): () => void {
+    const following: Following = { watcher, number: ++this.#count, last: null, polls: null };
+    this.#open.add(following);
+    this.#place(following);
+    return () => {
+      this.#open.delete(following);
+      following.polls?.remove(following);
+    };
+  }
+
+  #place(following: Following): void {
+    const router = this.#router;
+    const { watcher } = following;
+    if (!this.#open.has(following) || router.ended.aborted) return;
+    if (router.shards === 0) {
+      return void router.discover().then(
+        () => this.#place(following),
+        (error: unknown) => watcher.failed(error),
+      );
+    }
+    const shard = shardOf(watcher.id, router.shards);
+    const key = `${router.shards} ${shard}`;
+    const polls = this.#polls.get(key) ?? new ShardPolls(router, shard, (left) => this.#ended(key, left));
+    this.#polls.set(key, polls);
+    following.polls = polls;
+    polls.add(following);
+  }
+
+  /** Watchers are left if the kind has a new state, with another number of shards. */
+  #ended(key: string, left: readonly Following[]): void {
+    this.#polls.delete(key);
+    for (const following of left) this.#place(following);
+  }
+}
+
+class ShardPolls {
+  readonly #router: Router;
+  readonly #shard: number;
+  readonly #shards: number;
+  readonly #watchers = new Map<number, Following>();
+  #session = "";
+  #round = 0;
+  #received = 0;
+  /** Whether the host has to be sent the list of watchers. */
+  #isChanged = true;
+  #poll: AbortController | null = null;
+
+  constructor(router: Router, shard: number, ended: (left: readonly Following[]) => void) {
+    this.#router = router;
+    this.#shard = shard;
+    this.#shards = router.shards;
+    this.#newSession();
+    queueMicrotask(() => void this.#run(ended));
+  }
+
+  add(following: Following): void {
+    this.#watchers.set(following.number, following);
+    this.#isChanged = true;
+    this.#poll?.abort();
+  }
+
+  remove({ number }: Following): void {
+    this.#watchers.delete(number);
+    this.#isChanged = true;
+    if (this.#watchers.size === 0) this.#poll?.abort();
+  }
+
+  async #run(ended: (left: readonly Following[]) => void): Promise<void> {
+    const router = this.#router;
+    while (this.#watchers.size > 0 && router.shards === this.#shards && !router.ended.aborted) {
+      await this.#pollOnce().catch((error: unknown) => this.#fail(error));
+    }
+    ended([...this.#watchers.values()]);
+  }
+
+  async #pollOnce(): Promise<void> {
+    const router = this.#router;
+    const { signal } = (this.#poll = new AbortController());
+    const options = { holdMs: POLL_MS, signal };
+    const attempt = await router.attempt<WatchAnswer>(this.#shard, "watch", this.#nextPoll(), options);
+    this.#poll = null;
+    if ("value" in attempt && attempt.value !== null) {
+      router.succeeded(this.#shard);
+      for (const change of attempt.value) this.#receive(change);
+    } else if (signal.aborted) {
+      // Watchers that are added in the same turn share the next poll.
+      await new Promise<void>((resolve) => router.clock.defer(resolve));
+    } else {
+      this.#newSession();
+      await router.backOff(this.#shard);
+    }
+  }
+
+  #nextPoll(): WatchPoll {
+    const watchers = this.#isChanged
+      ? Array.from(this.#watchers.values(), ({ number, watcher }) => [number, watcher.id] as const)
+      : null;
+    this.#isChanged = false;
+    const position = { session: this.#session, round: ++this.#round, received: this.#received };
+    return { shard: this.#shard, shards: this.#shards, ...position, watchers };
+  }
+
+  #newSession(): void {
+    this.#session = randomId(this.#router.runtime.core.options.random, 16);
+    this.#received = 0;
+    this.#isChanged = true;
+  }
+
+  #receive([number, watcherNumber, data]: WatchedChange): void {
+    this.#received = number;
+    const following = this.#watchers.get(watcherNumber);
+    if (following === undefined) return;
+    const result = decodePayload(data, "change") as ItemResult;
+    if ("error" in result) return following.watcher.failed(new ActorError(result.error));
+    const change = result.value as ActorChange | null;
+    const { last, watcher } = following;
+    // A deletion may have been missed, if another actor has the id by now.
+    if (change === null || (last !== null && change.createdAtMs !== last.createdAtMs)) return watcher.changed(null);
+    if (last !== null && change.revision <= last.revision) return; // AW1
+    following.last = change;
+    watcher.changed(change);
+  }
+
+  #fail(error: unknown): void {
+    const failed = [...this.#watchers.values()];
+    this.#watchers.clear();
+    for (const { watcher } of failed) watcher.failed(error);
+  }
+}
