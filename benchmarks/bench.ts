@@ -1,6 +1,13 @@
 /** What a benchmark is: one question, and subjects that are measured in turn to answer it. */
 
+/**
+ * How thorough a run is. "smoke" takes seconds and shows only that the benchmark works. "short", the default, gives a usable
+ * answer in about a minute. "long" has more runs, larger sizes and more variants.
+ */
+export type Length = "smoke" | "short" | "long";
+
 export interface BenchOptions {
+  readonly length: Length;
   /** Operations of one measurement; null for the benchmark's own number. */
   readonly operations: number | null;
   /** How long a benchmark that goes by time measures; null for the benchmark's own time. */
@@ -23,9 +30,13 @@ export interface Subject {
   readonly measure: () => Promise<readonly Reading[]>;
 }
 
-/** Measures the subjects in all runs. */
-export type Measure = (subjects: readonly Subject[]) => Promise<void>;
+/** Measures the subjects in all runs. Subjects marked `isSlow` get one run and no warm-up, unless the length is "long". */
+export type Measure = (subjects: readonly Subject[], options?: { readonly isSlow: boolean }) => Promise<void>;
 
+/**
+ * A target that does not depend on the machine's speed. Use `of: "value"` only for a reading that already is a ratio within
+ * the run (its unit is "×", "%" or "shares"), or for a count of faults that must be zero.
+ */
 export interface Goal {
   readonly of: "value" | "ratio";
   readonly is: ">=" | "<=";
@@ -42,10 +53,14 @@ export interface Goal {
 export interface Bench {
   readonly name: string;
   readonly question: string;
-  /** Runs unless told otherwise. */
+  /** Runs of the default length. */
   readonly runs: number;
   /** First runs that are thrown away, for just-in-time compilation: much code takes seconds until it is as fast as it gets. */
   readonly warmUps: number;
+  /** Replaces `runs` and `warmUps` in a long run. */
+  readonly long?: { readonly runs: number; readonly warmUps?: number };
+  /** `operations` of a smoke run. */
+  readonly smokeOperations?: number;
   /** The variant that the others are compared with, or null. */
   readonly baseline: string | null;
   /** By variant, which one it is compared with where that is not the baseline. */
@@ -56,8 +71,6 @@ export interface Bench {
   readonly chart: readonly string[];
   /** What a reader of the results has to know beside the figures. */
   readonly notes?: readonly string[];
-  /** Whether it takes so long that `npm run bench -- all` measures it only with `--long`. */
-  readonly isLong?: boolean;
   /** Sets the stage, has the subjects measured, and clears up. */
   stage(options: BenchOptions, measure: Measure): Promise<void>;
 }
@@ -67,21 +80,41 @@ export interface TakenReading extends Reading {
 }
 
 export interface RunOptions extends BenchOptions {
-  readonly runs: number;
+  /** Null for the benchmark's own number. */
+  readonly runs: number | null;
   readonly tell: (line: string) => void;
 }
+
+/** A short benchmark starts no repeated run after this time, so that it also ends soon on a slow machine. */
+const SHORT_BUDGET_MS = 120_000;
 
 /** Measures the subjects run by run (A B C A B C …), so that a noisy minute troubles all of them. */
 export async function takeReadings(bench: Bench, options: RunOptions): Promise<readonly TakenReading[]> {
   const taken: TakenReading[] = [];
-  await bench.stage(options, async (subjects) => {
-    for (let run = 1 - bench.warmUps; run <= options.runs; run++) {
-      options.tell(run <= 0 ? "warming up" : `run ${run} of ${options.runs}`);
+  const hasBudget = options.length === "short" && options.runs === null;
+  const deadlineMs = hasBudget ? performance.now() + SHORT_BUDGET_MS : Infinity;
+  await bench.stage(withSmokeSize(bench, options), async (subjects, { isSlow } = { isSlow: false }) => {
+    const { runs, warmUps } = repetitions(bench, options, isSlow);
+    for (let run = 1 - warmUps; run <= runs; run++) {
+      if (run > 1 && performance.now() > deadlineMs) return options.tell(`out of time after run ${run - 1}`);
+      options.tell(run <= 0 ? "warming up" : `run ${run} of ${runs}`);
       const readings = await measureOnce(subjects);
       if (run > 0) taken.push(...readings);
     }
   });
   return taken;
+}
+
+function withSmokeSize({ smokeOperations }: Bench, options: BenchOptions): BenchOptions {
+  if (options.length !== "smoke") return options;
+  return { ...options, operations: options.operations ?? smokeOperations ?? null };
+}
+
+function repetitions(bench: Bench, { length, runs }: RunOptions, isSlow: boolean): Pick<Bench, "runs" | "warmUps"> {
+  if (length === "long")
+    return { runs: runs ?? bench.long?.runs ?? bench.runs, warmUps: bench.long?.warmUps ?? bench.warmUps };
+  if (length === "smoke" || isSlow) return { runs: runs ?? 1, warmUps: 0 };
+  return { runs: runs ?? bench.runs, warmUps: bench.warmUps };
 }
 
 async function measureOnce(subjects: readonly Subject[]): Promise<readonly TakenReading[]> {

@@ -31,7 +31,11 @@ export function forkProgram(
   flags: readonly string[] = [],
   execPath = process.execPath,
 ): Program {
-  const options = { execPath, execArgv: [...flags], env: { ...process.env, BENCH_ROOT: ROOT } };
+  const options = {
+    execPath,
+    execArgv: [...flags],
+    env: { ...process.env, BENCH_ROOT: process.env["BENCH_ROOT"] ?? ROOT },
+  };
   const child = fork(compiled(fileURLToPath(module)), [JSON.stringify(input)], options);
   running.add(child);
   child.once("exit", () => running.delete(child));
@@ -46,15 +50,19 @@ export function forkProgram(
 
 let isCompiled = false;
 
-/** The compiled program, which is made with all others when the first is asked for. Who runs compiled has them beside it. */
-function compiled(path: string): string {
-  if (import.meta.url.endsWith(".js")) return path.replace(/\.ts$/, ".js");
+/** Returns the folder of the compiled project. Under a TypeScript loader, the first call compiles it. */
+export function compiledFolder(): string {
+  if (import.meta.url.endsWith(".js")) return ROOT;
   const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
   const options = ["--noEmit", "false", "--noCheck", "--outDir", COMPILED];
   if (!isCompiled)
     execFileSync(process.execPath, [tsc, "-p", ROOT, ...options], { stdio: ["ignore", "ignore", "inherit"] });
   isCompiled = true;
-  return join(COMPILED, relative(ROOT, path)).replace(/\.ts$/, ".js");
+  return COMPILED;
+}
+
+function compiled(path: string): string {
+  return join(compiledFolder(), relative(ROOT, path)).replace(/\.ts$/, ".js");
 }
 
 /** The input given by `forkProgram`; from here on this process ends with the one that forked it. */

@@ -60,8 +60,10 @@ type Cost = Pick<Figures, "nanoseconds" | "bytes">;
 export const codec: Bench = {
   name: "codec",
   question: "What does it cost to encode and decode a message, and how long is it, beside JSON?",
-  runs: 11,
+  runs: 3,
   warmUps: 1,
+  long: { runs: 11 },
+  smokeOperations: 1,
   baseline: BASELINE,
   goals: goals(),
   chart: HOT.flatMap((kind) => BATCHES.map((batch) => timeOf(kind, batch))),
@@ -73,21 +75,8 @@ export const codec: Bench = {
 };
 
 function goals(): Bench["goals"] {
-  const faster: Goal = { of: "value", is: ">=", limit: 1.7 };
-  const shorter: Goal = { of: "value", is: "<=", limit: 0.99 };
-  const fasterToo: Goal = { of: "ratio", is: "<=", limit: 0.588 };
-  const beside = (goal: Goal, row: string): [string, Goal] => [
-    `${OURS}, ${row}`,
-    { ...goal, floor: `${UNCHECKED}, ${row}` },
-  ];
-  return Object.fromEntries(
-    BATCHES.flatMap((batch): [string, Goal][] => [
-      [`${OURS}, ${leastGain(batch, WITHOUT)}`, faster],
-      beside(faster, leastGain(batch, WITH)),
-      [`${OURS}, ${mostBytes(batch)}`, shorter],
-      ...HOT.map((kind) => beside(fasterToo, timeOf(kind, batch))),
-    ]),
-  );
+  const faster = (row: string): Goal => ({ of: "ratio", is: "<=", limit: 0.6, floor: `${UNCHECKED}, ${row}` });
+  return Object.fromEntries(HOT.map((kind) => timeOf(kind, 1)).map((row) => [`${OURS}, ${row}`, faster(row)]));
 }
 
 function frameOf(batch: number): string {

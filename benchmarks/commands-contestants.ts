@@ -7,6 +7,7 @@ import { Batches } from "./batches.js";
 import type { Call } from "./commands-load.js";
 import { PAYLOAD } from "./payload.js";
 import { createBroker } from "./peers/moleculer.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 interface Contestant {
   /** Answers from now on. */
@@ -26,7 +27,7 @@ const COMMAND: Contestant = {
     const transport = await connectNats({ servers, tree: "bench" });
     const node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
     await node.start();
-    await node.until("SYNCHRONIZED", { timeoutMs: 10_000 });
+    await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
     return () => node.command("worker", "echo", PAYLOAD);
   },
 };
@@ -38,7 +39,7 @@ function requests({ noAsyncTraces }: Required<Pick<ConnectionOptions, "noAsyncTr
     answer: (servers) => echo(servers, subject),
     async caller(servers) {
       const connection = await connect({ servers, noAsyncTraces });
-      return async () => unpack((await connection.request(subject, pack(PAYLOAD), { timeout: 30_000 })).data);
+      return async () => unpack((await connection.request(subject, pack(PAYLOAD), { timeout: PATIENCE_MS })).data);
     },
   };
 }

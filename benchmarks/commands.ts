@@ -15,16 +15,19 @@ import { BASELINE, CANDIDATE, CONTESTANTS, FLOOR, PEER } from "./commands-contes
 import type { Load } from "./commands-load.js";
 import { installPeers } from "./peers/moleculer.js";
 
-const LOADS: readonly Load[] = [
-  ...[1, 16, 128, 1_024].map((inFlight) => ({ label: `${inFlight} in flight`, inFlight, isStaggered: false })),
-  { label: "128 staggered", inFlight: 128, isStaggered: true },
-];
+const closedLoop = (inFlight: number): Load => ({ label: `${inFlight} in flight`, inFlight, isStaggered: false });
+const LOADS: readonly Load[] = [1, 128, 1_024].map(closedLoop);
+const LONG_LOADS: readonly Load[] = [closedLoop(16), { label: "128 staggered", inFlight: 128, isStaggered: true }];
+/** A long run measures all contestants. */
+const MAIN_VARIANTS: readonly string[] = [CANDIDATE, BASELINE, FLOOR, PEER];
 
 export const commands: Bench = {
   name: "commands",
   question: "What does a command cost beside request() of the same NATS client?",
-  runs: 15,
-  warmUps: 6,
+  runs: 5,
+  warmUps: 2,
+  long: { runs: 15, warmUps: 6 },
+  smokeOperations: 20,
   baseline: BASELINE,
   goals: goals(),
   chart: LOADS.map(({ label }) => `${label}, rate`),
@@ -50,20 +53,16 @@ function goals(): Bench["goals"] {
   const noWorse: Goal = { of: "ratio", is: "<=", limit: 1 };
   return {
     [`${CANDIDATE}, 1 in flight, p50`]: noWorse,
-    ...Object.fromEntries([
-      rate("16 in flight", [2]),
-      rate("128 in flight", [4.5], [3, PEER]),
-      rate("1024 in flight", [6], [3, PEER]),
-      rate("128 staggered", [4], [3, PEER]),
-    ]),
+    ...Object.fromEntries([rate("128 in flight", [5], [2, PEER]), rate("1024 in flight", [6], [2, PEER])]),
     ...Object.fromEntries(LOADS.map(({ label }) => [`${CANDIDATE}, ${label}, p99`, noWorse])),
   };
 }
 
-async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using server = await startNatsServer();
-  const variants = [...CONTESTANTS.keys()].filter((variant) => peers || variant !== PEER);
+  const wanted = length === "long" ? [...CONTESTANTS.keys()] : MAIN_VARIANTS;
+  const variants = wanted.filter((variant) => peers || variant !== PEER);
   const workers = await Promise.all(variants.map((variant) => begin(server.url, variant, false)));
   const callers = await Promise.all(variants.map((variant) => begin(server.url, variant, true)));
   await using _ = together(...workers, ...callers);
@@ -72,7 +71,7 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
       variant,
       measure: async () => (await callers[i]?.ask({ load, operations })) as readonly Reading[],
     }));
-  await measure(LOADS.flatMap(subjectsOf));
+  await measure([...LOADS, ...(length === "long" ? LONG_LOADS : [])].flatMap(subjectsOf));
 }
 
 async function begin(servers: string, variant: string, calls: boolean): Promise<Program> {

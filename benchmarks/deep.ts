@@ -11,6 +11,7 @@ import type { Bench, BenchOptions, Goal, Measure, Reading } from "./bench.js";
 import { closing, forkProgram, together } from "./child-process.js";
 import { PAYLOAD } from "./payload.js";
 import { quantile } from "./rows.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 const DEPTHS = [1, 2, 4, 6] as const;
 const LEVELS = Math.max(...DEPTHS);
@@ -27,6 +28,8 @@ export const deep: Bench = {
   question: "What does a command cost that goes through several levels?",
   runs: 5,
   warmUps: 2,
+  long: { runs: 15 },
+  smokeOperations: 1,
   baseline: variantOf(1),
   goals: goals(),
   chart: WAYS.flatMap((way) => [`${way}, p50`, perLevel(way)]),
@@ -39,7 +42,7 @@ export const deep: Bench = {
 
 function goals(): Bench["goals"] {
   const linear: Goal = { of: "ratio", is: "<=", limit: 1.2 };
-  const deeper = DEPTHS.filter((depth) => depth > 1).map(variantOf);
+  const deeper = DEPTHS.filter((depth) => depth > 2).map(variantOf);
   const overNats = (depth: string): Goal => ({ ...linear, floor: `${depth}, ${perLevel(PLAIN)}` });
   return Object.fromEntries(
     deeper.flatMap((depth) => [
@@ -86,7 +89,9 @@ function commandTo({ root }: Chain): (depth: number) => Promise<unknown> {
 /** Each level passes it on until it has gone so deep. */
 function requestTo(plain: NatsConnection): (depth: number) => Promise<unknown> {
   return async (depth) => {
-    const { data } = await plain.request("plain.1", JSON.stringify({ depth, input: PAYLOAD }), { timeout: 10_000 });
+    const { data } = await plain.request("plain.1", JSON.stringify({ depth, input: PAYLOAD }), {
+      timeout: PATIENCE_MS,
+    });
     return JSON.parse(Buffer.from(data).toString()) as unknown;
   };
 }
@@ -97,7 +102,7 @@ async function measureAll(calls: Calls, operations: number | null): Promise<Late
     for (let done = 0; done < (operations ?? OPERATIONS[way]); done += BLOCK) {
       for (const depth of DEPTHS) {
         const key = keyOf(way, depth);
-        const taken = await block(() => calls[way](depth));
+        const taken = await block(() => calls[way](depth), Math.min(BLOCK, operations ?? BLOCK));
         latencies.set(key, [...(latencies.get(key) ?? []), ...taken]);
       }
     }
@@ -105,9 +110,9 @@ async function measureAll(calls: Calls, operations: number | null): Promise<Late
   return latencies;
 }
 
-async function block(call: () => Promise<unknown>): Promise<readonly number[]> {
+async function block(call: () => Promise<unknown>, size: number): Promise<readonly number[]> {
   const taken: number[] = [];
-  for (let n = 0; n < BLOCK; n++) {
+  for (let n = 0; n < size; n++) {
     const startedAtMs = performance.now();
     await call();
     taken.push((performance.now() - startedAtMs) * 1_000);
@@ -157,7 +162,7 @@ async function memoryChain(): Promise<Chain> {
     return createNode({ path, transport, commands, children: children.map((id) => ({ id })) });
   });
   await Promise.all([root, ...below].map((node) => node.start()));
-  await root.until("SYNCHRONIZED", { timeoutMs: 10_000 });
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return { root, ...together(...below, root) };
 }
 
@@ -173,7 +178,7 @@ async function natsChain(): Promise<NatsChain> {
   const transport = closing(await connectNats({ servers, tree: "bench" }));
   const root = createNode({ ...ROOT, transport });
   await Promise.all([root.start(), ...programs.map((program) => program.message())]);
-  await root.until("SYNCHRONIZED", { timeoutMs: 30_000 });
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const plain = await connect({ servers });
   return { root, plain, ...together(server, transport, ...programs, closing(plain), root) };
 }

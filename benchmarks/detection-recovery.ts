@@ -20,12 +20,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading, Subject } from "./bench.js";
 import { closing, forkProgram, type Program } from "./child-process.js";
 import { quantile } from "./rows.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 const CHILD = "worker";
 const SUPERVISION = { intensity: 10_000, childIntensity: 10_000, stableMs: 50 };
 /** Least and most time from readiness to the next kill, milliseconds: longer than any first delay, which makes it stable. */
 const RUNNING_MS = [350, 850] as const;
-const PATIENCE_MS = 30_000;
 const PROGRAM = new URL("detection-child.mjs", import.meta.url);
 
 /** A parent, and a child that can be killed and comes back. */

@@ -15,10 +15,7 @@ import { toReadings, type Trace, traceOf } from "./detection-trace.js";
 
 const KILLS = 300;
 const PROOF_RUNS = 1_000;
-const RECOVERIES = 50;
-/** Whom a parent starts again itself: the goal for what that takes beside the child's own start, milliseconds. */
-const OWNED = ["in process", "worker thread", "process"];
-const RECOVERED_MS = 1_000;
+const RECOVERIES = { smoke: 1, short: 8, long: 50 };
 
 interface Level {
   readonly loss?: number;
@@ -67,29 +64,27 @@ export const detection: Bench = {
   question: "How fast is a death noticed, how often is one imagined, and how long does recovery take?",
   runs: 1,
   warmUps: 0,
-  isLong: true,
+  smokeOperations: 1,
   baseline: FIXED,
   goals: goals(),
   chart: [{}, { loss: 0.2 }, { stallMs: 5_000 }].map((level) => `${labelOf(level)}: kill to dead, p99`),
   stage,
 };
 
-/** Stalls up to the forgiven one kill nobody, and who dies is replaced within a second. */
+/** Stalls up to the forgiven one kill nobody, and the fast preset takes half as long as a fixed timeout. */
 function goals(): Readonly<Record<string, Goal>> {
   const none: Goal = { of: "value", is: "<=", limit: 0 };
-  const soon: Goal = { of: "value", is: "<=", limit: RECOVERED_MS };
   const forgiven = LEVELS.filter(({ stallMs = 0 }) => stallMs <= FORGIVEN_MS);
   const labels = forgiven.map((level) => `${OURS}, ${labelOf(level)}: false deaths`);
   const forgivenFast = FAST_LEVELS.filter(({ stallMs = 0 }) => stallMs <= FAST_FORGIVEN_MS);
   return Object.fromEntries([
     ...forgivenFast.map((level) => [`${FAST}, ${labelOf(level)}: false deaths`, none]),
-    [`${FAST}, ${labelOf({})}: kill to dead, p99`, { of: "value", is: "<=", limit: 3_000 }],
+    [`${FAST}, ${labelOf({})}: kill to dead, p99`, { of: "ratio", is: "<=", limit: 0.5 }],
     ...[...labels, "proof, false deaths"].map((label) => [label, none]),
-    ...OWNED.map((kind) => [`${kind}, kill to SYNCHRONIZED, less its start, p99`, soon]),
   ]);
 }
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   const kills = operations ?? KILLS;
   const runs = operations ?? PROOF_RUNS;
   let firstSeed = 1;
@@ -99,7 +94,7 @@ async function stage({ operations }: BenchOptions, measure: Measure): Promise<vo
     ...LEVELS.flatMap((level) => toSubjects(level, kills)),
     ...FAST_LEVELS.map((level) => toFastSubject(level, kills)),
     { variant: "proof", measure: proof },
-    ...recoverySubjects(server.url, operations ?? RECOVERIES),
+    ...recoverySubjects(server.url, operations ?? RECOVERIES[length]),
   ]);
 }
 

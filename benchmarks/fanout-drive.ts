@@ -12,8 +12,6 @@ export const MODES = { broadcast: true, "a message each": false } as const;
 const PATIENCE_MS = 120_000;
 /** How long the children of each width are asked before they are measured. */
 const SETTLING_MS = 75;
-/** Completions of one measurement, at least. */
-const COMPLETIONS = 50_000;
 
 const INPUT = { sku: "A-1187", quantity: 12, tags: ["fragile", "cold"] };
 
@@ -24,9 +22,15 @@ function rootPath(width: number): string {
 /** Whoever is asked; the first are nodes. */
 export type Asked = "nodes" | "bare nodes" | "plain listeners";
 
-/** Every `of`th child of every width from the `first` on, and of them as many as are there. */
-export async function startChildren(transport: Transport, asked: Asked, first: number, of: number): Promise<void> {
-  for (const width of WIDTHS) {
+/** The children that one process has: of each width, every `of`th from the `first` on. */
+export interface Share {
+  readonly widths: readonly number[];
+  readonly first: number;
+  readonly of: number;
+}
+
+export async function startChildren(transport: Transport, asked: Asked, { widths, first, of }: Share): Promise<void> {
+  for (const width of widths) {
     const places = Array.from({ length: width }, (_, place) => place).filter((place) => place % of === first);
     if (asked === "nodes") await startNodes(transport, width, places);
     else if (asked === "bare nodes") startBareChildren(transport, width, places);
@@ -52,30 +56,30 @@ async function listening(transport: Transport): Promise<void> {
 
 /** Asks them all, again and again. */
 export interface Asking {
-  measure(isBroadcast: boolean, operations: number | null): Promise<readonly Reading[]>;
+  measure(isBroadcast: boolean, completions: number): Promise<readonly Reading[]>;
 }
 
-export async function startAsking(transport: Transport, asked: Asked): Promise<Asking> {
-  if (asked === "nodes") return askNodes(await startRoots(transport));
-  const askers = WIDTHS.map((width) =>
+export async function startAsking(transport: Transport, asked: Asked, widths: readonly number[]): Promise<Asking> {
+  if (asked === "nodes") return askNodes(await startRoots(transport, widths));
+  const askers = widths.map((width) =>
     asked === "bare nodes" ? new BareParent(transport, width) : new FloorAsker(transport, width),
   );
   await listening(transport);
-  return { measure: (isBroadcast, operations) => measure(askers, isBroadcast, operations) };
+  return { measure: (isBroadcast, completions) => measure(askers, isBroadcast, completions) };
 }
 
 function askNodes(roots: readonly Node[]): Asking {
   const askers = roots.map((root) => new NodeAsker(root));
   return {
-    async measure(isBroadcast, operations) {
+    async measure(isBroadcast, completions) {
       await untilReady(roots);
-      return measure(askers, isBroadcast, operations);
+      return measure(askers, isBroadcast, completions);
     },
   };
 }
 
-async function startRoots(transport: Transport): Promise<readonly Node[]> {
-  const roots = WIDTHS.map((width) => {
+async function startRoots(transport: Transport, widths: readonly number[]): Promise<readonly Node[]> {
+  const roots = widths.map((width) => {
     const children = childIds(width).map((id) => ({ id }));
     return createNode({ path: rootPath(width), transport, children, initTimeoutMs: PATIENCE_MS });
   });
@@ -90,12 +94,12 @@ async function untilReady(roots: readonly Node[]): Promise<void> {
 async function measure(
   askers: readonly Asker[],
   isBroadcast: boolean,
-  operations: number | null,
+  completions: number,
 ): Promise<readonly Reading[]> {
   for (const asker of askers) await settling(() => asker.costPerChild(isBroadcast, INPUT, 1));
   const costs: number[] = [];
   for (const [place, asker] of askers.entries()) {
-    const fanOuts = Math.ceil((operations ?? COMPLETIONS) / (WIDTHS[place] as number));
+    const fanOuts = Math.ceil(completions / (WIDTHS[place] as number));
     costs.push(await asker.costPerChild(isBroadcast, INPUT, fanOuts));
   }
   return toReadings(costs);

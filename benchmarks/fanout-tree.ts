@@ -7,15 +7,16 @@ import { connectNats } from "fractal-tree/nats";
 import { answerParent, programInput, reportToParent } from "./child-process.js";
 import { type Asked, startAsking, startChildren } from "./fanout-drive.js";
 
-const { asked, operations, servers } = programInput() as {
+const { asked, widths, completions, servers } = programInput() as {
   readonly asked: Asked;
-  readonly operations: number | null;
+  readonly widths: readonly number[];
+  readonly completions: number;
   /** Null for memory. */
   readonly servers: string | null;
 };
 
 const transport = servers === null ? memoryTransport() : await connectNats({ servers, tree: "bench" });
-const asking = await startAsking(transport, asked);
-if (servers === null) await startChildren(transport, asked, 0, 1);
-answerParent((question) => asking.measure((question as { readonly isBroadcast: boolean }).isBroadcast, operations));
+const asking = await startAsking(transport, asked, widths);
+if (servers === null) await startChildren(transport, asked, { widths, first: 0, of: 1 });
+answerParent((question) => asking.measure((question as { readonly isBroadcast: boolean }).isBroadcast, completions));
 reportToParent({ ready: true });

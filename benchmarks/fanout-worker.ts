@@ -1,14 +1,12 @@
 /** A process of the benchmark `fanout` over NATS: a part of the children of every width. */
 import { connectNats } from "fractal-tree/nats";
 import { programInput, reportToParent } from "./child-process.js";
-import { type Asked, startChildren } from "./fanout-drive.js";
+import { type Asked, type Share, startChildren } from "./fanout-drive.js";
 
-const { asked, servers, first, of } = programInput() as {
+const { asked, servers, ...share } = programInput() as Share & {
   readonly asked: Asked;
   readonly servers: string;
-  readonly first: number;
-  readonly of: number;
 };
 
-await startChildren(await connectNats({ servers, tree: "bench" }), asked, first, of);
+await startChildren(await connectNats({ servers, tree: "bench" }), asked, share);
 reportToParent({ ready: true });

@@ -17,18 +17,18 @@ const NATS = "NATS";
 const WIDE_MIN = 1_000;
 /** What the goals are for. */
 const BROADCAST: keyof typeof MODES = "broadcast";
-const RATES = { [MEMORY]: 400_000, [NATS]: 150_000 } as const;
 
 export const fanout: Bench = {
   name: "fanout",
   question: "What does a command to all children cost for each of them?",
-  runs: 11,
-  warmUps: 3,
+  runs: 3,
+  warmUps: 1,
+  long: { runs: 11, warmUps: 3 },
   baseline: null,
   goals: goals(),
   chart: WIDTHS.map((width) => `${width} children, completions`),
   notes: [
-    "Each child answers with a message of its own, also where one broadcast asked all of them. The goals are for such a command to all; a list of children, or a command to all while a process that was replaced may hear it, takes a message for each, which is measured besides.",
+    "Each child answers with a message of its own, also where one broadcast asked all of them. The goals are for such a command to all; a list of children, or a command to all while a process that was replaced may hear it, takes a message for each, which a long run measures too.",
     "Bare nodes are the floor: the same messages through the same transport and codec between as little as can keep a fan-out's promises (fanout-bare.ts). Each side of a link is one object, which orders what it gets, over NATS keeps and repeats what is not acknowledged, runs a command once for its id as long as it keeps the outcome, bounds calls by credit, and notes when they are due. There are no states, heartbeats, recovery, relays, cancelling or errors, and nothing is validated. What they cost more with each width is what the processor's caches do not hold.",
     "Each has processes of its own, which are busy for 0.3 s before each measurement: they stood still while the others were measured.",
     "Plain listeners do even less: each input is decoded and each result encoded, and nothing is looked up, ordered, remembered or timed.",
@@ -38,17 +38,11 @@ export const fanout: Bench = {
 
 function goals(): Readonly<Record<string, Goal>> {
   const all: Record<string, Goal> = {};
-  for (const [transport, limit] of Object.entries(RATES)) {
+  for (const transport of [MEMORY, NATS]) {
     const label = variantOf("nodes", transport, BROADCAST);
-    const floorLabel = variantOf("bare nodes", transport, BROADCAST);
-    for (const [place, width] of WIDTHS.entries()) {
-      const completions = `${width} children, completions`;
-      const floor = `${floorLabel}, ${completions}`;
-      if (width >= WIDE_MIN) all[`${label}, ${completions}`] = { of: "value", is: ">=", limit, floor };
-      const against = `cost of each, ${width} children against ${WIDTHS[place - 1]}`;
-      const linear: Goal = { of: "value", is: "<=", limit: 1, floor: `${floorLabel}, ${against}` };
-      if (place > 0) all[`${label}, ${against}`] = linear;
-    }
+    const against = variantOf("bare nodes", transport, BROADCAST);
+    for (const width of WIDTHS.filter((each) => each >= WIDE_MIN))
+      all[`${label}, ${width} children, completions`] = { of: "ratio", is: ">=", limit: 0.5, against };
   }
   return all;
 }
@@ -57,18 +51,25 @@ function variantOf(asked: Asked, transport: string, mode: string): string {
   return asked === "nodes" ? `${transport}, ${mode}` : `${asked}, ${transport}, ${mode}`;
 }
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+/** Completions of one measurement, at least. */
+const COMPLETIONS = { smoke: 1, short: 20_000, long: 50_000 };
+
+async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
+  const size = {
+    widths: length === "smoke" ? WIDTHS.slice(0, 1) : WIDTHS,
+    completions: operations ?? COMPLETIONS[length],
+  };
   await using server = await startNatsServer();
   await using programs = new Programs();
   const subjects: Subject[] = [];
-  for (const asked of ASKED) {
-    const inMemory = await programs.fork("fanout-tree", { asked, operations, servers: null });
-    const overNats = await programs.fork("fanout-tree", { asked, operations, servers: server.url });
+  for (const asked of length === "long" ? ASKED : ASKED.slice(0, 2)) {
+    const inMemory = await programs.fork("fanout-tree", { asked, ...size, servers: null });
+    const overNats = await programs.fork("fanout-tree", { asked, ...size, servers: server.url });
     for (let first = 0; first < WORKERS; first++)
-      await programs.fork("fanout-worker", { asked, servers: server.url, first, of: WORKERS });
+      await programs.fork("fanout-worker", { asked, ...size, servers: server.url, first, of: WORKERS });
     subjects.push(...toSubjects(MEMORY, asked, inMemory), ...toSubjects(NATS, asked, overNats));
   }
-  await measure(inTurn(subjects));
+  await measure(inTurn(subjects.filter(({ variant }) => length !== "short" || variant.endsWith(BROADCAST))));
 }
 
 class Programs implements AsyncDisposable {

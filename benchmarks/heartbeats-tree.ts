@@ -2,16 +2,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, memoryTransport } from "fractal-tree";
 import { programInput, reportToParent } from "./child-process.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
-const { mids, leavesPerMid, intervalMs, seconds } = programInput() as {
+const { mids, leavesPerMid, intervalMs, calmingMs, seconds } = programInput() as {
   readonly mids: number;
   readonly leavesPerMid: number;
   readonly intervalMs: number;
+  readonly calmingMs: number;
   readonly seconds: number;
 };
-
-const CALMING_MS = 3_000;
-const PATIENCE_MS = 60_000;
 
 const transport = memoryTransport();
 const heartbeat = { minMs: intervalMs, maxMs: intervalMs };
@@ -25,7 +24,7 @@ for (const { id } of idsOf(mids)) {
 }
 await Promise.all(nodes.map((node) => node.start()));
 await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
-await sleep(CALMING_MS);
+await sleep(calmingMs);
 const before = process.cpuUsage();
 const startedAtMs = performance.now();
 await sleep(seconds * 1_000);

@@ -13,21 +13,30 @@ const OURS = "adaptive";
 const FIXED = { "fixed, no beat may be lost": 1, "fixed, one may": 2, "fixed, two may": 3 } as const;
 const BASELINE = "fixed, two may";
 const LINKS = { "quiet links": null, "busy links": 1_000 } as const;
-const KILLS = 200;
-const COUNTED_MINUTES = 3;
-/** A share of messages that is lost, and how long it is watched whom that makes suspect. */
+/** A share of messages that is lost. */
 const DROP = 0.05;
-const LOSSY_MINUTES = 60;
 /** `heartbeat.maxMs`, which settled links have. */
 const SETTLED_MS = 2_000;
-const CPU_SECONDS = 6;
-const CPU_TREE = { mids: 50, leavesPerMid: 49 };
+const FULL_SIZE = {
+  kills: 200,
+  countedMinutes: 3,
+  lossyMinutes: 60,
+  cpuTree: { mids: 50, leavesPerMid: 49, calmingMs: 3_000, seconds: 6 },
+};
+type Size = typeof FULL_SIZE;
+const SMOKE_SIZE: Size = {
+  kills: 2,
+  countedMinutes: 1,
+  lossyMinutes: 1,
+  cpuTree: { mids: 2, leavesPerMid: 2, calmingMs: 0, seconds: 0.05 },
+};
 
 export const heartbeats: Bench = {
   name: "heartbeats",
   question: "What does it cost to know that everybody lives, beside fixed intervals that notice a death as soon?",
-  runs: 5,
+  runs: 2,
   warmUps: 0,
+  long: { runs: 5 },
   baseline: BASELINE,
   goals: {
     [`${OURS}, busy links, signs of life`]: ratio(0.2),
@@ -49,32 +58,33 @@ function ratio(limit: number): Goal {
 /** What our own detection reached in a run: the fixed rules are given intervals that reach the same. */
 type Detected = Map<string, number>;
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
-  const kills = operations ?? KILLS;
+async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
+  const preset = length === "smoke" ? SMOKE_SIZE : FULL_SIZE;
+  const size = { ...preset, kills: operations ?? preset.kills };
   const detected: Detected = new Map();
   let seed = 0;
-  const ours: Subject = { variant: OURS, measure: () => measureOurs(detected, (seed += 10), kills) };
+  const ours: Subject = { variant: OURS, measure: () => measureOurs(detected, (seed += 10), size) };
   const fixed = Object.entries(FIXED).map(([variant, missed]): Subject => {
-    return { variant, measure: () => measureFixed(detected, missed, variant === BASELINE) };
+    return { variant, measure: () => measureFixed(detected, missed, variant === BASELINE ? size : null) };
   });
   await measure([ours, ...fixed]);
 }
 
-async function measureOurs(detected: Detected, seed: number, kills: number): Promise<readonly Reading[]> {
+async function measureOurs(detected: Detected, seed: number, size: Size): Promise<readonly Reading[]> {
   const readings: Reading[] = [];
   for (const [links, commandEveryMs] of Object.entries(LINKS)) {
     const dying = await settled({ seed, commandEveryMs, drop: 0 });
-    const p99Ms = await dying.detectionP99Ms(kills);
+    const p99Ms = await dying.detectionP99Ms(size.kills);
     detected.set(links, p99Ms);
     const living = await settled({ seed, commandEveryMs, drop: 0 });
-    readings.push(...toReadings(links, p99Ms, await living.signsPerMinute(COUNTED_MINUTES)));
+    readings.push(...toReadings(links, p99Ms, await living.signsPerMinute(size.countedMinutes)));
   }
   const lossy = await settled({ seed, commandEveryMs: null, drop: DROP });
-  readings.push(falseSuspicions(await lossy.falseSuspicionsPerHour(LOSSY_MINUTES)));
-  return [...readings, await measureCpu(SETTLED_MS)];
+  readings.push(falseSuspicions(await lossy.falseSuspicionsPerHour(size.lossyMinutes)));
+  return [...readings, await measureCpu(SETTLED_MS, size)];
 }
 
-async function measureFixed(detected: Detected, missed: number, withCpu: boolean): Promise<readonly Reading[]> {
+async function measureFixed(detected: Detected, missed: number, cpuSize: Size | null): Promise<readonly Reading[]> {
   const readings: Reading[] = [];
   const beatsOf = (links: string): FixedBeats => new FixedBeats(missed, detected.get(links) ?? Number.NaN);
   for (const [links, p99Ms] of detected) {
@@ -84,7 +94,7 @@ async function measureFixed(detected: Detected, missed: number, withCpu: boolean
   }
   const quiet = beatsOf("quiet links");
   readings.push(falseSuspicions(quiet.falseSuspicionsPerHour(DROP)));
-  return withCpu ? [...readings, await measureCpu(Math.round(quiet.intervalMs))] : readings;
+  return cpuSize === null ? readings : [...readings, await measureCpu(Math.round(quiet.intervalMs), cpuSize)];
 }
 
 async function settled(options: ConstructorParameters<typeof World>[0]): Promise<World> {
@@ -104,8 +114,8 @@ function falseSuspicions(value: number): Reading {
   return { case: `quiet links, false suspicions at ${DROP * 100} % loss`, unit: "1/child-hour", value };
 }
 
-async function measureCpu(intervalMs: number): Promise<Reading> {
-  const input = { ...CPU_TREE, intervalMs, seconds: CPU_SECONDS };
+async function measureCpu(intervalMs: number, { cpuTree }: Size): Promise<Reading> {
+  const input = { ...cpuTree, intervalMs };
   await using program = forkProgram(new URL("heartbeats-tree.ts", import.meta.url), input);
   const { links, cpuMs, tookMs } = (await program.message()) as { links: number; cpuMs: number; tookMs: number };
   const percent = (cpuMs / tookMs) * 100 * (10_000 / links);

@@ -5,12 +5,6 @@ import type { Reading } from "./bench.js";
 import { programInput, reportToParent } from "./child-process.js";
 import { heapBytes } from "./heap.js";
 
-/** Beats between nodes of one thread are spread over two minutes, so that each part of these is like the others. */
-const IDLE_MS = 60_000;
-/** Until V8 has collected the garbage of the start by itself, three times within 50 s: that is no part of idling. */
-const SETTLING_MS = 60_000;
-/** Until what was needed to get ready has been let go. */
-const CALMING_MS = 2_000;
 /** Whatever their number, so that only the number changes. */
 const LEAVES_PER_MID = 100;
 /** Of a tree that is shut down before anything is measured. */
@@ -18,7 +12,11 @@ const WARMING_LEAVES = 200;
 /** A tree that is not ready by then is measured as it is. */
 const PATIENCE_MS = 60_000;
 
-const { leaves, isIdleMeasured } = programInput() as { readonly leaves: number; readonly isIdleMeasured: boolean };
+const { leaves, calmingMs, idleMs } = programInput() as {
+  readonly leaves: number;
+  readonly calmingMs: number;
+  readonly idleMs: number | null;
+};
 
 /** Handlers as any service has them, shared by all nodes. */
 const commands = { ping: () => "pong" };
@@ -41,10 +39,10 @@ function idsOf(count: number): readonly string[] {
   return Array.from({ length: count }, (_, i) => `n${i}`);
 }
 
-async function idleCpuPercent(): Promise<number> {
+async function idleCpuPercent(windowMs: number): Promise<number> {
   const before = process.cpuUsage();
   const startedAtMs = performance.now();
-  await sleep(IDLE_MS);
+  await sleep(windowMs);
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 10 / (performance.now() - startedAtMs);
 }
@@ -66,11 +64,11 @@ async function measure(): Promise<readonly Reading[]> {
   await Promise.all(tree.map((node) => node.start()));
   await tree[0]?.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS }).catch(() => {});
   const synchronizedMs = performance.now() - startedAtMs;
-  await sleep(isIdleMeasured ? SETTLING_MS : CALMING_MS);
-  const idle = isIdleMeasured
-    ? [{ case: `CPU of the idle tree over ${IDLE_MS / 1_000} s`, unit: "% of a core", value: await idleCpuPercent() }]
-    : [];
+  await sleep(calmingMs);
   const heap = heapBytes() - heapBefore;
+  if (idleMs !== null) await sleep(calmingMs); // the collection goes on in other threads
+  const idle =
+    idleMs === null ? [] : [{ case: "CPU of the idle tree", unit: "% of a core", value: await idleCpuPercent(idleMs) }];
   const available = tree.filter(({ state }) => state === "SYNCHRONIZED").length;
   return [
     { case: "nodes SYNCHRONIZED", unit: "", value: available },

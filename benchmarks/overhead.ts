@@ -9,6 +9,7 @@ import { connectNats } from "fractal-tree/nats";
 import { startNatsServer } from "../test/support/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading } from "./bench.js";
 import { closing, forkProgram, together } from "./child-process.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 const LEAVES = 16;
 const PROCESSES = 4;
@@ -33,8 +34,10 @@ const IDS = Array.from({ length: LEAVES }, (_, place) => `leaf${place}`);
 export const overhead: Bench = {
   name: "overhead",
   question: "What does coordination add to tasks that wait 1, 10 or 100 ms, on 16 leaves in 4 processes?",
-  runs: 5,
+  runs: 3,
   warmUps: 1,
+  long: { runs: 7 },
+  smokeOperations: 1,
   baseline: BASELINE,
   goals: {
     [`${TREE}, ${caseOf(10)}`]: { of: "ratio", is: "<=", limit: 1.1, floor: `${PLAIN}, ${caseOf(10)}` },
@@ -59,7 +62,7 @@ async function stage({ operations }: BenchOptions, measure: Measure): Promise<vo
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
   await using root = createNode({ path: "bench", transport, children: IDS.map((id) => ({ id })) });
   await Promise.all([root.start(), leaves.started()]);
-  await root.until("SYNCHRONIZED", { timeoutMs: 10_000 });
+  await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   await using plain = closing(await connect({ servers }));
   const ways = { [TREE]: commanded, [BASELINE]: directly, [PLAIN]: requested };
   await measure(

@@ -40,6 +40,8 @@ export interface Tally {
 
 /** Called in one turn, at most: what is answered meanwhile must be read. */
 const TURN_CALLS_MAX = 256;
+/** Even a process that stalls for the whole duration offers enough calls to compare their thirds. */
+const OFFERED_MIN = 3;
 
 export class Load {
   readonly #node: Node;
@@ -57,10 +59,10 @@ export class Load {
     const startedAtMs = performance.now();
     let completed = 0;
     const caller = async (): Promise<void> => {
-      while (performance.now() < startedAtMs + seconds * 1_000) {
+      do {
         const { status } = await this.#call({});
         if (status === "completed") completed++;
-      }
+      } while (performance.now() < startedAtMs + seconds * 1_000);
     };
     await Promise.all(Array.from({ length: inFlight }, caller));
     return (completed * 1_000) / (performance.now() - startedAtMs);
@@ -79,7 +81,11 @@ export class Load {
       } else if (outcome.status === "notStarted" && outcome.error.code === "OVERLOADED") shed++;
       else others.set(outcome.error.code, (others.get(outcome.error.code) ?? 0) + 1);
     };
-    for (let elapsedMs = 0; elapsedMs < seconds * 1_000; elapsedMs = performance.now() - startedAtMs) {
+    for (
+      let elapsedMs = 0;
+      elapsedMs < seconds * 1_000 || offered < OFFERED_MIN;
+      elapsedMs = performance.now() - startedAtMs
+    ) {
       // Not after the calls: what is refused at once has settled by the next turn.
       mostPending = Math.max(mostPending, this.#pending);
       const due = Math.min(TURN_CALLS_MAX, Math.floor((elapsedMs * rate) / 1_000) - offered);

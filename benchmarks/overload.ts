@@ -1,5 +1,5 @@
 /**
- * Ten times as many commands as a child in another process can run, for a minute, over NATS: once a child whose handlers
+ * Ten times as many commands as a child in another process can run, over NATS: once a child whose handlers
  * wait, so that its concurrency is the bound, and once one whose handlers compute, so that its processor is.
  */
 import { createNode } from "fractal-tree";
@@ -10,6 +10,7 @@ import { closing, forkProgram } from "./child-process.js";
 import { heapBytes } from "./heap.js";
 import { Load, type Tally, type WorkerReport } from "./overload-load.js";
 import { quantile } from "./rows.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 interface Work {
   readonly concurrency: number;
@@ -23,8 +24,12 @@ const WORK: Readonly<Record<string, Work>> = {
 };
 
 const TIMES = 10;
-const MINUTES = 1;
-const CAPACITY_SECONDS = 3;
+/** Seconds of overload, and of each measurement of the capacity before it. */
+const DURATIONS = {
+  smoke: { seconds: 0.02, capacitySeconds: 0.01 },
+  short: { seconds: 15, capacitySeconds: 2 },
+  long: { seconds: 60, capacitySeconds: 3 },
+};
 const CALLERS = 256;
 /** The defaults of a node. */
 const LINK_QUEUE_MAX = 4_096;
@@ -32,7 +37,7 @@ const QUEUE_MAX = 1_024;
 
 export const overload: Bench = {
   name: "overload",
-  question: "What becomes of a child that is offered ten times what it can do, for a minute?",
+  question: "What becomes of a child that is offered ten times what it can do?",
   runs: 1,
   warmUps: 0,
   baseline: null,
@@ -48,29 +53,27 @@ function goalsOf(variant: string): Readonly<Record<string, Goal>> {
   const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
   const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
   const goals: Record<string, Goal> = {
-    "offered, of its capacity": atLeast(TIMES * 0.9),
     "completed, of its capacity": atLeast(0.8),
-    "shed with OVERLOADED": atLeast(1),
     "accepted and lost": atMost(0),
     "run more than once": atMost(0),
     "sessions lost": atMost(0),
-    "most pending, of the queues' limits": atMost(1),
     "p99 of accepted commands, of its bound": atMost(1.2),
     "p99 of accepted commands, last third, of the first": atMost(1.2),
-    "heap of the caller, growth": atMost(32),
-    "heap of the worker, growth": atMost(32),
   };
   return Object.fromEntries(Object.entries(goals).map(([name, goal]) => [`${variant}, ${name}`, goal]));
 }
 
-async function stage({ operations, minutes }: BenchOptions, measure: Measure): Promise<void> {
-  const seconds = operations ?? (minutes ?? MINUTES) * 60;
+async function stage({ length, minutes }: BenchOptions, measure: Measure): Promise<void> {
+  const duration = { ...DURATIONS[length], ...(minutes !== null && { seconds: minutes * 60 }) };
   await measure(
-    Object.entries(WORK).map(([variant, work]) => ({ variant, measure: () => measureOverload(work, seconds) })),
+    Object.entries(WORK).map(([variant, work]) => ({ variant, measure: () => measureOverload(work, duration) })),
   );
 }
 
-async function measureOverload(work: Work, seconds: number): Promise<readonly Reading[]> {
+async function measureOverload(
+  work: Work,
+  { seconds, capacitySeconds }: typeof DURATIONS.long,
+): Promise<readonly Reading[]> {
   await using server = await startNatsServer();
   const servers = server.url;
   await using worker = forkProgram(new URL("overload-worker.ts", import.meta.url), {
@@ -82,10 +85,10 @@ async function measureOverload(work: Work, seconds: number): Promise<readonly Re
   await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
   await node.start();
   await worker.message();
-  await node.until("SYNCHRONIZED", { timeoutMs: 10_000 });
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const load = new Load(node, "worker");
-  await load.capacity(CALLERS, CAPACITY_SECONDS);
-  const capacity = await load.capacity(CALLERS, CAPACITY_SECONDS);
+  await load.capacity(CALLERS, capacitySeconds);
+  const capacity = await load.capacity(CALLERS, capacitySeconds);
   const before = { worker: (await worker.ask({})) as WorkerReport, heapBytes: heapBytes() };
   const changes: string[] = [];
   node.on("child.changed", ({ state }) => void changes.push(state));

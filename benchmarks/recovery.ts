@@ -11,11 +11,15 @@ import { startNatsServer } from "../test/support/nats-server.js";
 import type { Bench, BenchOptions, Measure, Reading, Subject } from "./bench.js";
 import { closing, forkProgram } from "./child-process.js";
 import { severable } from "./severable.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
-/** Long enough for a link to be past its opening, too short for its heartbeats to have slowed down. */
-const YOUNG_MS = 2_000;
-/** The heartbeat interval has grown to its maximum. */
-const SETTLED_MS = 12_000;
+/** How old a link is when its child crashes. */
+interface Ages {
+  /** Past its opening, but before its heartbeats have slowed down. */
+  readonly youngMs: number;
+  /** The heartbeat interval has grown to its maximum. */
+  readonly settledMs: number;
+}
 
 /** A worker that is up, or coming up. */
 interface Worker extends AsyncDisposable {
@@ -30,9 +34,9 @@ type Spawn = () => Worker;
 export const recovery: Bench = {
   name: "recovery",
   question: "How long does a crash go unnoticed, and how long does recovery take?",
-  runs: 5,
+  runs: 1,
   warmUps: 0,
-  isLong: true,
+  long: { runs: 5 },
   baseline: null,
   goals: {},
   chart: [
@@ -43,32 +47,33 @@ export const recovery: Bench = {
   stage,
 };
 
-async function stage(_options: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length }: BenchOptions, measure: Measure): Promise<void> {
+  const ages = length === "smoke" ? { youngMs: 0, settledMs: 0 } : { youngMs: 2_000, settledMs: 12_000 };
   const memory = memoryTransport();
   await using server = await startNatsServer();
   const servers = server.url;
   await using nats = closing(await connectNats({ servers, tree: "bench" }));
   await measure([
-    toSubject("memory", memory, () => memoryWorker(memory)),
-    toSubject("NATS", nats, () => natsWorker(servers)),
+    toSubject("memory", memory, () => memoryWorker(memory), ages),
+    toSubject("NATS", nats, () => natsWorker(servers), ages),
   ]);
 }
 
-function toSubject(variant: string, transport: Transport, spawn: Spawn): Subject {
-  return { variant, measure: () => measureCrashes(transport, spawn) };
+function toSubject(variant: string, transport: Transport, spawn: Spawn, ages: Ages): Subject {
+  return { variant, measure: () => measureCrashes(transport, spawn, ages) };
 }
 
-async function measureCrashes(transport: Transport, spawn: Spawn): Promise<readonly Reading[]> {
+async function measureCrashes(transport: Transport, spawn: Spawn, ages: Ages): Promise<readonly Reading[]> {
   await using parent = createNode({ path: "bench", transport, children: [{ id: "worker" }, { id: "steady" }] });
   await using steady = createNode({ path: "bench.steady", transport });
   await Promise.all([parent.start(), steady.start()]);
   const first = spawn();
-  await parent.until("SYNCHRONIZED", { timeoutMs: 30_000 });
-  await sleep(YOUNG_MS);
+  await parent.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
+  await sleep(ages.youngMs);
   const young = await crashAndWait(parent, first, spawn);
-  await sleep(SETTLED_MS);
+  await sleep(ages.settledMs);
   const settled = await crashAndWait(parent, young.worker, spawn);
-  await sleep(YOUNG_MS);
+  await sleep(ages.youngMs);
   const atOnce = await crashAndReplace(parent, settled.worker, spawn);
   return [
     toReading("crash to DEGRADED, young link", young.detectedMs),
@@ -87,7 +92,7 @@ function toReading(name: string, value: number): Reading {
 async function crashAndWait(parent: Node, worker: Worker, spawn: Spawn) {
   const crashedAtMs = performance.now();
   await worker.crash();
-  await parent.until("DEGRADED", { timeoutMs: 30_000 });
+  await parent.until("DEGRADED", { timeoutMs: PATIENCE_MS });
   const detectedMs = performance.now() - crashedAtMs;
   const spawnedAtMs = performance.now();
   const whole = wholeAgain(parent);
@@ -113,7 +118,7 @@ async function wholeAgain(parent: Node): Promise<void> {
   for await (const { id, state, epoch } of parent.events("child.changed")) {
     if (id === "worker" && state === "alive" && epoch !== former) break;
   }
-  await parent.until("SYNCHRONIZED", { timeoutMs: 30_000 });
+  await parent.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
 }
 
 function memoryWorker(memory: Transport): Worker {
@@ -129,7 +134,7 @@ function memoryWorker(memory: Transport): Worker {
 async function readyMs(node: Node): Promise<number> {
   const startedAtMs = performance.now();
   await node.start();
-  await node.until("SYNCHRONIZED", { timeoutMs: 30_000 });
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return performance.now() - startedAtMs;
 }
 

@@ -75,14 +75,39 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "pools",
         method:
-          "The pool's members share one process. The deploy test replaces 80 processes under 1,000 calls a second.",
+          "The pool's members share one process. Each deploy replaces four processes under 1,000 calls a second; a short run has 3 deploys, and a long run 20.",
         figures: [
           [
             "Calls to a pool of 8, 128 in flight",
             "pool of 8, NATS, 128 in flight, rate",
             { "one child": "one child, NATS, 128 in flight, rate" },
           ],
-          ["Calls lost in 20 rolling deploys", "20 rolling deploys, calls lost"],
+          ["Calls lost in rolling deploys", "rolling deploys, calls lost"],
+        ],
+      },
+      {
+        name: "routes",
+        method:
+          "A client calls a pool of two members over NATS, with 128 calls in flight. The client, the root and each member are separate processes. CPU time includes the NATS server.",
+        figures: [
+          [
+            "Calls to a direct pool",
+            "direct pool, 128 in flight, rate",
+            {
+              "through the root": "pool through the root, 128 in flight, rate",
+              "NATS queue group": "request() to a queue group, 128 in flight, rate",
+            },
+          ],
+          [
+            "CPU of the root, relative to the members",
+            "direct pool, CPU of the root, of the members'",
+            { "through the root": "pool through the root, CPU of the root, of the members'" },
+          ],
+          [
+            "CPU per call with 8 clients and 8 members",
+            "8 gateways, 8 members, CPU per call, all processes",
+            { "1 and 1": "1 gateway, 1 member, CPU per call, all processes" },
+          ],
         ],
       },
       {
@@ -98,7 +123,8 @@ export const TOPICS: readonly Topic[] = [
       },
       {
         name: "overload",
-        method: "A child is offered ten times as many calls as it can handle, for a minute.",
+        method:
+          "A child is offered ten times as many calls as it can handle, for 15 seconds, or for a minute in a long run.",
         figures: [
           ["Throughput under overload, relative to capacity", "waiting handlers, completed, of its capacity"],
           ["Accepted calls that were lost", "waiting handlers, accepted and lost"],
@@ -106,7 +132,7 @@ export const TOPICS: readonly Topic[] = [
       },
       {
         name: "soak",
-        method: "Calls run for a long time at half of the peak rate.",
+        method: "Calls run at half of the peak rate for 36 seconds, or for 30 minutes in a long run.",
         figures: [
           ["Calls lost", "lost commands"],
           ["Caller's heap, last third relative to first third", "heap of the caller, last third of first"],
@@ -314,7 +340,7 @@ export const TOPICS: readonly Topic[] = [
         figures: [
           ["Heap per leaf, 100,000 leaves", "100,000 leaves, heap per leaf"],
           ["Time until 100,000 leaves are ready", "100,000 leaves, creation to SYNCHRONIZED"],
-          ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree over 60 s"],
+          ["CPU of an idle tree of 10,000 leaves", "10,000 leaves, CPU of the idle tree"],
         ],
       },
       {

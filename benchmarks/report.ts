@@ -18,11 +18,13 @@ share [one machine](#hardware), so the figures include no real network latency. 
 flight" is the number of concurrent operations.
 
 A figure describes the commit at which it was measured, which can be older than your release. A \`+\` after a commit marks
-uncommitted changes. "Goals" are the targets that a benchmark sets for itself.
+uncommitted changes. "Goals" are the targets that a benchmark sets for itself. Each is a ratio to an alternative or to a
+lower bound measured in the same run, or a count of faults that must be zero.
 
 To measure on your own hardware, run a benchmark's command in a clone of the repository, on an otherwise idle machine.
-Add \`--save\` to update this page. \`benchmarks/results\` has every reading, with its goal and further notes on the method,
-and \`benchmarks/charts\` draws the comparisons.`;
+A short run, the default, takes about a minute. \`--long\` adds repetitions, sizes and variants, and \`--save\` updates
+this page. Set \`NATS_SERVER\` to the path of the \`nats-server\` to use. \`benchmarks/results\` has every reading, with its
+goal and further notes on the method, and \`benchmarks/charts\` draws the comparisons.`;
 
 /** Whether the machine was idle enough for the result to be published. */
 export function isReliable({ environment }: Result): boolean {
@@ -72,10 +74,10 @@ function toMethod({ name, method }: Summary, result: Result | undefined, setups:
   if (!isReliable(result))
     return `${command()}: ${method} No figures are shown, because the saved result was measured at a load average of ${load}.`;
   const runs = Math.max(...result.rows.map((row) => row.runs));
-  const goals = result.rows.filter(({ goal }) => goal !== null);
+  const goals = result.rows.filter(({ met }) => met !== null);
   const met = goals.length === 0 ? "" : `; goals met: ${goals.filter((row) => row.met).length} of ${goals.length}`;
   const origin = `${measuredAt.slice(0, 10)} at commit ${commit} on set-up ${setups.indexOf(setupOf(result)) + 1}`;
-  return `${command(result.options)}: ${method} Measured ${origin} (runs: ${runs}; load: ${load}${met}).`;
+  return `${command(result.length === "long" ? `--long ${result.options}` : result.options)}: ${method} Measured ${origin} (${result.length} run; repetitions: ${runs}; load: ${load}${met}).`;
 }
 
 function setupOf({ environment: { machine, versions } }: Result): string {

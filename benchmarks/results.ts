@@ -1,6 +1,6 @@
 /** Saves the latest readings in `results/`, and generates the performance page and `charts/` from them. */
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import type { Bench } from "./bench.js";
+import type { Bench, Length } from "./bench.js";
 import { toChart } from "./chart.js";
 import type { Environment } from "./environment.js";
 import { isReliable, toReport } from "./report.js";
@@ -11,7 +11,8 @@ const FOLDER = new URL("./", import.meta.url);
 export interface Result extends Pick<Bench, "name" | "question" | "chart"> {
   readonly notes: readonly string[];
   readonly environment: Environment;
-  /** What was given on the command line: "--operations 200". */
+  readonly length: Length;
+  /** What else was given on the command line: "--operations 200". */
   readonly options: string;
   readonly tookSeconds: number;
   readonly rows: readonly Row[];
@@ -42,7 +43,8 @@ export async function writeReport(results: readonly Result[], folder = FOLDER): 
 
 async function readResult(name: string, folder: URL): Promise<Result | null> {
   try {
-    return JSON.parse(await readFile(resultFile(name, folder), "utf8")) as Result;
+    const saved = JSON.parse(await readFile(resultFile(name, folder), "utf8")) as Omit<Result, "length">;
+    return { length: "long", ...saved }; // a result that states no length is from a long run
   } catch (error) {
     if ((error as { code?: unknown }).code === "ENOENT") return null;
     throw error;

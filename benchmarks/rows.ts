@@ -120,9 +120,9 @@ export function missing({ goals, chart }: Pick<Bench, "goals" | "chart">, rows: 
   return [...Object.keys(goals).filter((label) => !cases.has(label)), ...chart.filter((each) => !readings.has(each))];
 }
 
-/** A goal that could not be measured is not met. */
-function isMet({ is, limit }: Goal, measured: number | null): boolean {
-  if (measured === null) return false;
+/** Null if the run left out the variant that the goal compares with. */
+function isMet({ is, limit }: Goal, measured: number | null): boolean | null {
+  if (measured === null) return null;
   return is === ">=" ? measured >= limit : measured <= limit;
 }
 

@@ -1,11 +1,9 @@
 /** The cost of schedules that are not due: a root with 10,000 of them beside a root with none. */
-import { setTimeout as sleep } from "node:timers/promises";
-import { createNode, memoryLog, memoryTransport } from "fractal-tree";
-import { hosting, hostStatus, schedules as schedulesOf } from "fractal-tree/services";
 import type { Bench, Reading } from "./bench.js";
+import { forkProgram } from "./child-process.js";
 
 const SCHEDULES = 10_000;
-const IDLE_MS = 20_000;
+const IDLE_MS = { smoke: 10, short: 10_000, long: 20_000 };
 /** Until the lease under which they were declared has ended, and garbage is collected. */
 const SETTLE_MS = 15_000;
 const EMPTY = "no schedules";
@@ -16,39 +14,33 @@ const RECORDS = "idle, log records";
 export const schedules: Bench = {
   name: "schedules",
   question: "What do 10,000 schedules cost while none of them is due?",
-  runs: 3,
+  runs: 1,
   warmUps: 0,
+  long: { runs: 3 },
+  smokeOperations: 10,
   baseline: EMPTY,
   goals: { [`${FULL}, ${CPU}`]: { of: "ratio", is: "<=", limit: 2 } },
   chart: [CPU],
   notes: [
     "The schedules have 1,440 different times of day, in a month that is half a year away. The log is in memory.",
   ],
-  stage: ({ operations, minutes }, measure) => {
-    const idleMs = minutes === null ? IDLE_MS : minutes * 60_000;
+  stage: ({ length, operations, minutes }, measure) => {
+    const idleMs = minutes === null ? IDLE_MS[length] : minutes * 60_000;
+    const settleMs = length === "smoke" ? 0 : SETTLE_MS;
     return measure([
-      { variant: EMPTY, measure: () => idle(0, idleMs) },
-      { variant: FULL, measure: () => idle(operations ?? SCHEDULES, idleMs) },
+      { variant: EMPTY, measure: () => idle(0, settleMs, idleMs) },
+      { variant: FULL, measure: () => idle(operations ?? SCHEDULES, settleMs, idleMs) },
     ]);
   },
 };
 
-async function idle(count: number, idleMs: number): Promise<readonly Reading[]> {
-  await using root = createNode({ path: "bench", transport: memoryTransport(), ...hosting(memoryLog()) });
-  await root.start();
-  const month = ((new Date().getUTCMonth() + 6) % 12) + 1;
-  for (let index = 0; index < count; index++) {
-    const cron = `${index % 60} ${Math.floor(index / 60) % 24} 1 ${month} *`;
-    await schedulesOf(root).declare(`tenant-${index}`, { cron, timeZone: "Europe/Berlin", task: { type: "report" } });
-  }
-  await sleep(Math.min(SETTLE_MS, idleMs));
-  const { index: before } = await hostStatus(root);
-  const started = process.cpuUsage();
-  await sleep(idleMs);
-  const { user, system } = process.cpuUsage(started);
-  const { index: after } = await hostStatus(root);
+/** Each root has a new process, in which V8 does not spend idle time on collecting the garbage of the start. */
+async function idle(count: number, settleMs: number, idleMs: number): Promise<readonly Reading[]> {
+  const input = { count, settleMs, idleMs };
+  await using program = forkProgram(new URL("schedules-process.ts", import.meta.url), input, ["--no-memory-reducer"]);
+  const { cpuUs, records } = (await program.message()) as Readonly<Record<"cpuUs" | "records", number>>;
   return [
-    { case: CPU, unit: "µs/s", value: (1_000 * (user + system)) / idleMs },
-    { case: RECORDS, unit: "per minute", value: (60_000 * (after - before)) / idleMs },
+    { case: CPU, unit: "µs/s", value: (1_000 * cpuUs) / idleMs },
+    { case: RECORDS, unit: "per minute", value: (60_000 * records) / idleMs },
   ];
 }

@@ -7,6 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Call } from "./commands-load.js";
 import { PAYLOAD } from "./payload.js";
 import { createBroker } from "./peers/moleculer.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 /** The calls that a process makes, by name. */
 export type Calls = Readonly<Record<string, Call>>;
@@ -21,7 +22,7 @@ async function awaits(): Promise<void> {
 
 async function started(node: Node): Promise<Node> {
   await node.start();
-  await node.until("SYNCHRONIZED", { timeoutMs: 30_000 });
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return node;
 }
 
@@ -77,7 +78,7 @@ async function answering(servers: string): Promise<Calls> {
 async function relaying(servers: string): Promise<Calls> {
   const connection = await connect({ servers, noAsyncTraces: true });
   const pass = async (message: Msg): Promise<void> => {
-    message.respond((await connection.request("echo", message.data)).data);
+    message.respond((await connection.request("echo", message.data, { timeout: PATIENCE_MS })).data);
   };
   connection.subscribe("relay", { callback: (_, message) => void pass(message) });
   await connection.flush();
@@ -86,7 +87,9 @@ async function relaying(servers: string): Promise<Calls> {
 
 async function requesting(servers: string): Promise<Calls> {
   const connection = await connect({ servers, noAsyncTraces: true });
-  return { request: async () => unpack((await connection.request("relay", pack(PAYLOAD))).data) };
+  return {
+    request: async () => unpack((await connection.request("relay", pack(PAYLOAD), { timeout: PATIENCE_MS })).data),
+  };
 }
 
 const SERVICE = { name: "worker", actions: { echo: ({ params }: { params: unknown }) => params } };

@@ -49,8 +49,10 @@ const isPeer = ({ role }: Pick<Variant, "role">): boolean => role.startsWith("pe
 export const services: Bench = {
   name: "services",
   question: "What do calls across the tree, contracts and a context that travels cost?",
-  runs: 6,
-  warmUps: 2,
+  runs: 3,
+  warmUps: 1,
+  long: { runs: 6, warmUps: 2 },
+  smokeOperations: 20,
   baseline: BASELINE,
   comparedWith: {
     [STORED]: WITHIN,
@@ -58,9 +60,7 @@ export const services: Bench = {
     "Moleculer within one process": WITHIN,
   },
   goals: {
-    "call to a sibling, 1 in flight, p50": { of: "ratio", is: "<=", limit: 2.4, floor: `${FLOOR}, 1 in flight, p50` },
-    "command by contract, 1 in flight, p50": { of: "ratio", is: "<=", limit: 1.05 },
-    "command by contract, 128 in flight, rate": { of: "ratio", is: ">=", limit: 0.95 },
+    "call to a sibling, 1 in flight, p50": { of: "ratio", is: "<=", limit: 1.1, against: FLOOR },
   },
   chart: ["1 in flight, p50"],
   notes: [

@@ -1,27 +1,37 @@
 /**
  * Half of what two processes can exchange at most, over NATS, for long: whether memory and latency stay as they were, and
- * nothing is lost. The time is cut into thirty slices, after one that warms up; each ends with a line of what was seen, and
+ * nothing is lost. The time is cut into slices, after one that warms up; each ends with a line of what was seen, and
  * with plain requests between the same processes, one at a time: what they take longer is the host's.
  */
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { startNatsServer } from "../test/support/nats-server.js";
-import type { Bench, BenchOptions, Goal, Measure, Reading } from "./bench.js";
+import type { Bench, BenchOptions, Goal, Length, Measure, Reading } from "./bench.js";
 import { closing, forkProgram, type Program } from "./child-process.js";
 import { heapBytes } from "./heap.js";
 import { Load, type LoadOptions, PLAIN_SUBJECT, type Tally, type WorkerReport } from "./overload-load.js";
 import { median, quantile } from "./rows.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
-const MINUTES = 30;
-const SLICES = 30;
+interface Plan {
+  readonly minutes: number;
+  readonly sliceCount: number;
+  readonly warmUpSeconds: number;
+  /** A host's speed wavers: what it does for a few seconds is no rate that it can keep up. */
+  readonly peakSeconds: number;
+  readonly requestSeconds: number;
+}
+
+const PLANS: Readonly<Record<Length, Plan>> = {
+  smoke: { minutes: 0.001, sliceCount: 2, warmUpSeconds: 0, peakSeconds: 0, requestSeconds: 0 },
+  short: { minutes: 0.6, sliceCount: 9, warmUpSeconds: 3, peakSeconds: 6, requestSeconds: 0.5 },
+  long: { minutes: 30, sliceCount: 30, warmUpSeconds: 5, peakSeconds: 60, requestSeconds: 2 },
+};
+
 /** The greatest rate is sought with so many commands in flight. */
 const CALLERS = 1_024;
-const WARM_UP_SECONDS = 5;
-/** A host's speed wavers: what it does for a few seconds is no rate that it can keep up. */
-const PEAK_SECONDS = 60;
 const SHARE = 0.5;
-const REQUEST_SECONDS = 2;
 /** Latencies of one slice that are kept, chosen at random. */
 const SAMPLES_MAX = 1 << 16;
 /** Of the worker, which grants as much credit: half a second of 262,144 a second. A host that stands still is no overload. */
@@ -56,7 +66,6 @@ export const soak: Bench = {
     "Plain requests between the same processes, one at a time after each slice, are the floor of latency: what they take longer in the last third is the host's.",
     "Thirds are compared by the medians of their slices; one slice before them warms up.",
   ],
-  isLong: true,
   stage,
 };
 
@@ -71,11 +80,12 @@ interface Slice {
   readonly request: { readonly p50Ms: number; readonly p99Ms: number };
 }
 
-async function stage({ minutes }: BenchOptions, measure: Measure): Promise<void> {
-  await measure([{ variant: "", measure: () => measureSoak((minutes ?? MINUTES) * 60) }]);
+async function stage({ length, minutes }: BenchOptions, measure: Measure): Promise<void> {
+  const plan = { ...PLANS[length], ...(minutes !== null && { minutes }) };
+  await measure([{ variant: "", measure: () => measureSoak(plan) }]);
 }
 
-async function measureSoak(seconds: number): Promise<readonly Reading[]> {
+async function measureSoak(plan: Plan): Promise<readonly Reading[]> {
   await using server = await startNatsServer();
   const servers = server.url;
   await using worker = forkProgram(new URL("overload-worker.ts", import.meta.url), { servers, ...WORK });
@@ -84,15 +94,18 @@ async function measureSoak(seconds: number): Promise<readonly Reading[]> {
   await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
   await node.start();
   await worker.message();
-  await node.until("SYNCHRONIZED", { timeoutMs: 10_000 });
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const load = new Load(node, "worker");
-  await load.capacity(CALLERS, WARM_UP_SECONDS);
-  const peak = await load.capacity(CALLERS, PEAK_SECONDS);
+  await load.capacity(CALLERS, plan.warmUpSeconds);
+  const peak = await load.capacity(CALLERS, plan.peakSeconds);
   const slices: Slice[] = [];
-  for (let place = 0; place <= SLICES; place++) {
-    const underLoad = await measureSlice(load, worker, { rate: peak * SHARE, seconds: seconds / SLICES });
-    const slice = { ...underLoad, request: await measureRequests(plain) };
-    tell(place, slice);
+  for (let place = 0; place <= plan.sliceCount; place++) {
+    const underLoad = await measureSlice(load, worker, {
+      rate: peak * SHARE,
+      seconds: (60 * plan.minutes) / plan.sliceCount,
+    });
+    const slice = { ...underLoad, request: await measureRequests(plain, plan.requestSeconds) };
+    tell(place === 0 ? "warming up" : `${place} of ${plan.sliceCount}`, slice);
     if (place > 0) slices.push(slice);
   }
   return [{ case: "peak rate", unit: "1/s", value: peak }, ...toCounts(slices), ...toTrends(slices)];
@@ -105,15 +118,16 @@ async function measureSlice(load: Load, worker: Program, options: LoadOptions): 
   return { tally, callerBytes: heapBytes(), worker: report, p50Ms: latencies.at(0.5), p99Ms: latencies.at(0.99) };
 }
 
-async function measureRequests(plain: NatsConnection): Promise<Slice["request"]> {
+async function measureRequests(plain: NatsConnection, seconds: number): Promise<Slice["request"]> {
   const latencies = new Samples();
-  const untilMs = performance.now() + REQUEST_SECONDS * 1_000;
-  for (let nowMs = performance.now(); nowMs < untilMs;) {
-    await plain.request(PLAIN_SUBJECT);
+  let nowMs = performance.now();
+  const untilMs = nowMs + seconds * 1_000;
+  do {
+    await plain.request(PLAIN_SUBJECT, undefined, { timeout: PATIENCE_MS });
     const calledAtMs = nowMs;
     nowMs = performance.now();
     latencies.add(nowMs - calledAtMs);
-  }
+  } while (nowMs < untilMs);
   return { p50Ms: latencies.at(0.5), p99Ms: latencies.at(0.99) };
 }
 
@@ -133,11 +147,11 @@ class Samples {
   }
 }
 
-function tell(place: number, { tally, callerBytes, worker, p50Ms, p99Ms, request }: Slice): void {
+function tell(label: string, { tally, callerBytes, worker, p50Ms, p99Ms, request }: Slice): void {
   const heaps = `${mebibytes(callerBytes).toFixed(2)} + ${mebibytes(worker.heapBytes).toFixed(2)} MiB`;
   const latency = `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, ${REQUEST} ${request.p50Ms.toFixed(3)} ms`;
   const counts = `${(tally.completedMeanwhile / tally.seconds).toFixed(0)}/s, ${lostIn(tally)} lost, ${tally.shed} refused`;
-  console.error(`soak: ${place === 0 ? "warming up" : `${place} of ${SLICES}`}: ${heaps}, ${latency}, ${counts}`);
+  console.error(`soak: ${label}: ${heaps}, ${latency}, ${counts}`);
 }
 
 function lostIn({ offered, completed, shed }: Tally): number {

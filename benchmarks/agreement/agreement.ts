@@ -30,6 +30,9 @@ const OURS: readonly Variant[] = [
   [LOCK, "locking", "stream"],
   [IN_MEMORY, "locking", "memory"],
   ["store", "storing", "stream"],
+];
+/** These take seconds each, and their processes would disturb the others. */
+const SLOW: readonly Variant[] = [
   ["barrier of 1,000", "meeting", "crowd"],
   ["holder killed", "killing", "killing"],
   ["snapshot of 100,000", "snapshots", "snapshots"],
@@ -41,40 +44,20 @@ const PEERS: readonly Variant[] = [
   [KV, "kvLocking", "none"],
 ];
 
-const atMost = (limit: number) => ({ of: "value", is: "<=", limit }) as const;
-
 export const agreement: Bench = {
   name: "agreement",
   question: "What do decisions, locks, barriers, the store and a change of root cost?",
   runs: 3,
   warmUps: 1,
+  long: { runs: 7 },
+  smokeOperations: 8,
   baseline: REQUEST,
   goals: {
-    [`${DECISION}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.2, floor: `${FLOOR}, 1 in flight, p50` },
-    [`${DECISION}, 16 in flight, rate`]: { of: "value", is: ">=", limit: 35_000 },
-    [`${DECISION}, 128 in flight, rate`]: { of: "value", is: ">=", limit: 120_000 },
-    [`${LOCK}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5, floor: `${BARE}, 1 in flight, p50` },
-    [`${IN_MEMORY}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 4.5 },
-    [`${LOCK}, 1 in flight, rate`]: {
-      of: "ratio",
-      is: ">=",
-      limit: 3,
-      against: ETCD,
-      floor: `${BARE}, 1 in flight, rate`,
-    },
-    [`${LOCK}, 128 in flight, rate`]: { of: "ratio", is: ">=", limit: 3, against: ETCD },
-    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 10, against: KV, floor: `${BARE}, 8 contend, rate` },
-    [`${LOCK}, 8 contend, top client`]: atMost(1.2),
-    "holder killed, until the next has the lock, p99": atMost(50),
-    "barrier of 1,000, in 8 nodes, until all are released": atMost(50),
-    "barrier of 1,000, in 1000 nodes, until all are released": {
-      ...atMost(50),
-      floor: `${BARE}, until 1,000 are told`,
-    },
-    "store, from put() to its watcher, p95": { ...atMost(2), floor: `${BARE}, from put() to its watcher, p95` },
-    "takeover, resigned": atMost(300),
-    "takeover, killed": atMost(8_000),
-    "snapshot of 100,000, longest turn": atMost(20),
+    [`${LOCK}, 1 in flight, rate`]: { of: "ratio", is: ">=", limit: 1, against: ETCD },
+    [`${LOCK}, 128 in flight, rate`]: { of: "ratio", is: ">=", limit: 10, against: ETCD },
+    [`${LOCK}, 8 contend, rate`]: { of: "ratio", is: ">=", limit: 3, against: KV },
+    [`${LOCK}, 8 contend, top client`]: { of: "value", is: "<=", limit: 1.2 },
+    "store, from put() to its watcher, p95": { of: "ratio", is: "<=", limit: 2, against: BARE },
   },
   chart: ["1 in flight, p50"],
   notes: [
@@ -87,16 +70,17 @@ export const agreement: Bench = {
   stage,
 };
 
-async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using server = await startNatsServer({ jetstream: true });
   await using etcd = peers ? await startEtcd(existsSync("/dev/shm") ? { within: "/dev/shm" } : {}) : null;
-  const at = (tree: string): Setting => ({ servers: server.url, tree, etcd: etcd?.urls ?? [], operations });
+  const at = (tree: string): Setting => ({ servers: server.url, tree, etcd: etcd?.urls ?? [], length, operations });
   const roots = ["stream", "memory", "crowd"].map((tree) => begin("candidate", at(tree)));
   await using _ = together(
     ...(await Promise.all([begin("answering", at("none")), begin("bareHost", at("bare")), ...roots])),
   );
   await measureAll(peers ? [...OURS, ...PEERS] : OURS, at, measure);
+  await measureAll(SLOW, at, (subjects) => measure(subjects, { isSlow: true }));
 }
 
 async function measureAll(

@@ -7,7 +7,7 @@ import type { Program } from "../child-process.js";
 import { quantile } from "../rows.js";
 import { begin, child, connected, repeated, type Run, type Setting } from "./setting.js";
 
-const KILLS = 10;
+const KILLS = { smoke: 1, short: 5, long: 10 };
 /** For a new candidate to read the log, milliseconds. */
 const READING_MS = 300;
 
@@ -40,7 +40,10 @@ export async function takeovers(setting: Setting): Promise<Run> {
   };
   return async () => [
     { case: "resigned", unit: "ms", value: await replace((former) => former.ask({})) },
-    { case: "killed", unit: "ms", value: await replace((former) => former.kill()) },
+    // The successor of a killed root waits for seconds.
+    ...(setting.length === "smoke"
+      ? []
+      : [{ case: "killed", unit: "ms", value: await replace((former) => former.kill()) }]),
   ];
 }
 
@@ -51,7 +54,7 @@ export async function killing(setting: Setting): Promise<Run> {
   const next = await child("next", await connected(setting));
   let holders = 0;
   return async () => {
-    const delaysMs = await repeated(KILLS, () => killHolder(`holder${holders++}`, root, next));
+    const delaysMs = await repeated(KILLS[setting.length], () => killHolder(`holder${holders++}`, root, next));
     return [{ case: "until the next has the lock, p99", unit: "ms", value: quantile(delaysMs, 0.99) }];
   };
 }

@@ -8,6 +8,7 @@ import { median, quantile } from "../rows.js";
 import { CLIENTS, contend } from "./locking.js";
 import { connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
 import { GENERATIONS, PARTICIPANTS } from "./telling.js";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 
 const BYTES = Buffer.from(pack(PAYLOAD));
 
@@ -42,18 +43,25 @@ export async function bareClients(setting: Setting): Promise<Run> {
   const tell = await telling(first, second);
   return async (): Promise<Reading[]> => [
     ...(await alone()),
-    ...(await contend(all.map((each) => () => lock(each)))),
+    ...(await contend(
+      all.map((each) => () => lock(each)),
+      setting,
+    )),
     {
       case: "from put() to its watcher, p95",
       unit: "ms",
       value: quantile(await repeated(setting.operations ?? 1_000, () => tell(1)), 0.95),
     },
-    { case: "until 1,000 are told", unit: "ms", value: median(await repeated(GENERATIONS, () => tell(PARTICIPANTS))) },
+    {
+      case: "until 1,000 are told",
+      unit: "ms",
+      value: median(await repeated(Math.min(GENERATIONS, setting.operations ?? GENERATIONS), () => tell(PARTICIPANTS))),
+    },
   ];
 }
 
 function ask(connection: NatsConnection, verb: string): Promise<Msg> {
-  return connection.request(`bare.${verb}`, BYTES, { timeout: 60_000 });
+  return connection.request(`bare.${verb}`, BYTES, { timeout: PATIENCE_MS });
 }
 
 async function lock(connection: NatsConnection): Promise<void> {

@@ -8,7 +8,7 @@ import { connectEtcd } from "../peers/etcd.js";
 import { child, connected, loaded, type Run, type Setting, several } from "./setting.js";
 
 export const CLIENTS = 8;
-const CONTENDED_MS = 800;
+const CONTENDED_MS = { smoke: 10, short: 800, long: 800 };
 
 export async function locking(setting: Setting): Promise<Run> {
   const nodes = await several(CLIENTS, async (place) => child(`locker${place}`, await connected(setting)));
@@ -18,7 +18,7 @@ export async function locking(setting: Setting): Promise<Run> {
     setting,
   );
   const contenders = nodes.map((node) => () => lock(node, "contended"));
-  return async () => [...(await alone()), ...(await contend(contenders))];
+  return async () => [...(await alone()), ...(await contend(contenders, setting))];
 }
 
 async function lock(node: Node, name: string): Promise<void> {
@@ -39,11 +39,16 @@ export async function etcdLocking(setting: Setting): Promise<Run> {
   return loaded(alone, [128, 1], setting);
 }
 
-export async function kvLocking({ servers }: Setting): Promise<Run> {
+export async function kvLocking(setting: Setting): Promise<Run> {
+  const { servers } = setting;
   const open = async (): Promise<KV> => (await connect({ servers, noAsyncTraces: true })).jetstream().views.kv("locks");
   await (await open()).put("contended", "free");
   const buckets = await several(CLIENTS, open);
-  return () => contend(buckets.map((bucket) => () => lockByKv(bucket)));
+  return () =>
+    contend(
+      buckets.map((bucket) => () => lockByKv(bucket)),
+      setting,
+    );
 }
 
 async function lockByKv(bucket: KV): Promise<unknown> {
@@ -66,11 +71,11 @@ function withOwnName(call: (name: string) => Promise<void>): Call {
   };
 }
 
-export async function contend(clients: readonly Call[]): Promise<readonly Reading[]> {
+export async function contend(clients: readonly Call[], { length }: Setting): Promise<readonly Reading[]> {
   const startedAtMs = performance.now();
   const compete = async (call: Call): Promise<number> => {
     let count = 0;
-    for (; performance.now() - startedAtMs < CONTENDED_MS; count++) await call();
+    for (; count === 0 || performance.now() - startedAtMs < CONTENDED_MS[length]; count++) await call();
     return count;
   };
   const counts = await Promise.all(clients.map(compete));

@@ -8,6 +8,7 @@ import { decodeRecord } from "../../src/log/record-codec.js";
 import { PAYLOAD } from "../payload.js";
 import { PROCESSES } from "../services-contestants.js";
 import { connected, loaded, type Run, type Setting, several } from "./setting.js";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 
 export async function answering({ servers }: Setting): Promise<Run> {
   await PROCESSES.answering(servers);
@@ -16,7 +17,11 @@ export async function answering({ servers }: Setting): Promise<Run> {
 
 export async function requests(setting: Setting): Promise<Run> {
   const connection = await connect({ servers: setting.servers, noAsyncTraces: true });
-  return loaded(async () => unpack((await connection.request("echo", pack(PAYLOAD))).data), [1], setting);
+  return loaded(
+    async () => unpack((await connection.request("echo", pack(PAYLOAD), { timeout: PATIENCE_MS })).data),
+    [1],
+    setting,
+  );
 }
 
 /** The engine alone: nobody leads, nothing is decided. */
@@ -47,8 +52,9 @@ export async function snapshots(setting: Setting): Promise<Run> {
     if (step === "first") delay.enable();
     if (step === "last") isWhole = delay.disable();
   });
-  const term = await leading(log);
-  for (let at = 0; at < 100_000; at += 1_000)
+  const isSmoke = setting.length === "smoke";
+  const term = await leading(log, isSmoke ? { snapshotEvery: 10 } : {});
+  for (let at = 0; at < (isSmoke ? 1_000 : 100_000); at += 1_000)
     await several(1_000, (place) => set(term, `key ${at + place}`, { at, place }));
   const filler = new Uint8Array(4_096);
   return async () => {
@@ -74,8 +80,8 @@ export function withParts(log: Log, tell: (step: string) => void): Log {
   return { ...log, open };
 }
 
-async function leading(log: Log): Promise<Term> {
-  return (await elect("bench", { log }).next()).value as Term;
+async function leading(log: Log, options: { readonly snapshotEvery?: number } = {}): Promise<Term> {
+  return (await elect("bench", { log, ...options }).next()).value as Term;
 }
 
 function set(term: Term, key: string, value: unknown): Promise<null> {

@@ -1,15 +1,17 @@
 /** What the processes of the benchmark `agreement` share. */
 import { createNode, type Node, type Transport } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
-import type { Reading } from "../bench.js";
+import type { Length, Reading } from "../bench.js";
 import { forkProgram, type Program } from "../child-process.js";
 import { type Call, drive, type Load } from "../commands-load.js";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 
 export interface Setting {
   readonly servers: string;
   /** The root of the tree "memory" has its log there, all others on JetStream. */
   readonly tree: string;
   readonly etcd: readonly string[];
+  readonly length: Length;
   readonly operations: number | null;
 }
 
@@ -30,7 +32,7 @@ export function connected({ servers, tree }: Setting): Promise<Transport> {
 export async function child(id: string, transport: Transport): Promise<Node> {
   const node = createNode({ path: `bench.${id}`, transport });
   await node.start();
-  await node.until("SYNCHRONIZED", { timeoutMs: 60_000 });
+  await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   return node;
 }
 

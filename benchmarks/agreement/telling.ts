@@ -30,23 +30,24 @@ export async function storing(setting: Setting): Promise<Run> {
 /** The nodes live only while they are measured: their heartbeats would trouble all others. */
 export async function meeting(setting: Setting): Promise<Run> {
   const transport = await connected(setting);
+  const participants = setting.length === "smoke" ? 16 : PARTICIPANTS;
   return async () => {
-    const nodes = await several(PARTICIPANTS, (place) => child(`p${place}`, transport));
-    const readings = [await meet(nodes.slice(0, 8)), await meet(nodes)];
+    const nodes = await several(participants, (place) => child(`p${place}`, transport));
+    const readings = [await meet(nodes.slice(0, 8), participants), await meet(nodes, participants)];
     await Promise.all(nodes.map((node) => node.stop()));
     return readings;
   };
 }
 
-async function meet(nodes: readonly Node[]): Promise<Reading> {
-  const opened = await Promise.all(nodes.map((node) => barriers(node).open("all", { participants: PARTICIPANTS })));
+async function meet(nodes: readonly Node[], participants: number): Promise<Reading> {
+  const opened = await Promise.all(nodes.map((node) => barriers(node).open("all", { participants })));
   const at = (place: number): Barrier => opened[place % opened.length] as Barrier;
   const arrive = (place: number): Promise<unknown> => at(place).arrive({ participant: `p${place}` });
   const delaysMs = await repeated(GENERATIONS, async () => {
-    const others = several(PARTICIPANTS - 1, arrive);
-    while ((await at(0).describe()).arrived < PARTICIPANTS - 1);
+    const others = several(participants - 1, arrive);
+    while ((await at(0).describe()).arrived < participants - 1);
     const startedAtMs = performance.now();
-    await Promise.all([arrive(PARTICIPANTS - 1), others]);
+    await Promise.all([arrive(participants - 1), others]);
     return performance.now() - startedAtMs;
   });
   await at(0).remove();

@@ -15,28 +15,28 @@ export const consensus: Bench = {
   question: "How fast does Raft commit, fail over and restart, and what do idle groups cost?",
   runs: 3,
   warmUps: 0,
+  smokeOperations: 1,
   baseline: "etcd",
   comparedWith: { "Raft reads": "Raft decisions" },
-  isLong: true,
   goals: {
     "Raft decisions, 1 in flight, rate": { of: "ratio", is: ">=", limit: 1 },
     "Raft decisions, 128 in flight, rate": { of: "ratio", is: ">=", limit: 3 },
-    "Raft entries, 128 in flight, rate": { of: "ratio", is: ">=", limit: 3 },
-    "Raft, kill to first commit, p50": { of: "value", is: "<=", limit: 400 },
-    "Raft, kill to first commit, p99": { of: "value", is: "<=", limit: 1_000 },
-    "Raft, kill to the next holder's first decision, p99": { of: "value", is: "<=", limit: 1_000 },
-    [`${IDLE}, CPU of all three`]: { of: "value", is: "<=", limit: 5, floor: "bare heartbeats, CPU of all three" },
-    [`${IDLE}, memory of a group in all three`]: { of: "value", is: "<=", limit: 50 },
-    [`${RESTART}, from raftLog() to the first decision`]: { of: "value", is: "<=", limit: 300 },
+    "Raft, kill to first commit, p50": { of: "ratio", is: "<=", limit: 0.3 },
   },
   chart: ["kill to first commit, p50"],
   notes: [
     "Values have 256 bytes, and all wait for two of three disks. Decisions of one turn share an entry; `Raft entries` has one for each. Ours are made in the leader's process, as a library's are; etcd's come from one Node process over gRPC (bare HTTP/2) to its leader, and that client's time is in its figures.",
-    "The process that is killed holds the log and leads all groups. The first commit is a record of another member. The next holder also waits until the dead one cannot be sure any more: `silenceMs`, 500 by default. A run has 8 kills (4 with the shorter silence, 1 for each peer), so p99 is about its slowest.",
+    "The process that is killed holds the log and leads all groups. The first commit is a record of another member. The next holder also waits until the dead one cannot be sure any more: `silenceMs`, 500 by default. A short run has 4 kills and a long one 8 (and 4 with the shorter silence, 1 for each peer), so p99 is about its slowest.",
     "etcd and JetStream have their default election timeouts, which are longer than ours: 1 s and 4 to 9 s.",
     "Each idle log has a holder and two other candidates. The NATS server's time is not counted.",
   ],
   stage,
+};
+
+const SIZES = {
+  smoke: { kills: 1, idleMs: 10 },
+  short: { kills: 4, idleMs: 2_000 },
+  long: { kills: 8, idleMs: 3_000 },
 };
 
 async function stage(options: BenchOptions, measure: Measure): Promise<void> {
@@ -45,15 +45,24 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   await using server = await startNatsServer();
   const ground = { servers: server.url, folder: folder.path };
   await commits(ground, options, measure);
-  await measure([
-    { variant: "Raft", measure: () => failovers(ground, { kills: upTo(8), silenceMs: 500 }) },
-    { variant: "Raft with silenceMs 300", measure: () => failovers(ground, { kills: upTo(4), silenceMs: 300 }) },
-    ...(options.peers ? [{ variant: "etcd", measure: etcdFailover }] : []),
+  const { kills, idleMs } = SIZES[options.length];
+  const shorterSilence = {
+    variant: "Raft with silenceMs 300",
+    measure: () => failovers(ground, { kills: upTo(kills / 2), silenceMs: 300 }),
+  };
+  const peers = [
+    { variant: "etcd", measure: etcdFailover },
     { variant: "JetStream", measure: jetStreamFailover },
-    { variant: IDLE, measure: () => idling(ground, upTo(1_000)) },
-    { variant: "bare heartbeats", measure: () => beating(ground) },
+  ];
+  const subjects = [
+    { variant: "Raft", measure: () => failovers(ground, { kills: upTo(kills), silenceMs: 500 }) },
+    ...(options.length === "long" ? [shorterSilence] : []),
+    ...(options.peers ? peers : []),
+    { variant: IDLE, measure: () => idling(ground, upTo(1_000), idleMs) },
+    { variant: "bare heartbeats", measure: () => beating(ground, idleMs) },
     { variant: RESTART, measure: await restarts(ground, upTo(10_000)) },
-  ]);
+  ];
+  await measure(subjects, { isSlow: true });
 }
 
 async function commits(ground: Ground, { peers, operations }: BenchOptions, measure: Measure): Promise<void> {

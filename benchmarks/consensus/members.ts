@@ -16,7 +16,6 @@ interface Member extends AsyncDisposable {
   do<Act extends keyof Acts>(act: Act, ...argument: Parameters<Acts[Act]>): Promise<Awaited<ReturnType<Acts[Act]>>>;
 }
 
-const IDLE_MS = 3_000;
 let trees = 0;
 
 async function start(input: MemberInput): Promise<Member> {
@@ -74,11 +73,11 @@ function spread(what: string, timesMs: readonly number[]): readonly Reading[] {
 }
 
 /** Each log has a holder and two other candidates. */
-export async function idling(ground: Ground, groups: number): Promise<readonly Reading[]> {
+export async function idling(ground: Ground, groups: number, idleMs: number): Promise<readonly Reading[]> {
   await using three = await startThree(ground);
   const sum = async (act: "cpuMs" | "memoryBytes"): Promise<number> =>
     (await Promise.all(three.all.map((each) => each.do(act)))).reduce((total, each) => total + each);
-  const percent = (): Promise<number> => idlePercent(() => sum("cpuMs"));
+  const percent = (): Promise<number> => idlePercent(() => sum("cpuMs"), idleMs);
   const beforeBytes = await sum("memoryBytes");
   const withoutLogs = await percent();
   await Promise.all(three.all.map((each) => each.do("standFor", groups)));
@@ -91,7 +90,7 @@ export async function idling(ground: Ground, groups: number): Promise<readonly R
 }
 
 /** The floor of `idling`. */
-export async function beating({ servers }: Ground): Promise<readonly Reading[]> {
+export async function beating({ servers }: Ground, idleMs: number): Promise<readonly Reading[]> {
   const all = ["a", "b", "c"].map((member) =>
     forkProgram(new URL("beating-process.ts", import.meta.url), { servers, member }),
   );
@@ -99,14 +98,14 @@ export async function beating({ servers }: Ground): Promise<readonly Reading[]> 
   await Promise.all(all.map((each) => each.message()));
   const cpuMs = async (): Promise<number> =>
     (await Promise.all(all.map((each) => each.ask({})))).map(Number).reduce((total, each) => total + each);
-  return [{ case: "CPU of all three", unit: "% of a core", value: await idlePercent(cpuMs) }];
+  return [{ case: "CPU of all three", unit: "% of a core", value: await idlePercent(cpuMs, idleMs) }];
 }
 
-async function idlePercent(cpuMs: () => Promise<number>): Promise<number> {
-  await sleep(IDLE_MS);
+async function idlePercent(cpuMs: () => Promise<number>, idleMs: number): Promise<number> {
+  await sleep(idleMs);
   const beforeMs = await cpuMs();
-  await sleep(IDLE_MS);
-  return (100 * ((await cpuMs()) - beforeMs)) / IDLE_MS;
+  await sleep(idleMs);
+  return (100 * ((await cpuMs()) - beforeMs)) / idleMs;
 }
 
 /** Fills a folder, and returns what starts a new process on it. Its write-ahead log is a checkpoint with a snapshot, and entries. */

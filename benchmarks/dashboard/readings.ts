@@ -14,14 +14,15 @@ export const readings: Bench = {
   question: "What does it cost to look at a board of 100,000 tasks, or at a run of 10,000 mapped steps?",
   runs: 1,
   warmUps: 0,
+  long: { runs: 3 },
+  smokeOperations: 20,
   baseline: null,
   goals: {},
   chart: ["CPU while somebody looks"],
-  isLong: true,
   notes: [
     "The root reads for itself, once a second, all that the screen shows. The board's screen lists the dead tasks besides.",
   ],
-  async stage({ operations }, measure) {
+  async stage({ length, operations }, measure) {
     await using root = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog()) });
     await root.start();
     await fill(root, operations ?? 100_000);
@@ -32,7 +33,10 @@ export const readings: Bench = {
     ];
     const run = () => [observer.read("run", { id: "large", step: "work" }, { payloads: true })];
     await measure(
-      Object.entries({ board, run }).map(([variant, screen]) => ({ variant, measure: () => look(screen) })),
+      Object.entries({ board, run }).map(([variant, screen]) => ({
+        variant,
+        measure: () => look(screen, length === "smoke" ? 1 : 1_000),
+      })),
     );
   },
 };
@@ -44,13 +48,13 @@ async function fill(root: Node, size: number): Promise<void> {
   for (let kind = 0; kind < 10; kind++) await Promise.all(over.map(() => tasks(root).create({ type: `type-${kind}` })));
 }
 
-async function look(screen: () => readonly Promise<unknown>[]): Promise<readonly Reading[]> {
-  await sleep(1_000); // for the garbage of what came before
+async function look(screen: () => readonly Promise<unknown>[], intervalMs: number): Promise<readonly Reading[]> {
+  await sleep(intervalMs); // for the garbage of what came before
   const [cpu, startMs] = [process.cpuUsage(), performance.now()];
   const bytes = JSON.stringify(await Promise.all(screen())).length;
   const firstMs = performance.now() - startMs;
-  for (let turn = 1; turn < LOOKS; turn++) await sleep(1_000).then(() => Promise.all(screen()));
-  await sleep(1_000);
+  for (let turn = 1; turn < LOOKS; turn++) await sleep(intervalMs).then(() => Promise.all(screen()));
+  await sleep(intervalMs);
   const { user, system } = process.cpuUsage(cpu);
   return [
     { case: "first answer", unit: "ms", value: firstMs },

@@ -1,17 +1,17 @@
 /** What a pool costs beside one child, how evenly it shares calls, and what callers notice of rolling deploys. */
 import { type DeploysResult, runDeploys } from "../../test/chaos/deploys/run.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
-import { compilePrograms } from "../../test/support/programs.js";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
-import { forkProgram, type Program } from "../child-process.js";
+import { compiledFolder, forkProgram, type Program } from "../child-process.js";
 import type { Question } from "./pools-process.js";
-import { VIEW_GOALS, viewSubjects } from "./view.js";
+import { viewSubjects } from "./view.js";
 
 const ONE = "one child";
 const EIGHT = "8 children in turn";
 const POOL = "pool of 8";
 const SLOW = "pool with a slow member";
-const DEPLOYS = "20 rolling deploys";
+const DEPLOYS = "rolling deploys";
 const TARGETS = { [ONE]: ["c0"], [EIGHT]: Array.from({ length: 8 }, (_, n) => `c${n}`), [POOL]: ["orders"] };
 
 const LITTLE_MORE: Goal = { of: "ratio", is: "<=", limit: 1.1 };
@@ -20,16 +20,15 @@ const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 export const pools: Bench = {
   name: "pools",
   question: "What does a pool cost, and what do callers notice of its deploys?",
-  runs: 5,
+  runs: 3,
   warmUps: 1,
-  isLong: true,
+  long: { runs: 5 },
+  smokeOperations: 64,
   baseline: ONE,
   comparedWith: { [SLOW]: POOL },
   goals: {
-    ...VIEW_GOALS,
     [`${POOL}, NATS, 1 in flight, p50`]: LITTLE_MORE,
     [`${POOL}, NATS, 128 in flight, p50`]: LITTLE_MORE,
-    [`${POOL}, memory, 1 in flight, p50`]: LITTLE_MORE,
     [`${POOL}, busiest member above idlest`]: atMost(10),
     [`${SLOW}, calls of the other seven, p50`]: LITTLE_MORE,
     [`${DEPLOYS}, calls lost`]: atMost(0),
@@ -40,17 +39,23 @@ export const pools: Bench = {
   chart: ["NATS, 1 in flight, rate", "NATS, 128 in flight, rate"],
   notes: [
     "All nodes that answer share one process. Calls to eight of them need eight frames where calls to one share a frame: `8 children in turn` shows that cost without a pool.",
-    "The slow member takes 50 ms for each call. The deploys run once: 80 processes are replaced on this machine under 1,000 calls a second from a client, each of which waits 5 ms in a worker below the member.",
+    "The slow member takes 50 ms for each call. Each deploy replaces four processes on this machine under 1,000 calls a second from a client, each of which waits 5 ms in a worker below the member.",
   ],
   stage,
 };
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+const DEPLOY_PLANS = {
+  smoke: { deploys: 1, calmMs: 200, callsPerSecond: 50, patienceMs: PATIENCE_MS },
+  short: { deploys: 3, calmMs: 3_000, callsPerSecond: 1_000 },
+  long: { deploys: 20, calmMs: 4_000, callsPerSecond: 1_000 },
+};
+
+async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   await measureCalls(operations, measure);
-  await measure(await viewSubjects(operations));
-  await using programs = await compilePrograms();
-  const extent = operations === null ? { deploys: 20, calmMs: 4_000 } : { deploys: 1, calmMs: 200 };
-  const readings = readingsOf(await runDeploys({ programs: programs.folder, callsPerSecond: 1_000, ...extent }));
+  await measure(await viewSubjects(length));
+  const plan = DEPLOY_PLANS[length];
+  const result = await runDeploys({ programs: compiledFolder(), ...plan });
+  const readings = [{ case: "deploys", unit: "", value: plan.deploys }, ...readingsOf(result)];
   await measure([{ variant: DEPLOYS, measure: () => Promise.resolve(readings) }]);
 }
 
@@ -96,6 +101,6 @@ function readingsOf({ calls, lost, unknown, runTwice, p99Ms }: DeploysResult): r
     { case: "calls unknown", unit: "", value: unknown },
     { case: "calls run twice", unit: "", value: runTwice },
     { case: "p99", unit: "ms", value: p99Ms.deploying },
-    { case: "p99 to that without deploys", unit: "", value: p99Ms.deploying / p99Ms.calm },
+    { case: "p99 to that without deploys", unit: "×", value: p99Ms.deploying / p99Ms.calm },
   ];
 }

@@ -63,6 +63,6 @@ function heldBytes(): number {
 async function fill(setting: Setting): Promise<void> {
   await using creator = await child("creator", await connected(setting));
   for (let rest = setting.operations ?? 100_000; rest > 0; rest -= 1_000) {
-    await several(1_000, () => tasks(creator).create({ type: "later", input: INPUT }));
+    await several(Math.min(rest, 1_000), () => tasks(creator).create({ type: "later", input: INPUT }));
   }
 }

@@ -12,7 +12,7 @@ async function boardOf(id: string, setting: Setting): Promise<Tasks> {
 export async function claiming(setting: Setting): Promise<Run> {
   const board = await boardOf("claimer", setting);
   const register = (place: number) => board.work({}, { types: ["claim"], capabilities: { zone: place % 10 } });
-  const workers = await several(setting.tree === "many" ? 10_000 : WORKERS, register);
+  const workers = await several(setting.tree === "many" && setting.length !== "smoke" ? 10_000 : WORKERS, register);
   let turn = 0;
   const measure = async (inFlight: number) => {
     const created = await several(setting.operations ?? 1_500, () => board.create({ type: "claim", input: INPUT }));

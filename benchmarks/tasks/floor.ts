@@ -4,6 +4,7 @@ import { jetStreamLog } from "fractal-tree/nats";
 import { connected, loaded, repeated, type Run, type Setting, several } from "../agreement/setting.js";
 import type { Reading } from "../bench.js";
 import { contend, CONTENDERS, nap, overhead, timed, WORKERS } from "./loads.js";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 
 const BYTES = new Uint8Array(200);
 const ignore = (): void => {};
@@ -40,7 +41,7 @@ export async function recorded(setting: Setting): Promise<Run> {
 /** With a connection of its own. */
 async function requester({ servers }: Setting): Promise<() => Promise<string>> {
   const connection = await connect({ servers, noAsyncTraces: true });
-  return async () => (await connection.request("record", BYTES, { timeout: 60_000 })).subject;
+  return async () => (await connection.request("record", BYTES, { timeout: PATIENCE_MS })).subject;
 }
 
 /** The best case: all workers end at the same moment, and one request brings their next tasks. */

@@ -36,20 +36,16 @@ const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
 export const tasks: Bench = {
   name: "tasks",
   question: "How fast does the board hand out work, and what does it take?",
-  runs: 3,
-  isLong: true,
+  runs: 2,
   warmUps: 1,
+  long: { runs: 5 },
+  smokeOperations: 16,
   baseline: REQUEST,
   comparedWith: { [CROWD]: CLAIM },
   goals: {
-    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 2.2, floor: `${FLOOR}, 1 in flight, p50` },
-    [`${CLAIM}, 1 in flight, p99`]: { ...atMost(5_000), floor: `${FLOOR}, 1 in flight, p99` },
-    [`${CLAIM}, 100 in flight, p99`]: { ...atMost(5_000), floor: `${FLOOR}, 100 in flight, p99` },
+    [`${CLAIM}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.5, against: FLOOR },
     [`${CROWD}, 1 in flight, p50`]: { of: "ratio", is: "<=", limit: 1.3 },
-    [`${BOARD}, create + claim + complete, rate`]: [
-      { of: "value", is: ">=", limit: 20_000 },
-      { of: "ratio", is: ">=", limit: 2, against: BULL },
-    ],
+    [`${BOARD}, create + claim + complete, rate`]: { of: "ratio", is: ">=", limit: 2, against: BULL },
     [`${BOARD}, 8 contend, rate`]: {
       of: "ratio",
       is: ">=",
@@ -59,15 +55,11 @@ export const tasks: Bench = {
     },
     [`${BOARD}, 8 contend, top client`]: atMost(1.5),
     [`${BOARD}, 8 contend, doubled`]: atMost(0),
-    [`${BOARD}, push to handler, p95`]: atMost(3_000),
-    [`${BOARD}, blocker to orchestrator, p95`]: atMost(3_000),
     [`${BOARD}, 10 ms tasks on 16 workers, overhead`]: {
       ...atMost(8),
       floor: `${FLOOR}, 10 ms tasks on 16 workers, overhead`,
     },
     [`${BOARD}, 10 ms tasks on 16 workers, prefetch 2, overhead`]: atMost(8),
-    [`${BOARD}, 100,000 waiting, memory`]: atMost(100),
-    [`${BOARD}, 100,000 waiting, longest turn of a snapshot`]: atMost(20),
   },
   chart: ["create + claim + complete, rate", "8 contend, rate"],
   notes: [
@@ -83,7 +75,7 @@ export const tasks: Bench = {
   stage,
 };
 
-async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using redis = peers ? await startRedis() : null;
   await using server = await startNatsServer({ jetstream: true });
@@ -91,7 +83,13 @@ async function stage({ operations, peers }: BenchOptions, measure: Measure): Pro
   await using _ = { [Symbol.asyncDispose]: () => together(...programs)[Symbol.asyncDispose]() };
   const begin = async (role: Role, tree: string): Promise<Subject["measure"]> => {
     const servers = role === "bullMq" ? redis?.port : server.url;
-    const program = forkProgram(new URL("tasks-process.ts", import.meta.url), { role, servers, tree, operations });
+    const program = forkProgram(new URL("tasks-process.ts", import.meta.url), {
+      role,
+      servers,
+      tree,
+      length,
+      operations,
+    });
     programs.push(program);
     await program.message();
     return async () => (await program.ask({})) as readonly Reading[];

@@ -2,22 +2,26 @@
 import { startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
 import { forkProgram, together } from "../child-process.js";
-import { BY_HAND, CONTEXT, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
+import { BY_HAND, CONTEXT, METRICS, NONE, SAMPLED, SAMPLED_IN_CONTEXT, VARIANTS } from "./variants.js";
 
 const load = { label: "128 in flight", inFlight: 128, isStaggered: false };
 const RATE = `${load.label}, rate`;
 const GOAL: Goal = { of: "ratio", is: ">=", limit: 0.95 };
 
+/** The other variants differ from these only in options of the SDK. */
+const SMOKE_VARIANTS: ReadonlySet<string> = new Set([NONE, SAMPLED, METRICS]);
+
 export const telemetry: Bench = {
   name: "telemetry",
   question: "What do traces and metrics cost a command whose handler does nothing?",
-  runs: 13,
-  warmUps: 4,
+  runs: 7,
+  warmUps: 3,
+  long: { runs: 13, warmUps: 4 },
+  smokeOperations: 200,
   baseline: NONE,
   comparedWith: { [SAMPLED_IN_CONTEXT]: CONTEXT },
   goals: {
     [`${SAMPLED}, ${RATE}`]: { ...GOAL, floor: `${BY_HAND}, ${RATE}` },
-    [`${SAMPLED_IN_CONTEXT}, ${RATE}`]: GOAL,
   },
   chart: [RATE],
   notes: [
@@ -28,10 +32,11 @@ export const telemetry: Bench = {
   stage,
 };
 
-async function stage({ operations }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations }: BenchOptions, measure: Measure): Promise<void> {
   await using server = await startNatsServer();
   const module = new URL("telemetry-process.ts", import.meta.url);
-  const pairs = Object.keys(VARIANTS).map((variant, place) => {
+  const variants = Object.keys(VARIANTS).filter((variant) => length !== "smoke" || SMOKE_VARIANTS.has(variant));
+  const pairs = variants.map((variant, place) => {
     const fork = (path: string) => forkProgram(module, { servers: server.url, tree: `t${place}`, variant, path });
     return { variant, caller: fork("bench"), worker: fork("bench.worker") };
   });

@@ -4,6 +4,7 @@ import { prometheusMetrics } from "fractal-tree/prometheus";
 
 export const NONE = "no telemetry";
 export const SAMPLED = "traces, sampleRatio 0.01";
+export const METRICS = "Prometheus metrics";
 export const BY_HAND = "floor: the same spans by hand";
 export const CONTEXT = "no telemetry, context manager";
 export const SAMPLED_IN_CONTEXT = `${SAMPLED}, context manager`;
@@ -15,7 +16,7 @@ export const VARIANTS: Readonly<Record<string, () => Promise<Telemetry | readonl
   [CONTEXT]: () => traces({ hasContext: true }).then(() => []),
   [SAMPLED_IN_CONTEXT]: () => traces({ sampleRatio: 0.01, hasContext: true }),
   "traces, the SDK's sampler at 0.01": () => traces({ sdkRatio: 0.01 }),
-  "Prometheus metrics": async () => prometheusMetrics(),
+  [METRICS]: async () => prometheusMetrics(),
 };
 
 async function traces({ sampleRatio = 1, sdkRatio = 1, hasContext = false }): Promise<Telemetry> {

@@ -10,7 +10,11 @@ const MEASURE_MS = 5_000;
 const BATCH = 1_000;
 
 /** Creates the sleeping runs, and returns the measurement. */
-export async function idleCost(connectionString: string, runs: number): Promise<() => Promise<readonly Reading[]>> {
+export async function idleCost(
+  connectionString: string,
+  runs: number,
+  scale: number,
+): Promise<() => Promise<readonly Reading[]>> {
   const pool = new Pool({ connectionString, allowExitOnIdle: true }).on("error", () => {});
   await withOrchestrator(pool, "sleeping", async (flows) => {
     for (let left = runs; left > 0; left -= BATCH)
@@ -21,7 +25,7 @@ export async function idleCost(connectionString: string, runs: number): Promise<
   // Autovacuum would otherwise do this in the middle of another contestant's measurement.
   await pool.query("vacuum analyze sleeping.workflow_states, sleeping.task_states, sleeping.workflow_state_history");
   return async () => {
-    const [empty, full] = [await idle(pool, "empty"), await idle(pool, "sleeping")];
+    const [empty, full] = [await idle(pool, "empty", scale), await idle(pool, "sleeping", scale)];
     return [
       { case: "sleeping runs", unit: "runs", value: runs },
       { case: "CPU with sleeping runs", unit: "×", value: full.cpuMs / empty.cpuMs },
@@ -31,7 +35,7 @@ export async function idleCost(connectionString: string, runs: number): Promise<
   };
 }
 
-async function idle(pool: Pool, schema: string) {
+async function idle(pool: Pool, schema: string, scale: number) {
   const totals = { queries: 0, queryMs: 0 };
   const counting: SqlPool = {
     end: () => pool.end(),
@@ -49,10 +53,11 @@ async function idle(pool: Pool, schema: string) {
     },
   };
   return withOrchestrator(counting, schema, async () => {
-    await sleep(SETTLE_MS);
+    await sleep(SETTLE_MS * scale);
     Object.assign(totals, { queries: 0, queryMs: 0 });
     const before = process.cpuUsage();
-    await sleep(MEASURE_MS);
+    do await sleep(MEASURE_MS * scale);
+    while (totals.queries === 0 || totals.queryMs === 0);
     const { user, system } = process.cpuUsage(before);
     return { ...totals, cpuMs: (user + system) / 1_000 };
   });

@@ -18,8 +18,8 @@ const stepsOf = (type: string, length: number) =>
   Array.from({ length }, (_, index) => ({ id: `${type}${index}`, type }));
 
 /** Of a run that is in nobody's memory: each loads its 100 steps, decides and commits. */
-export async function updates(flows: Workflows): Promise<readonly Reading[]> {
-  const [steps, times] = [stepsOf("a", 100), [] as number[]];
+export async function updates(flows: Workflows, scale: number): Promise<readonly Reading[]> {
+  const [steps, times] = [stepsOf("a", 100 * scale), [] as number[]];
   for (const id of [await flows.create(steps), await flows.create(steps)]) {
     for (const step of steps)
       times.push(await timed(() => flows.updateStep(id, step.id, { status: "completed", result: 1 })));
@@ -40,8 +40,8 @@ export async function bareUpdates(connectionString: string): Promise<readonly Re
 }
 
 /** What the store does for steps in a row, without workflows: a compared put of a run's key for each, 50 in a transaction. */
-export async function barePuts(store: Store): Promise<Reading> {
-  const [value, rounds] = [new Uint8Array(3_000), 100];
+export async function barePuts(store: Store, scale: number): Promise<Reading> {
+  const [value, rounds] = [new Uint8Array(3_000), 100 * scale];
   const lane = async (name: string): Promise<void> => {
     const success = stepsOf(name, 50).map(({ id }) => ({ type: "put", key: id, value }) as const);
     const compare = success.map(({ key }) => ({ key: `turn/${key}`, exists: false }));
@@ -61,13 +61,17 @@ function percentiles(name: string, times: readonly number[]): readonly Reading[]
 
 const WIDTH = 9_999;
 
-export async function fanOut(flows: Workflows): Promise<readonly Reading[]> {
-  flows.register("split", () => Array.from({ length: WIDTH }, (_, index) => index));
-  flows.register("join", ({ input }) => assert.equal((input as unknown[]).length, WIDTH));
+export async function fanOut(flows: Workflows, scale: number): Promise<readonly Reading[]> {
+  const width = Math.ceil(WIDTH * scale);
+  flows.register("split", () => Array.from({ length: width }, (_, index) => index));
+  flows.register("join", ({ input }) => assert.equal((input as unknown[]).length, width));
   const steps = [{ id: "split" }, { id: "a", map: { over: resultOf("split") } }, { id: "join", input: resultOf("a") }];
   const wide = (maxParallel: number) => timed(() => flows.run(steps, { maxParallel }));
   const measure = async (maxParallel: number, label: string): Promise<readonly Reading[]> => {
-    const [alone, beside] = [await smallRunsDuring(flows, sleep(400)), await smallRunsDuring(flows, wide(maxParallel))];
+    const [alone, beside] = [
+      await smallRunsDuring(flows, sleep(400 * scale)),
+      await smallRunsDuring(flows, wide(maxParallel)),
+    ];
     return [
       { case: `1 → 9,999 → 1${label}`, unit: "ms", value: await wide(maxParallel) },
       { case: `other runs' p50 meanwhile${label}`, unit: "×", value: median(beside) / median(alone) },
@@ -87,18 +91,19 @@ async function smallRunsDuring(flows: Workflows, work: Promise<unknown>): Promis
 const CROWD = 1_000;
 
 /** Runs of ten steps, each held in its last one until all are there. */
-export async function crowd(flows: Workflows): Promise<readonly Reading[]> {
+export async function crowd(flows: Workflows, scale: number): Promise<readonly Reading[]> {
+  const size = CROWD * scale;
   const held: (() => void)[] = [];
   flows.register("hold", () => new Promise<void>((resolve) => held.push(resolve)));
   const before = heapBytes();
-  const runs = Promise.all(Array.from({ length: CROWD }, () => flows.run(sequential(stepsOf("a", 9), "hold"))));
-  while (held.length < CROWD) await sleep(20);
+  const runs = Promise.all(Array.from({ length: size }, () => flows.run(sequential(stepsOf("a", 9), "hold"))));
+  while (held.length < size) await sleep(20);
   const bytes = heapBytes() - before;
-  const atWork = await flows.list({ status: "running", step: { id: "hold", status: "running" }, limit: 2 * CROWD });
+  const atWork = await flows.list({ status: "running", step: { id: "hold", status: "running" }, limit: 2 * size });
   for (const release of held) release();
   await runs;
   return [
     { case: "runs at work at once", unit: "runs", value: atWork.length },
-    { case: "heap per 100 steps", unit: "MB", value: bytes / 1e6 / (CROWD / 10) },
+    { case: "heap per 100 steps", unit: "MB", value: bytes / 1e6 / (size / 10) },
   ];
 }

@@ -42,10 +42,11 @@ function dagOf({ seed, jobs, dependenciesMax, skew, durationMs }: Shape): readon
   });
 }
 
-export async function makespans(flows: Workflows): Promise<readonly Reading[]> {
+export async function makespans(flows: Workflows, scale: number): Promise<readonly Reading[]> {
+  const scaled = (shape: Shape): readonly Job[] => dagOf({ ...shape, jobs: shape.jobs * scale });
   return [
-    { case: "makespan of the imports", unit: "×", value: await makespan(flows, dagOf(IMPORTS)) },
-    { case: "makespan of the packages", unit: "×", value: await makespan(flows, dagOf(PACKAGES)) },
+    { case: "makespan of the imports", unit: "×", value: await makespan(flows, scaled(IMPORTS)) },
+    { case: "makespan of the packages", unit: "×", value: await makespan(flows, scaled(PACKAGES)) },
   ];
 }
 

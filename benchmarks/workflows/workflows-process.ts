@@ -2,18 +2,23 @@
 import { createNode, memoryLog, memoryTransport } from "fractal-tree";
 import { hosting, stores } from "fractal-tree/services";
 import { postgresState, sequential, workflows } from "fractal-tree/workflows";
-import type { Reading } from "../bench.js";
+import type { Length, Reading } from "../bench.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { openDbos, openPgBoss, type RunStages } from "../peers/workflow-engines.js";
 import { idleCost } from "./idle.js";
 import { barePuts, bareUpdates, crowd, fanOut, updates } from "./loads.js";
 import { makespans } from "./makespan.js";
 
-const { variant, connectionString, operations } = programInput() as {
+const { variant, connectionString, length, operations } = programInput() as {
   variant: string;
   connectionString: string;
+  length: Length;
   operations: number | null;
 };
+
+/** The part of their full size that the loads have. */
+const scale = length === "smoke" ? 0.01 : 1;
+const SLEEPING_RUNS = { smoke: 10, short: 10_000, long: 100_000 };
 
 const IN_FLIGHT = 100;
 const SHAPES = {
@@ -50,10 +55,19 @@ async function ours(): Promise<() => Promise<readonly Reading[]>> {
   const run: RunStages = (stages) => flows.run(steps.get(stages) ?? []);
   await rates(run, operations ?? 1_000);
   return async () => {
-    const readings = [...(await rates(run, operations ?? 1_000)), ...(await updates(flows)), ...(await fanOut(flows))];
+    const readings = [
+      ...(await rates(run, operations ?? 1_000)),
+      ...(await updates(flows, scale)),
+      ...(await fanOut(flows, scale)),
+    ];
     return variant === "store"
-      ? [...readings, await barePuts(stores(node))]
-      : [...readings, ...(await bareUpdates(connectionString)), ...(await crowd(flows)), ...(await makespans(flows))];
+      ? [...readings, await barePuts(stores(node), scale)]
+      : [
+          ...readings,
+          ...(await bareUpdates(connectionString)),
+          ...(await crowd(flows, scale)),
+          ...(await makespans(flows, scale)),
+        ];
   };
 }
 
@@ -61,6 +75,7 @@ if (variant === "pg-boss" || variant === "DBOS") {
   const run = await (variant === "DBOS" ? openDbos : openPgBoss)(connectionString);
   await rates(run, IN_FLIGHT);
   answerParent(() => rates(run, operations ?? 200));
-} else if (variant === "idle PostgreSQL") answerParent(await idleCost(connectionString, operations ?? 100_000));
+} else if (variant === "idle PostgreSQL")
+  answerParent(await idleCost(connectionString, operations ?? SLEEPING_RUNS[length], scale));
 else answerParent(await ours());
 reportToParent({});

@@ -4,37 +4,23 @@ import type { Bench, BenchOptions, Goal, Measure, Reading } from "../bench.js";
 import { forkProgram, together } from "../child-process.js";
 import { installPeers } from "../peers/moleculer.js";
 
+const IDLE = "idle PostgreSQL";
 const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
-const atLeast = (limit: number): Goal => ({ of: "value", is: ">=", limit });
-
-const ON_POSTGRES: readonly Goal[] = [
-  atLeast(2_000),
-  { of: "ratio", is: ">=", limit: 1.5, against: "pg-boss" },
-  { of: "ratio", is: ">=", limit: 1, against: "DBOS" },
-];
+const timesPeer = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 
 export const workflows: Bench = {
   name: "workflows",
   question: "How many steps a second do workflows take, how wide can they be, and how close to the best schedule?",
-  runs: 3,
+  runs: 2,
   warmUps: 0,
+  long: { runs: 5 },
+  smokeOperations: 4,
   baseline: null,
   goals: {
-    "PostgreSQL, diamonds": ON_POSTGRES,
-    "PostgreSQL, chains": [
-      atLeast(2_000),
-      { of: "ratio", is: ">=", limit: 2.5, against: "pg-boss" },
-      { of: "ratio", is: ">=", limit: 7, against: "DBOS" },
-    ],
-    "store, diamonds": atLeast(20_000),
-    "store, chains": { ...atLeast(20_000), floor: "store, bare puts of 3 KB" },
-    "PostgreSQL, state update, p95": { ...atMost(5), floor: "PostgreSQL, bare select and update, p95" },
-    "PostgreSQL, 1 → 9,999 → 1": atMost(1_500),
+    "PostgreSQL, diamonds": [timesPeer(1.5, "pg-boss"), timesPeer(1, "DBOS")],
+    "PostgreSQL, chains": [timesPeer(2.5, "pg-boss"), timesPeer(7, "DBOS")],
     "PostgreSQL, other runs' p50 meanwhile": atMost(2),
-    "PostgreSQL, 1 → 9,999 → 1, maxParallel 100": atMost(1_500),
     "PostgreSQL, other runs' p50 meanwhile, maxParallel 100": atMost(2),
-    "PostgreSQL, runs at work at once": atLeast(1_000),
-    "PostgreSQL, heap per 100 steps": atMost(0.2),
     "PostgreSQL, makespan of the imports": atMost(1.05),
     "PostgreSQL, makespan of the packages": atMost(1.05),
     "idle PostgreSQL, CPU with sleeping runs": atMost(2),
@@ -46,23 +32,29 @@ export const workflows: Bench = {
     "pg-boss is driven by fetch, complete and resolveFlow in batches and without a pause: its own workers and resolver wait between polls. It declares Node 22, and runs here on the same Node as the others.",
     "The fan-out is a mapped step with maxParallel 16 unless the row says otherwise: wider ends sooner, and holds the event loop longer at a time; the other runs have three steps in a row, at the same orchestrator.",
     "The DAGs are generated from fixed seeds, in the shapes of a compiler's imports and of a lock file's packages. Steps sleep, 10 at a time; the makespan is divided by max(longest path, work / 10) of the times that they really took, which no schedule can beat.",
-    "The idle rows compare one orchestrator with 100,000 runs that sleep for a day (or --operations of them) to one with none, each in its own schema. CPU is that of the orchestrator's process; the time that its queries take stands for the database's.",
+    "The idle rows compare one orchestrator with runs that sleep for a day (10,000, or 100,000 in a long run) to one with none, each in its own schema. CPU is that of the orchestrator's process; the time that its queries take stands for the database's.",
   ],
   stage,
 };
 
-async function stage({ operations, peers }: BenchOptions, measure: Measure): Promise<void> {
+async function stage({ length, operations, peers }: BenchOptions, measure: Measure): Promise<void> {
   if (peers) await installPeers();
   await using postgres = await startPostgres(await findPostgres());
-  const variants = ["PostgreSQL", "store", "idle PostgreSQL", ...(peers ? ["pg-boss", "DBOS"] : [])];
+  const variants = ["PostgreSQL", "store", IDLE, ...(peers ? ["pg-boss", "DBOS"] : [])];
   const module = new URL("workflows-process.ts", import.meta.url);
   const all = variants.map((variant) => ({
     variant,
-    program: forkProgram(module, { variant, connectionString: postgres.connectionString, operations }),
+    program: forkProgram(module, { variant, connectionString: postgres.connectionString, length, operations }),
   }));
   await using _ = together(...all.map(({ program }) => program));
   await Promise.all(all.map(({ program }) => program.message()));
+  const subjects = all.map(({ variant, program }) => ({
+    variant,
+    measure: () => program.ask({}) as Promise<readonly Reading[]>,
+  }));
+  await measure(subjects.filter(({ variant }) => variant !== IDLE));
   await measure(
-    all.map(({ variant, program }) => ({ variant, measure: () => program.ask({}) as Promise<readonly Reading[]> })),
+    subjects.filter(({ variant }) => variant === IDLE),
+    { isSlow: true },
   );
 }

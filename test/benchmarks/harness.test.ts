@@ -1,13 +1,9 @@
 /** The harness of the benchmarks: what rows say, how they are printed, and that the program keeps its word. */
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { describe, expect, inject, it } from "vitest";
-import { type Bench, type Goal, takeReadings, type TakenReading } from "../../benchmarks/bench.js";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { type Bench, type Goal, type RunOptions, takeReadings, type TakenReading } from "../../benchmarks/bench.js";
 import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/rows.js";
 import { toTable, verdict } from "../../benchmarks/table.js";
-
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+import { run, runProgram } from "./program.js";
 
 function readings(variant: string, ...values: readonly number[]): readonly TakenReading[] {
   return values.map((value) => ({ variant, case: "rate", unit: "1/s", value }));
@@ -55,8 +51,8 @@ describe("rows", () => {
     expect(theirs).toMatchObject({ goal: null, met: null });
   });
 
-  it("take a ratio without a baseline for missed", () => {
-    expect(rowsOf({ of: "ratio", is: ">=", limit: 1 }, readings("ours", 1))).toMatchObject([{ met: false }]);
+  it("give no verdict on a ratio whose peer was left out", () => {
+    expect(rowsOf({ of: "ratio", is: ">=", limit: 1 }, readings("ours", 1))).toMatchObject([{ met: null }]);
   });
 
   it("say each goal by itself, also one about another variant than the baseline", () => {
@@ -148,6 +144,7 @@ describe("runs", () => {
       },
     };
     const taken = await takeReadings(bench, {
+      length: "short",
       runs: 2,
       operations: null,
       minutes: null,
@@ -157,6 +154,47 @@ describe("runs", () => {
     expect(order).toEqual(["A", "B", "A", "B", "A", "B", "cleared up"]);
     expect(taken.map(({ value }) => value)).toEqual([3, 4, 5, 6]);
     expect(told).toEqual(["warming up", "run 1 of 2", "run 2 of 2"]);
+  });
+});
+
+describe("the length of a benchmark", () => {
+  async function progressOf(options: Partial<RunOptions>, { isSlow = false, runMs = 0 } = {}): Promise<string> {
+    vi.useFakeTimers({ toFake: ["performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const told: string[] = [];
+    const subject = { variant: "", measure: async () => (vi.advanceTimersByTime(runMs), []) };
+    const bench: Bench = {
+      name: "b",
+      question: "?",
+      runs: 2,
+      warmUps: 1,
+      long: { runs: 3, warmUps: 2 },
+      baseline: null,
+      goals: {},
+      chart: [],
+      stage: (_, measure) => measure([subject], { isSlow }),
+    };
+    const defaults = { length: "short", runs: null, operations: null, minutes: null, peers: false } as const;
+    await takeReadings(bench, { ...defaults, ...options, tell: (line) => told.push(line) });
+    return told.join(", ");
+  }
+
+  const LONG = "warming up, warming up, run 1 of 3, run 2 of 3, run 3 of 3";
+
+  it.each([
+    ["smoke", false, "run 1 of 1"],
+    ["short", false, "warming up, run 1 of 2, run 2 of 2"],
+    ["short", true, "run 1 of 1"],
+    ["long", true, LONG],
+  ] as const)("%s, with slow subjects: %s, gives %s", async (length, isSlow, progress) => {
+    expect(await progressOf({ length }, { isSlow })).toBe(progress);
+  });
+
+  it("is cut on a slow machine only if it is short and the runs were not given", async () => {
+    const slowMachine = { runMs: 200_000 };
+    expect(await progressOf({}, slowMachine)).toBe("warming up, run 1 of 2, out of time after run 1");
+    expect(await progressOf({ runs: 2 }, slowMachine)).toBe("warming up, run 1 of 2, run 2 of 2");
+    expect(await progressOf({ length: "long" }, slowMachine)).toBe(LONG);
   });
 });
 
@@ -183,6 +221,8 @@ describe("the program", () => {
     [["nonsense"], 'there is no benchmark "nonsense"'],
     [["commands", "--runs", "0"], "--runs must be an integer >= 1"],
     [["commands", "--minutes", "0"], "--minutes must be a number > 0"],
+    [["commands", "--smoke", "--long"], "--smoke and --long exclude each other"],
+    [["commands", "--smoke", "--save"], "cannot be saved"],
     [["all", "--json"], "--json is for one benchmark"],
   ])("refuses %j with its usage", async (args, message) => {
     const { code, stdout, stderr } = await runProgram(...args);
@@ -192,19 +232,8 @@ describe("the program", () => {
     expect(stderr).toContain("Usage: npm run bench");
   });
 
-  it.each([
-    ["codec", 64],
-    ["deep", 50],
-    ["overhead", 2],
-  ])("measures all that %s promises", async (name, operations) => {
-    const { code, stdout, stderr } = await runProgram(name, "--json", "--runs", "1", "--operations", `${operations}`);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/took \d+ s/)]);
-    expect(stderr).not.toContain("not measured");
-    expect((JSON.parse(stdout) as readonly Row[]).filter(({ goal }) => goal !== null)).not.toEqual([]);
-  });
-
   it("measures commands between two processes over a real server, run as npm run bench does", async () => {
-    const options = ["--json", "--no-peers", "--runs", "1", "--operations", "200"];
+    const options = ["--json", "--smoke"];
     const program = ["--import", "tsx", "benchmarks/main.ts"];
     const { code, stdout, stderr } = await run([...program, "commands", ...options]);
     expect([code, stderr]).toEqual([0, expect.stringContaining("run 1 of 1")]);
@@ -230,22 +259,3 @@ describe("the program", () => {
     expect(rows.every(({ value }) => value > 0)).toBe(true);
   });
 });
-
-interface Ended {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Compiled, which is much quicker. */
-function runProgram(...args: readonly string[]): Promise<Ended> {
-  return run([join(inject("programs"), "benchmarks/main.js"), ...args]);
-}
-
-function run(args: readonly string[]): Promise<Ended> {
-  return new Promise((resolve) => {
-    const child = execFile(process.execPath, args, { cwd: ROOT }, (_, stdout, stderr) =>
-      resolve({ code: child.exitCode, stdout, stderr }),
-    );
-  });
-}

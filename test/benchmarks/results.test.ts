@@ -41,6 +41,7 @@ function result(name: string): Result {
     chart: ["rate", "never measured"],
     notes: ["A note."],
     environment: ENVIRONMENT,
+    length: "short",
     options: "--runs 1",
     tookSeconds: 3,
     rows: rows(),
@@ -67,6 +68,14 @@ describe("the performance page", () => {
     expect(page).toContain("`npm run bench -- commands --runs 1`");
     expect(page).toContain("2026-11-21 at commit abcdef0 on set-up 1");
     expect(page).toContain("1. 2 × CPU; Node 20.0.0, nats-server 2.9.10.");
+  });
+
+  it("says whether a result is from a short or a long run", () => {
+    const pageOf = (length: Result["length"]): string =>
+      toReport([{ ...commands(0.1), length }]).replaceAll(/\s+/g, " ");
+    expect(pageOf("short")).toContain("(short run;");
+    expect(pageOf("long")).toContain("(long run;");
+    expect(pageOf("long")).toContain("`npm run bench -- commands --long --runs 1`");
   });
 
   it("leaves out figures from an overloaded machine, and says how to measure them", () => {

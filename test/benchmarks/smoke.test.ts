@@ -1,0 +1,44 @@
+/** Runs every benchmark with `--smoke`, so that none breaks unnoticed. It asserts that results exist, never a speed. */
+import { join } from "node:path";
+import { beforeAll, describe, expect, inject, it } from "vitest";
+import { BENCHES } from "../../benchmarks/benches.js";
+import { TOPICS } from "../../benchmarks/report-topics.js";
+import type { Row } from "../../benchmarks/rows.js";
+import { withBundledPackage } from "./bundled-package.js";
+import { run } from "./program.js";
+
+const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);
+
+/** These name their rows after the size of a tree, and a smoke run has smaller trees. */
+const NAMED_BY_SIZE: ReadonlySet<string> = new Set(["fanout", "nodes"]);
+
+/** The units of readings that are a ratio within one run. */
+const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
+
+function dependsOnMachine({ goal, unit }: Row): boolean {
+  return goal !== null && goal.startsWith("value") && goal !== "value <= 0" && !RATIO_UNITS.has(unit);
+}
+
+// Benchmarks keep the default failure detection, which a starved machine can trip. A broken benchmark fails every attempt.
+describe("a smoke run", { retry: 2 }, () => {
+  let main = "";
+  beforeAll(async () => {
+    main = join(await withBundledPackage(inject("programs")), "benchmarks/main.js");
+  });
+
+  it.each([...BENCHES.keys()])("of %s gives a result for each goal and each published figure", async (name) => {
+    const { code, stdout, stderr } = await run([main, name, "--smoke", "--json"]);
+    expect(code, stderr).toBe(0);
+    const rows = JSON.parse(stdout) as readonly Row[];
+    expect(rows.filter(({ value }) => Number.isFinite(value))).not.toEqual([]);
+    expect(rows.filter(dependsOnMachine)).toEqual([]);
+    if (NAMED_BY_SIZE.has(name)) return;
+    expect(stderr).not.toContain("not measured");
+    const published = SUMMARIES.find((summary) => summary.name === name)?.figures.map(([, row]) => row) ?? [];
+    expect(rows.map((row) => row.case)).toEqual(expect.arrayContaining(published));
+  });
+});
+
+it("the performance page describes every benchmark", () => {
+  expect(SUMMARIES.map(({ name }) => name).toSorted()).toEqual([...BENCHES.keys()].toSorted());
+});
