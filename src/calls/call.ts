@@ -19,6 +19,8 @@ export interface Call {
   readonly minSyncVersion?: number;
   /** It came over a direct route. It never waits at a node that cannot work, since its caller can try another one. */
   readonly isDirect?: boolean;
+  /** It is never sent again once it may have started, so its outcome is neither kept nor looked for. */
+  readonly arrivesOnce?: boolean;
 }
 
 /** Urgent calls that are taken, and run, where there is no room for others. */

@@ -69,6 +69,14 @@ describe("a member that fails", () => {
     expect(stage.runs).toEqual(["a", "a", "b"]);
   });
 
+  it("answers a repeated idempotent call from memory when only its answer was lost", async () => {
+    const stage = new DirectStage();
+    const { gateway, a } = await stage.open(["a"]);
+    stage.processOf(a).passes = (publication) => !isDirect(publication);
+    expect(await stage.calls(gateway, 1, { idempotent: true })).toEqual(["a"]);
+    expect(stage.runs).toEqual(["a"]);
+  });
+
   it("gets nothing new after pauseMs of silence, and its calls survive a short stall", async () => {
     const stage = new DirectStage();
     const { gateway, a } = await stage.open(["a", "b"]);

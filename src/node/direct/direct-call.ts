@@ -38,7 +38,7 @@ const REJECTIONS_MAX = 3;
 export class DirectCall implements OutgoingCall, CallSink {
   readonly id: string;
   target = "";
-  content: CallContent;
+  readonly content: CallContent;
   isPooled = true;
   heir: OutgoingCall | null | undefined = undefined;
   readonly #port: DirectCallPort;
@@ -56,8 +56,7 @@ export class DirectCall implements OutgoingCall, CallSink {
 
   constructor(port: DirectCallPort, call: RoutableCall, tickets: RouteTickets) {
     this.id = call.id;
-    // A call table would keep an idempotent call for its next session; only the dispatch repeats calls.
-    this.content = call.content.idempotent ? { ...call.content, idempotent: false } : call.content;
+    this.content = call.content;
     this.#port = port;
     this.#call = call;
     this.#tickets = tickets;
@@ -145,7 +144,6 @@ export class DirectCall implements OutgoingCall, CallSink {
     this.#member = member;
     this.#session = null;
     if (member !== null) member.load++;
-    this.content = this.#call.content;
     this.isPooled = false;
     way.submit(this, target);
   }

@@ -186,7 +186,7 @@ export class MemberSession implements ChannelPort {
     if (denial !== null) return this.answer(message.commandId, denial);
     const id = idWithin(caller, message.commandId);
     const call = new IncomingCall(this, message, caller);
-    if (executor.join(id, call)) return;
+    if (executor.join(id, call, call)) return;
     const refusal = this.#port.refusal();
     if (refusal === null) executor.acceptNew(id, call, call, message.deadlineMs);
     else call.settle(refusal);
@@ -213,6 +213,7 @@ class IncomingCall implements Call, CallSink {
   readonly meta: Meta | null;
   readonly origin: Origin;
   readonly urgent: boolean;
+  readonly arrivesOnce: boolean;
   readonly #session: MemberSession;
   readonly #commandId: string;
 
@@ -223,6 +224,7 @@ class IncomingCall implements Call, CallSink {
     this.meta = message.meta;
     this.origin = { caller, correlationId: origin?.correlationId ?? commandId, hops: origin?.hops ?? 0 }; // DS2
     this.urgent = message.urgent;
+    this.arrivesOnce = !message.idempotent;
     this.#session = session;
     this.#commandId = commandId;
   }

@@ -266,8 +266,12 @@ export class Executor implements AlarmPort {
   }
 
   /** As `rejoin`, but whoever already waits for the call is answered too. */
-  join(id: string, sink: CallSink): boolean {
+  join(id: string, call: Call, sink: CallSink): boolean {
     const earlier = this.#calls.get(id)?.sink;
+    if (earlier === undefined && call.arrivesOnce === true) {
+      this.#known.add(id);
+      return false;
+    }
     return this.rejoin(id, earlier === undefined ? sink : bothSinks(earlier, sink));
   }
 
@@ -564,7 +568,7 @@ export class Executor implements AlarmPort {
     if (entry.isParked) this.#parked--;
     if (this.#starting === entry) this.#starting = null;
     else this.#calls.delete(entry.id);
-    if (outcome.status !== "notStarted") this.#known.ended(entry.id, outcome);
+    if (outcome.status !== "notStarted" && entry.call.arrivesOnce !== true) this.#known.ended(entry.id, outcome);
     this.#port.progressed();
     entry.measured?.settle(outcome);
     const isOffered = this.#core.directOffers?.has(entry.name) === true && entry.call.isDirect !== true;
