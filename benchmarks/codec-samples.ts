@@ -19,7 +19,8 @@ const failure = {
   handlerCode: "NO_SUCH_ORDER",
 };
 const provenance = { origin: null, urgent: false };
-const failureDetails = { retryable: false, details: new Uint8Array(0) };
+const failureDetails = { retryable: false, details: new Uint8Array(0), direct: false };
+const ticket = { name: "reserve", expiresAtMs: 86_460_000, signature: "s".repeat(31) };
 const epoch = [1_700_000_000_123, 4, 2];
 
 type Kind = Message["kind"];
@@ -40,8 +41,11 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     nextInMs: 1_000,
     syncVersion: 3,
     owned: true,
+    ticketKey: new Uint8Array(0),
+    ticketClockMs: 0,
   }),
   "init.refuse": () => ({ boot: boot(), reason: "its tree id is another" }),
+  "init.connect": () => ({ callerBoot: boot(), attempt: 1, ...ticket }),
   "command.run": () => ({
     commandId: call(),
     target: "",
@@ -55,6 +59,7 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
   }),
   "command.cancel": () => ({ commandId: call() }),
   "command.reply": () => ({ requestId: call(), ...failure, output: PAYLOAD, ...failureDetails }),
+  "command.ticket": () => ticket,
   "sync.full": () => ({ version: 3, document: PAYLOAD }),
   "heartbeat.beat": () => ({ nextInMs: 5_000, localHealth: 0 }),
   "heartbeat.ack": () => ({}),
@@ -111,6 +116,8 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
   "error.unsupported": () => ({ type: 12, unknownKind: 3 }),
   "error.node": () => ({ reason: "its database is gone", dependencyDown: true }),
   "error.duplicate": () => ({ boot: boot() }),
+  "error.session": () => ({ session: boot() }),
+  "error.connect": () => ({ callerBoot: boot(), attempt: 1, reason: "shop.orders.a is stopping" }),
   "ready.announce": () => ({
     treeId: "acme",
     childBoot: boot(),
@@ -120,7 +127,8 @@ const FIELDS: { readonly [K in Kind]: () => Fields<K> } = {
     ...versions,
   }),
   "ready.subtree": () => ({ state: 2 }),
-  "complete.command": () => ({ commandId: call(), output: PAYLOAD }),
+  "ready.session": () => ({ callerBoot: boot(), attempt: 1, session: boot(), window: 1_280 }),
+  "complete.command": () => ({ commandId: call(), output: PAYLOAD, direct: false }),
   "complete.shutdown": () => ({}),
 };
 

@@ -15,13 +15,15 @@ export type RawMessage = readonly [type: number, kind: number, seq: number, ...f
 const EXTRA = { added: "by a later version", list: [1, 2, 3] };
 
 /** What optional fields say that say nothing, by type and kind: what nobody knows comes after them. */
-const NO_DETAILS = [false, new Uint8Array()];
+const NO_DETAILS = [false, new Uint8Array(), false];
 const NO_ORIGIN = [null, false];
 const OPTIONAL: Readonly<Record<string, readonly unknown[]>> = {
+  "1.1": [new Uint8Array(), 0],
   "2.0": NO_ORIGIN,
   "2.2": NO_DETAILS,
   "7.4": NO_ORIGIN,
   "8.0": NO_DETAILS,
+  "10.0": [false],
 };
 
 export interface RawFrame {

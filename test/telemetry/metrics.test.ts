@@ -23,6 +23,7 @@ async function busyTree(telemetry: Telemetry) {
   );
   await world.settle(Promise.all(['a"b\\', "nobody's"].map((type) => tasks(shop).create({ type }))));
   await world.settle(workflows(a, { executors: { one: () => 1 } }).run([{ id: "one" }]));
+  await callWithExpiredTicket(tree, telemetry);
   let child: Node | undefined;
   await world.settle(
     a.startChild({
@@ -34,6 +35,23 @@ async function busyTree(telemetry: Telemetry) {
   world.kill(b);
   await world.until(() => shop.child("b")?.link === "dead");
   return tree;
+}
+
+/** The member of a direct pool reads a call only after the call's ticket has expired. */
+async function callWithExpiredTicket(
+  { world, shop, a }: Awaited<ReturnType<typeof measuredTree>>,
+  telemetry: Telemetry,
+): Promise<void> {
+  await world.settle(shop.startChild(pool("orders", { direct: true, ticketMs: 300 })));
+  const member = world.node({ path: "shop.orders.m", telemetry, commands: { count: () => 1 } });
+  await world.up(member);
+  await world.settle(a.call("shop.orders", "count"));
+  await world.run(10);
+  world.processOf(member).stop();
+  const late = a.call("shop.orders", "count");
+  await world.run(400);
+  world.processOf(member).continue();
+  await world.settle(late);
 }
 
 test("Prometheus: every metric of the catalogue is there, with what has happened", async () => {

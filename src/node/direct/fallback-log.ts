@@ -20,10 +20,13 @@ const EXPLANATIONS: Readonly<Record<FallbackReason, readonly [level: "debug" | "
 /** `denial` is what the node said that rejected the ticket request; empty if none did. */
 export function logFallback(
   { log, path }: NodeCore,
-  fields: { readonly target: string; readonly name: string; readonly reason: FallbackReason },
+  about: { readonly target: string; readonly name: string; readonly reason: FallbackReason },
   denial: string,
 ): void {
-  const [level, text] = EXPLANATIONS[fields.reason];
-  const message = `a call of ${fields.name} to ${fields.target} goes through the tree: ${denial || text}`;
-  log[level]({ event: "route.fallback", path, ...fields }, message);
+  const [level, text] = EXPLANATIONS[about.reason];
+  const message = `a call of ${about.name} to ${about.target} goes through the tree: ${denial || text}`;
+  const fields = { event: "route.fallback", path, ...about };
+  if (level === "warn") log.warn(fields, message);
+  else if (level === "info") log.info(fields, message);
+  else log.debug(fields, message);
 }
