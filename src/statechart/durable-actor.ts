@@ -32,7 +32,7 @@ import {
   visitStored,
 } from "./durable-persist.js";
 import { TimerTable } from "./durable-timers.js";
-import { afterEventType } from "./fit.js";
+import { activeNodes, afterEventType } from "./fit.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
 import {
@@ -272,7 +272,7 @@ export class DurableActor implements Tree {
     for (const member of this.#children) {
       if (isRunning(member)) continue;
       this.#children.delete(member);
-      if (!member.isStopped && statusOf(member.ref) === "active" && isRunning(member.parent)) {
+      if (!member.isStopped && statusOf(member.ref) === "active" && isRunning(member.parent) && !isInvoked(member)) {
         throw new StepFailure("notStorable", `two running children have the id ${member.ref.id}; stop the first one`);
       }
     }
@@ -319,6 +319,13 @@ export class DurableActor implements Tree {
       }
     });
   }
+}
+
+/** A history target can make XState enter a state that it has not left. The new invocation then replaces the old one. */
+function isInvoked({ parent, ref }: Member): boolean {
+  const { root } = (parent as Member).logic as AnyStateMachine;
+  const { value } = (parent as Member).ref.getSnapshot() as AnyMachineSnapshot;
+  return activeNodes(root, value).some(({ invoke }) => invoke.some(({ id }) => id === ref.id));
 }
 
 export function toFailure(thrown: unknown): StepFailure {

@@ -194,6 +194,27 @@ describe("an invocation", () => {
     expect((await rig.run(shard.get("f")))?.context).toEqual({ seen: [0, 1, 2] });
   });
 
+  it("is replaced if XState enters its state again without leaving it", async () => {
+    const rig = new Rig();
+    let running = 0;
+    const src = fromCallback(() => (running++, () => void running--));
+    const inner = { invoke: { src }, initial: "x", states: { x: { on: { back: "#history" } }, y: {} } };
+    const work = {
+      initial: "inner",
+      states: { inner, history: { id: "history", type: "history", history: "deep" } },
+    } as const;
+    const machine = createMachine({
+      initial: "work",
+      on: { redo: { target: ".work", reenter: true } },
+      states: { work },
+    });
+    const shard = await rig.host(actorKind("again", machine));
+    await rig.run(
+      Promise.all([shard.create("a", 0), shard.send("a", { type: "redo" }), shard.send("a", { type: "back" })]),
+    );
+    expect(running).toBe(1);
+  });
+
   it("has no attempt outside a durable actor", () => {
     expect(() => attemptOf(createActor(createMachine({})))).toThrow(/in a durable actor/);
   });

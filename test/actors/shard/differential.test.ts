@@ -1,0 +1,97 @@
+/**
+ * A durable actor must behave like a plain XState actor. Both run the same random machine and get the same inputs, and
+ * the durable one moves to a new owner, and so is restored from storage, before every step.
+ *
+ * `FUZZ_RUNS=5000` tries more machines.
+ */
+import { expect, it, vi } from "vitest";
+import { createActor } from "xstate";
+import { actorKind } from "../../../src/actors/kind/actor-kind.js";
+import { fromRow } from "../../../src/actors/shard/record.js";
+import type { StoredActor } from "../../../src/actors/state/state.js";
+import { decodeSnapshot } from "../../../src/statechart/snapshot-codec.js";
+import { seededRandom } from "../../../src/testing/world/prng.js";
+import { TEST_SEED } from "../../support/seed.js";
+import { EVENTS, randomMachine, World } from "./random-machine.js";
+import { Rig } from "./rig.js";
+
+const MACHINES = Number(process.env["FUZZ_RUNS"] ?? 60);
+const STEPS = 30;
+
+interface Persisted {
+  readonly status: string;
+  readonly value?: unknown;
+  readonly output?: unknown;
+  readonly context?: number | { readonly n: number };
+  readonly historyValue?: Readonly<Record<string, readonly { readonly id: string }[]>>;
+  readonly children?: Readonly<Record<string, { readonly src: string; readonly snapshot: Persisted }>>;
+}
+
+/** What XState's persisted snapshot and the stored one must have in common. */
+function essence({ status, value, output, context, historyValue = {}, children = {} }: Persisted): object {
+  const own = { status, value, output, n: typeof context === "object" ? context.n : context };
+  if (status !== "active") return own;
+  return {
+    ...own,
+    history: Object.entries(historyValue).map(([id, states]) => [id, states.map((state) => state.id).toSorted()]),
+    children: Object.entries(children).map(([id, { src, snapshot }]) => [id, src, essence(snapshot)]),
+  };
+}
+
+/** Runs one machine both ways, and returns the sources of the durable actor's steps. */
+async function compare(seed: number): Promise<readonly string[]> {
+  const rig = new Rig();
+  const [plainWorld, world] = [new World(), new World()];
+  const plain = createActor(randomMachine(seed, plainWorld), { clock: rig.clock });
+  plain.on("*", (event) => plainWorld.log.push(`emits ${JSON.stringify(event)}`));
+  const onEmit = (event: unknown): unknown => world.log.push(`emits ${JSON.stringify(event)}`);
+  const kind = actorKind("random", randomMachine(seed, world), { onEmit });
+  const random = seededRandom(seed + 1);
+  const upTo = (count: number): number => Math.floor(random() * count);
+  let shard = await rig.host(kind);
+  plain.start();
+  await rig.run(shard.create("r", undefined));
+  for (let step = 0; step <= STEPS; step++) {
+    const [row] = await (await rig.store(kind)).scan({ limit: 1 });
+    const stored = decodeSnapshot(fromRow(row as StoredActor).snapshot).root;
+    const where = `seed ${seed}, step ${step}`;
+    expect(world.log, where).toEqual(plainWorld.log);
+    expect(essence(stored as Persisted), where).toEqual(essence(plain.getPersistedSnapshot() as Persisted));
+    if (stored.status !== "active") break;
+    await rig.run(shard.close());
+    shard = await rig.host(kind);
+    await rig.clock.advance(0);
+    // A move stops the invocations and starts them again, and does nothing else.
+    expect(
+      world.log.slice(plainWorld.log.length).filter((line) => !/ (starts|stops)$/.test(line)),
+      where,
+    ).toEqual([]);
+    const names = [...plainWorld.running.keys()].toSorted();
+    expect([...world.running.keys()].toSorted(), where).toEqual(names);
+    world.log.length = plainWorld.log.length = 0;
+    const [choice, number, name] = [upTo(4), upTo(100), names[upTo(names.length)]];
+    if (choice === 0) await rig.clock.advance(number);
+    else if (choice === 1 && name !== undefined)
+      for (const each of [plainWorld, world]) each.running.get(name)?.(number);
+    else {
+      const event = { type: EVENTS[number % EVENTS.length] as string };
+      plain.send(event);
+      await rig.run(shard.send("r", event));
+    }
+    await rig.clock.advance(0);
+  }
+  shard.abort("the machine is checked");
+  return rig.steps.map(({ source }) => source);
+}
+
+it("agrees with a plain XState actor on random machines, although it is restored before every step", async () => {
+  // XState warns of each event for a stopped child.
+  using _ = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const counts = new Map<string, number>();
+  for (let machine = 0; machine < MACHINES; machine++) {
+    for (const source of await compare(TEST_SEED * 100_000 + machine))
+      counts.set(source, (counts.get(source) ?? 0) + 1);
+  }
+  expect([...counts.keys()].toSorted()).toEqual(["caller", "create", "invocation", "timer"]);
+  for (const count of counts.values()) expect(count).toBeGreaterThanOrEqual(MACHINES);
+}, 600_000);
