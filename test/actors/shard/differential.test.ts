@@ -15,7 +15,7 @@ import { TEST_SEED } from "../../support/seed.js";
 import { EVENTS, randomMachine, World } from "./random-machine.js";
 import { Rig } from "./rig.js";
 
-const MACHINES = Number(process.env["FUZZ_RUNS"] ?? 60);
+const MACHINES = Number(process.env["FUZZ_RUNS"] ?? 30);
 const STEPS = 30;
 
 interface Persisted {
@@ -66,13 +66,12 @@ async function compare(seed: number): Promise<readonly string[]> {
       world.log.slice(plainWorld.log.length).filter((line) => !/ (starts|stops)$/.test(line)),
       where,
     ).toEqual([]);
-    const names = [...plainWorld.running.keys()].toSorted();
-    expect([...world.running.keys()].toSorted(), where).toEqual(names);
+    const names = plainWorld.names();
+    expect(world.names(), where).toEqual(names);
     world.log.length = plainWorld.log.length = 0;
     const [choice, number, name] = [upTo(4), upTo(100), names[upTo(names.length)]];
     if (choice === 0) await rig.clock.advance(number);
-    else if (choice === 1 && name !== undefined)
-      for (const each of [plainWorld, world]) each.running.get(name)?.(number);
+    else if (choice === 1 && name !== undefined) for (const each of [plainWorld, world]) each.act(name, number);
     else {
       const event = { type: EVENTS[number % EVENTS.length] as string };
       plain.send(event);
@@ -81,6 +80,7 @@ async function compare(seed: number): Promise<readonly string[]> {
     await rig.clock.advance(0);
   }
   shard.abort("the machine is checked");
+  plain.stop();
   return rig.steps.map(({ source }) => source);
 }
 

@@ -24,8 +24,16 @@ export const EVENTS = ["A", "B", "C", "D", "E"];
 /** What one copy of a machine has done outside itself. */
 export class World {
   readonly log: string[] = [];
-  /** The running promises and callbacks by name. Calling one makes it settle, or send to its parent. */
-  readonly running = new Map<string, (number: number) => void>();
+  /** The running promises and callbacks. `act` makes one settle, or send to its parent. */
+  readonly running = new Set<{ readonly name: string; act(number: number): void }>();
+
+  names(): string[] {
+    return Array.from(this.running, ({ name }) => name).toSorted();
+  }
+
+  act(name: string, number: number): void {
+    [...this.running].find((each) => each.name === name)?.act(number);
+  }
 }
 
 type Config = Record<string, unknown>;
@@ -211,14 +219,21 @@ class Generator {
     });
   }
 
-  /** Registers a running invocation, and returns the function that removes it. */
-  #register(name: string, act: (number: number) => void): () => void {
+  /** Registers a running invocation, and returns the function to call when it is stopped. */
+  #register(name: string, act: (number: number) => void, isOnce = false): () => void {
     const { log, running } = this.#world;
+    const entry = {
+      name,
+      act: (number: number): void => {
+        if (isOnce) running.delete(entry);
+        act(number);
+      },
+    };
     log.push(`${name} starts`);
-    running.set(name, act);
+    running.add(entry);
     return () => {
       log.push(`${name} stops`);
-      if (running.get(name) === act) running.delete(name);
+      running.delete(entry);
     };
   }
 
@@ -226,12 +241,8 @@ class Generator {
     return fromPromise<number, { name: string }>(
       ({ input, signal }) =>
         new Promise((resolve, reject) => {
-          const remove = this.#register(input.name, (number) => {
-            this.#world.running.delete(input.name);
-            if (number % 3 === 0) reject(new Error("declined"));
-            else resolve(number);
-          });
-          signal.addEventListener("abort", remove);
+          const settle = (number: number): void => (number % 3 === 0 ? reject(new Error("declined")) : resolve(number));
+          signal.addEventListener("abort", this.#register(input.name, settle, true));
         }),
     );
   }
