@@ -142,12 +142,13 @@ export class Member {
   async #follow(node: Node, load: Load): Promise<void> {
     const over = new AbortController();
     void node.ended.then(() => over.abort());
-    for (;;) {
-      // First of all the node is started.
+    for (let isStarted = false; ;) {
       await sleep(PHASE_MS, undefined, { ref: false });
       if (over.signal.aborted) return;
       endWith(this.#settings.driverPid);
-      this.#enter(readFileSync(this.#settings.phaseFile, "utf8") as Phase, node, load);
+      // A supervised child starts only after it has heard from its parent, and rejects calls until then.
+      isStarted ||= node.state !== "DISCONNECTED";
+      if (isStarted) this.#enter(readFileSync(this.#settings.phaseFile, "utf8") as Phase, node, load);
     }
   }
 
