@@ -51,6 +51,7 @@ export type ErrorCode =
   | "STALE_TOKEN"
   | "TASK_FAILED"
   | "TASK_REVOKED"
+  | "ACTOR_TEST_FAILED"
   | ActorErrorCode
   | MachineErrorCode
   | OrchestrationErrorCode
@@ -854,6 +855,28 @@ export class ActorError extends FractalTreeError {
     this.reason = reason;
     this.outcome = outcome;
     this.failure = failure;
+  }
+}
+
+/** A model-based test of a durable actor has failed. The message lists the path, the reason and the seed. */
+export class ActorTestError extends FractalTreeError {
+  override readonly name = "ActorTestError";
+  declare readonly code: "ACTOR_TEST_FAILED";
+  readonly kind: string;
+  /** Pass it as the option `seed` to replay the path. */
+  readonly seed: number;
+  /** The steps, crashes and moves up to the failure. */
+  readonly path: readonly string[];
+  readonly reason: string;
+
+  constructor(details: Pick<ActorTestError, "kind" | "seed" | "path" | "reason">, options?: ErrorOptions) {
+    const { kind, seed, path, reason } = details;
+    const steps = path.map((step, place) => `  ${place + 1}. ${step}\n`).join("");
+    super("ACTOR_TEST_FAILED", `actor kind ${kind} fails with seed ${seed} on this path:\n${steps}${reason}`, options);
+    this.kind = kind;
+    this.seed = seed;
+    this.path = path;
+    this.reason = reason;
   }
 }
 

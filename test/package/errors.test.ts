@@ -82,6 +82,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
   ExecutionError: () => new errors.ExecutionError({ id: "r1", status: "cancelled", failed: [], steps: {} }),
   StateManagerError: () => new errors.StateManagerError("PostgreSQL 11 is too old", "use version 12 or newer"),
   HandoffValidationError: () => new errors.HandoffValidationError([{ field: "message", rule: "must be object" }]),
+  ActorTestError: () => new errors.ActorTestError({ kind: "order", seed: 1, path: ["create"], reason: "it differs" }),
   ActorError: () => new errors.ActorError({ code: "ACTOR_DONE", kind: "order", id: "o-17", reason: "it has finished" }),
   CommandError: () => new errors.CommandError(COMMAND_ERROR),
 };
