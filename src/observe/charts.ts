@@ -5,7 +5,11 @@ import { activeStates } from "../statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
 export function stateText(value: StateValue): string {
-  const paths = activeStates(value);
+  return innermostText(activeStates(value));
+}
+
+/** As `stateText`, for the paths of all active states. */
+export function innermostText(paths: readonly string[]): string {
   return paths.filter((path) => !paths.some((other) => other.startsWith(`${path}.`))).join(", ");
 }
 

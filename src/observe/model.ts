@@ -1,4 +1,5 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
+import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
@@ -19,6 +20,7 @@ export const READINGS = {
   ...SCHEDULE_READINGS,
   ...NODE_READINGS,
   ...MACHINE_READINGS,
+  ...ACTOR_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
 };
@@ -26,6 +28,7 @@ export const READINGS = {
 export const ACTIONS = {
   ...NODE_ACTIONS,
   ...MACHINE_ACTIONS,
+  ...ACTOR_ACTIONS,
   ...TASK_ACTIONS,
   ...GROUP_ACTIONS,
   ...RUN_ACTIONS,

@@ -1,5 +1,5 @@
 /** Runs an action, and has the root record who took it and what is known of its outcome. */
-import { CommandError, type ErrorCode } from "../errors.js";
+import { ActorError, CommandError, type ErrorCode } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
 import { type ActionRecord, nodeOperations } from "../node/operating/node-operations.js";
 import { sendableText } from "../protocol/fields.js";
@@ -84,6 +84,7 @@ async function run(source: Source, action: Action, deed: Deed): Promise<Effect> 
 
 function hasFailed(error: unknown): boolean {
   if (error instanceof CommandError) return error.status === "notStarted" || error.status === "failed";
+  if (error instanceof ActorError) return error.outcome === "notStarted";
   return REFUSALS.has(codeOf(error));
 }
 

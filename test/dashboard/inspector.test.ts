@@ -5,12 +5,14 @@ import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
+import { actorKind, actors } from "../../src/actors.js";
 import { serveInspector } from "../../src/dashboard.js";
 import type { InspectionEvent } from "../../src/dashboard/inspector/actors.js";
 import { listen } from "../../src/dashboard/listen.js";
-import { createNode, memoryTransport } from "../../src/index.js";
+import { createNode, machineAt, memoryTransport } from "../../src/index.js";
 import { startCli } from "../cli/run-cli.js";
 import { eventually } from "../support/eventually.js";
+import { order, sorter } from "./machine-examples.js";
 import { Stage, TOKEN } from "./stage.js";
 
 const stage = new Stage();
@@ -92,6 +94,40 @@ test("a tree in memory is followed only while a browser is open", async () => {
   await gets(page, { type: "@xstate.actor", snapshot: like({ value: "SYNCHRONIZED" }) });
   await page.close();
   await expect.poll(() => followTree.mock.lastCall?.[1]?.signal?.aborted).toBe(true);
+});
+
+test("users' machines appear as actors with their own charts, as nodes and as durable actors", async () => {
+  const children = [{ id: "sorter", machine: sorter }];
+  await using shop = createNode({ path: "shop", transport: memoryTransport(), children, revealPayloads: true });
+  await shop.start();
+  await actors(shop).host([actorKind("order", order)]);
+  const orders = actors(shop).of<typeof order>("order");
+  await orders.create("o-1", { id: "o-1" });
+  const payloads = { hide: ["password"] };
+  await using inspector = await serveInspector(shop, { inspectorUrl: receiver.url, payloads });
+  const page = await open(inspector.url);
+  const [node, durable] = ["shop.sorter/machine", "actor:order/o-1"];
+  await gets(page, { type: "@xstate.actor", sessionId: node, parentId: "shop.sorter" });
+  await gets(page, { type: "@xstate.actor", sessionId: durable, snapshot: like({ value: "unpaid" }) });
+  await machineAt(shop, "shop.sorter").send({ type: "start", speed: 2 });
+  await orders.send("o-1", { type: "cancel" });
+  const context = { speed: 2, password: "[hidden]" };
+  const started = {
+    sessionId: node,
+    event: { type: "start", speed: 2 },
+    snapshot: like({ value: "calibrating", context }),
+  };
+  await gets(page, { sessionId: durable, event: like({ type: "cancel" }), snapshot: like({ status: "done" }) });
+  await gets(page, started);
+  const late = await gets(await open(inspector.url), started);
+  const { definition } = late.find(
+    (each) => each.type === "@xstate.actor" && each.sessionId === node,
+  ) as InspectionEvent;
+  const drawn = createMachine(JSON.parse(definition as string) as object);
+  expect(drawn.events).toEqual(sorter.events);
+  expect(drawn.states["running"]?.states["belt"]?.initial.target[0]?.key).toBe("moving");
+  expect(JSON.stringify(late.filter(({ sessionId }) => sessionId.includes("/")))).not.toContain("hunter2");
+  await expect(serveInspector(shop, { durableActors: ["order/"] })).rejects.toThrow("durableActors must be");
 });
 
 test("its events need the token and its own origin, and only its page may have a frame", async () => {

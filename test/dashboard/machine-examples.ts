@@ -43,3 +43,40 @@ export const sorter = setup({
     },
   },
 });
+
+/** The ids of the orders whose label cannot be printed. */
+export const unprintable = new Set<string>();
+
+export const order = setup({
+  types: {} as {
+    input: { id: string };
+    context: { id: string; cents: number; password: string };
+    events: { type: "pay"; cents: number } | { type: "pack" | "cancel" };
+  },
+  actors: {
+    printLabel: fromPromise<undefined, string>(async ({ input }) => {
+      if (unprintable.has(input)) throw new Error("the printer is out of labels");
+      return undefined;
+    }),
+  },
+}).createMachine({
+  id: "order",
+  version: "3",
+  context: ({ input }) => ({ id: input.id, cents: 0, password: "hunter2" }),
+  initial: "unpaid",
+  states: {
+    unpaid: {
+      after: { 2_592_000_000: "cancelled" },
+      on: { pay: { target: "paid", actions: assign({ cents: ({ event }) => event.cents }) }, cancel: "cancelled" },
+    },
+    paid: {
+      initial: "packing",
+      states: {
+        packing: { on: { pack: "labelling" } },
+        labelling: { invoke: { src: "printLabel", input: ({ context }) => context.id, onDone: "#order.shipped" } },
+      },
+    },
+    shipped: { type: "final" },
+    cancelled: { type: "final" },
+  },
+});

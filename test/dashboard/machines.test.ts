@@ -1,10 +1,11 @@
 /** Users' machines in a real browser. */
 import { beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
+import { actorKind, actors } from "../../src/actors.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
 import { createNode, machineAt, type StartContext } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
-import { sorter } from "./machine-examples.js";
+import { order, sorter, unprintable } from "./machine-examples.js";
 import { PATIENT } from "./shop.js";
 import { Stage, TOKEN } from "./stage.js";
 
@@ -17,6 +18,13 @@ beforeAll(async () => {
     createNode({ ...PATIENT, path, transport, machine: sorter, revealPayloads: true });
   await shipping.startChild({ id: "sorter-1", start });
   for (const id of ["sorter-2", "sorter-3"]) await shipping.startChild({ id, machine: sorter });
+  await actors(stage.node("shop.orders.eu-1")).host([actorKind("order", order, { retry: { maxAttempts: 1 } })]);
+  const orders = actors(stage.client).of<typeof order>("order");
+  const ids = Array.from({ length: 30 }, (_, place) => `o-${10 + place}`);
+  unprintable.add("o-10");
+  await Promise.all(ids.map((id) => orders.create(id, { id })));
+  await Promise.all(ids.slice(0, 12).map((id) => orders.send(id, { type: "pay", cents: 500 })));
+  await Promise.all(ids.slice(0, 8).map((id) => orders.send(id, { type: "pack" })));
 });
 
 function litStates(): Promise<string[]> {
@@ -63,9 +71,10 @@ test("a machine node shows its active states, timers and events, and takes an ev
 
 test("the list counts machine nodes by state, and filters by path", async () => {
   await stage.open("machines");
-  await stage.sees(/sorter.*running\.belt\.jammed, running\.scanner\.ready: 1.*idle: 2/s, "Machine nodes by state");
+  await stage.sees(/sorter.*idle: 2.*running\.belt\.jammed, running\.scanner\.ready: 1/s, "Machine nodes by state");
   await stage.sees(/sorter-1.*Active.*sorter-2.*idle.*sorter-3/s, "Machine nodes");
-  await stage.checkAccessibility();
+  await stage.sees(/order\s+30.*unpaid: 18.*shipped: 7.*1 paused/s, "Durable actors");
+  await stage.look("machines");
   await stage.open("machines?q=shop.shipping.sorter-3");
   await stage.sees(/^(?!.*sorter-1).*sorter-3/s, "Machine nodes");
   await stage.page.getByRole("link", { name: "shop.shipping.sorter-3" }).click();
@@ -95,6 +104,51 @@ test("names of states and events stay text, and may be those of Object's members
   stage.node("shop").deleteChild("odd");
 });
 
+test("a kind shows its counts on the chart, and lists its actors by state and page", async () => {
+  await stage.open("actors/order");
+  await stage.sees(/All\s+30\s+Active\s+22\s+Paused\s+1\s+Done\s+7/);
+  await stage.sees(/unpaid\s*18.*paid\s*5.*packing\s*4.*labelling\s*1.*shipped\s*7/s, "Statechart");
+  await stage.sees(/shop\.orders\.eu-1/, "Hosts");
+  await stage.look("actors");
+  await stage.page.getByRole("link", { name: "Next page" }).click();
+  await stage.sees(/^(?!.*o-34).*o-35.*o-39/s, "Actors");
+  await stage.page.getByLabel("Filter by state").selectOption("paid.packing");
+  await stage.sees(/^(?!.*o-(?:17|22)).*o-18.*o-21/s, "Actors");
+  await stage.open("actors/parcel");
+  await stage.sees("no node hosts the actor kind parcel");
+});
+
+test("an actor shows its timer, and takes an event from the form", async () => {
+  await stage.open("actors/order");
+  await stage.page.getByLabel("Open an actor by its id").fill("o-30");
+  await stage.page.keyboard.press("Enter");
+  await stage.sees(/after 30 d in unpaid.*\(in 30 d\)/s, "Pending timers");
+  await expect.poll(litStates).toEqual(["unpaid"]);
+  await fillEvent("pay", '{ "cents": 1250 }');
+  expect(await stage.confirm()).toBe("order o-30 has processed pay, and its state is paid.packing");
+  await stage.sees(/pay\s+paid\.packing\s+caller/, "Recent events");
+  await stage.sees(/"cents": 1250.*"password": "\[hidden\]"/s, "Data");
+  await stage.sees("No timer is pending", "Pending timers");
+  expect(await litStates()).toEqual(["paid", "paid.packing"]);
+  await stage.open("actor/o-99?kind=order");
+  await stage.sees(/o-99.*(?:not exist|no such|no actor)/is);
+});
+
+test("a paused actor says why, and is resumed", async () => {
+  await stage.open("machines");
+  await stage.page.getByRole("link", { name: "1 paused" }).click();
+  await stage.page.getByRole("link", { name: "o-10" }).click();
+  await stage.sees(/An invoked actor kept failing.*the printer is out of labels/s, "Why it is paused");
+  expect(await stage.page.getByRole("button", { name: "Send event" }).isDisabled()).toBe(true);
+  await stage.look("actor", "light");
+  unprintable.clear();
+  await stage.page.getByRole("button", { name: "Resume" }).click();
+  expect(await stage.confirm()).toBe("order o-10 is resumed");
+  await expect.poll(litStates).toEqual(["shipped"]);
+  await stage.open("incidents");
+  await stage.sees(/order o-10 is resumed/);
+});
+
 test("a read-only dashboard sends no event and shows no context", async () => {
   stage.mount({ allowActions: false, payloads: false });
   await stage.open(`machine/${PATH}`);
@@ -103,6 +157,11 @@ test("a read-only dashboard sends no event and shows no context", async () => {
   await eventually(async () => expect(await stage.page.locator(".presence").innerText()).toContain("read-only"));
   expect(await stage.page.locator("main").innerText()).not.toMatch(/Send event|hunter2|"speed"/);
   expect(await post("machine.send", { path: PATH, type: "halt" })).toBe(403);
+  await stage.open("actor/o-31?kind=order");
+  await stage.sees(/Withheld/, "Data");
+  expect(await stage.page.locator("main").innerText()).not.toMatch(/Send event|hunter2/);
+  expect(await post("actor.send", { kind: "order", id: "o-31", type: "cancel" })).toBe(403);
+  expect(await post("actor.resume", { kind: "order", id: "o-31" })).toBe(403);
   stage.mount();
   expect(await post("machine.send", { path: PATH, type: "halt" }, "another-token-of-some-length")).toBe(401);
   expect((await machineAt(stage.client, PATH).get()).value).toHaveProperty("running");

@@ -6,6 +6,7 @@ import { disclose, type PayloadPolicy } from "../../observe/payloads.js";
 import { readSequence, type Sequence } from "../../observe/sequence.js";
 import { runsMachine } from "../../observe/words.js";
 import { Actors, type InspectionEvent } from "./actors.js";
+import { DurableActors, isOwnRead } from "./durable-actors.js";
 import { interleave, type Witnessed } from "./interleave.js";
 import { machineIdOf, NodeMachines } from "./node-machines.js";
 import { UserMachines } from "./user-machines.js";
@@ -13,6 +14,8 @@ import { UserMachines } from "./user-machines.js";
 export interface InspectionPlan {
   readonly path: string;
   readonly actorsMax: number;
+  /** Kinds and `kind/id`s; null for all kinds. */
+  readonly durableActors: readonly string[] | null;
   readonly heartbeats: boolean;
   readonly payloads: PayloadPolicy;
 }
@@ -36,6 +39,7 @@ export class Inspection {
   readonly #actors: Actors;
   readonly #machines: UserMachines;
   readonly #nodeMachines: NodeMachines;
+  readonly #durable: DurableActors;
   readonly #closed = new AbortController();
   readonly #cursors = new Map<string, { readonly recording: string; readonly after: number }>();
   #view: TreeView | null = null;
@@ -50,6 +54,7 @@ export class Inspection {
     this.#machines = new UserMachines(plan.path, () => endpoint.clock.wallNow());
     const source = { endpoint, within: { timeoutMs: ANSWER_MS, signal: this.#closed.signal } };
     this.#nodeMachines = new NodeMachines(source, plan.payloads);
+    this.#durable = new DurableActors(source, plan);
   }
 
   /** All that a browser needs which has had no round. */
@@ -72,7 +77,7 @@ export class Inspection {
       ]);
       const events = [...this.#take(answers), ...machines];
       this.#history = [...this.#history, ...events].slice(-HISTORY_MAX);
-      return { events, status: (this.#status = statusOf(answers, rows.size)) };
+      return { events, status: (this.#status = [statusOf(answers, rows.size), ...this.#durable.notes].join(" · ")) };
     } catch (error) {
       return { events: [], status: (this.#status = `${this.#plan.path} cannot be read: ${textOf(error)}`) };
     }
@@ -110,8 +115,9 @@ export class Inspection {
   async #readMachines(rows: readonly TreeRow[]): Promise<readonly InspectionEvent[]> {
     const machines = this.#machines;
     const paths = rows.filter((row) => runsMachine(row) || machines.has(machineIdOf(row.path))).map(({ path }) => path);
-    const news = await this.#nodeMachines.read(paths);
-    return [...news.flatMap((each) => machines.show(each)), ...machines.keepOnly(new Set(paths.map(machineIdOf)))];
+    const news = await Promise.all([this.#nodeMachines.read(paths), this.#durable.read()]);
+    const shown = new Set([...paths.map(machineIdOf), ...this.#durable.ids]);
+    return [...news.flat().flatMap((each) => machines.show(each)), ...machines.keepOnly(shown)];
   }
 
   /** An actor is introduced before its first event, and removed after its last. */
@@ -121,7 +127,8 @@ export class Inspection {
     const show = ({ row, sequence }: Answer) => actors.show(row, sequence?.snapshot);
     const introduced = answers.filter(({ row }) => !gone.delete(row.path)).flatMap(show);
     const sequences = answers.map(
-      ({ row: { path }, sequence }) => sequence?.events.map((event) => ({ path, event })) ?? [],
+      ({ row: { path }, sequence }) =>
+        sequence?.events.filter(({ name }) => !isOwnRead(name)).map((event) => ({ path, event })) ?? [],
     );
     const told = this.#tell([...this.#early, ...interleave(sequences)]);
     for (const path of gone) this.#cursors.delete(path);

@@ -11,6 +11,7 @@ import { POLICY, queryOf, secure, sendError, sendJson } from "../http.js";
 import { listen, type Listening, type ListenOptions } from "../listen.js";
 import type { DashboardOptions } from "../options.js";
 import { Audience } from "./audience.js";
+import { checkSelection } from "./durable-actors.js";
 import { Inspection, type InspectionPlan } from "./inspection.js";
 
 /** The options of `serveInspector`. Payloads come only from nodes with `revealPayloads`. */
@@ -19,6 +20,11 @@ export interface InspectorOptions extends ListenOptions, Pick<DashboardOptions, 
   readonly path?: string;
   /** Nodes that are shown at most; those nearest to the top come first. @default 200 */
   readonly actorsMax?: number;
+  /**
+   * The durable actors to show: `"order/o-17"` for one, `"order"` for the first ten of a kind that are active. `actorsMax`
+   * limits them too. @default every kind that has a host in the subtree
+   */
+  readonly durableActors?: readonly string[];
   /** Shows beats, reports and acknowledgements, too. @default false */
   readonly heartbeats?: boolean;
   /** The page that draws it. Its scripts can read all that is shown. @default "https://stately.ai/inspect" */
@@ -46,6 +52,7 @@ export async function serveInspector(endpoint: Endpoint, options: InspectorOptio
     "port",
     "path",
     "actorsMax",
+    "durableActors",
     "heartbeats",
     "inspectorUrl",
   ]);
@@ -68,6 +75,7 @@ function planOf(endpoint: Endpoint, options: InspectorOptions): InspectionPlan {
     path,
     payloads,
     actorsMax: positiveInteger("actorsMax", actorsMax),
+    durableActors: options.durableActors === undefined ? null : checkSelection(options.durableActors),
     heartbeats: flag("heartbeats", heartbeats),
   };
 }

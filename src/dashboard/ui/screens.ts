@@ -1,6 +1,8 @@
 /** The screens, by the first word of their route. */
 import type { ComponentType } from "preact";
 import type { Route } from "./router.js";
+import { ActorScreen } from "./screens/actor.js";
+import { ActorsScreen } from "./screens/actors.js";
 import { AgreementScreen } from "./screens/agreement.js";
 import { IncidentsScreen } from "./screens/incidents.js";
 import { MachineScreen } from "./screens/machine.js";
@@ -50,6 +52,8 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
     menu: { title: "Machines", icon: "M3 4h8v6H3zM13 14h8v6h-8zM11 7h6v7M13 17H7v-7" },
   },
   machine: { view: MachineScreen, under: "machines" },
+  actors: { view: ActorsScreen, under: "machines" },
+  actor: { view: ActorScreen, under: "machines" },
 };
 
 /** In the order of the keys 1, 2, 3, … */

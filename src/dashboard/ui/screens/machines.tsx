@@ -1,12 +1,14 @@
 /** All of users' machines in the tree. */
 import type { Read } from "../../../observe/model.js";
+import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { Filter } from "../parts/controls.js";
-import { Card, Heading, Table } from "../parts/layout.js";
+import { Badge, Card, Heading, Table } from "../parts/layout.js";
 import { List, rangeOf, useSteady } from "../parts/lists.js";
 import { Status } from "../parts/machine-parts.js";
+import { Loaded } from "../parts/reading.js";
 import { age, Chips, Name, Prose } from "../parts/services.js";
-import type { Route } from "../router.js";
+import { href, type Route } from "../router.js";
 
 export function MachinesScreen({ query: { q: prefix } }: Route) {
   const live = useSteady("machines", { prefix, ...rangeOf("nodes") });
@@ -16,6 +18,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
       <Heading title="Machines" note="Your own XState machines, as nodes and as durable actors">
         <Filter label="Node paths that begin with…" resets={["nodes"]} />
       </Heading>
+      <Kinds />
       {counts.length > 0 && <NodeCounts of={counts} />}
       <List
         title="Machine nodes"
@@ -41,6 +44,45 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
   );
 }
 
+function Kinds() {
+  const live = useReading("actorKinds", {});
+  return (
+    <Card title="Durable actors">
+      <Loaded live={live}>
+        {(kinds) => (
+          <Table
+            rows={kinds}
+            keyOf={({ kind }) => kind}
+            empty="No node hosts durable actors. actors(node).host([kind]) starts a host."
+            columns={{
+              Kind: ({ kind }) => <Name of={kind} screen="actors" />,
+              Actors: ({ counts }) => counts && count(counts.total),
+              States: ({ counts, problem }) =>
+                counts ? <StateChips of={Object.entries(counts.byState)} /> : <Prose>{problem}</Prose>,
+              Paused: ({ kind, counts }) => counts && <Paused kind={kind} actors={counts.byStatus.paused} />,
+              Hosts: ({ hosts }) => hosts.length,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Paused({ kind, actors }: { kind: string; actors: number }) {
+  if (actors === 0) return <span class="muted">–</span>;
+  return (
+    <a href={href("actors", kind, { status: "paused" })}>
+      <Badge tone="bad">{count(actors)} paused</Badge>
+    </a>
+  );
+}
+
+function StateChips({ of }: { of: readonly (readonly [state: string, count: number])[] }) {
+  const largestFirst = of.toSorted(([a, one], [b, other]) => other - one || a.localeCompare(b));
+  return <Chips of={largestFirst.map(([state, each]) => `${state || "running"}: ${count(each)}`)} />;
+}
+
 function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
   return (
     <Card title="Machine nodes by state">
@@ -49,7 +91,7 @@ function NodeCounts({ of }: { of: Read<"machines">["counts"] }) {
         empty=""
         columns={{
           Machine: ({ machine }) => <Name of={machine} />,
-          States: ({ states }) => <Chips of={states.map(([state, nodes]) => `${state || "running"}: ${nodes}`)} />,
+          States: ({ states }) => <StateChips of={states} />,
         }}
       />
     </Card>

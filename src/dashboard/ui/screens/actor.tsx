@@ -1,0 +1,160 @@
+/** One durable actor: its statechart, what it waits for, why it is paused, and its recent events. */
+import type { Read } from "../../../observe/model.js";
+import { useReading } from "../api.js";
+import { withLocalTimes } from "../format.js";
+import { ActionButton, ReasonField, reasonOf } from "../parts/action.js";
+import { Card, Facts, Heading, NodeLink, Table, Time } from "../parts/layout.js";
+import { MachineChartCard } from "../parts/machine-chart.js";
+import { EventFields, eventParams, RecentEvents, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
+import { Loaded } from "../parts/reading.js";
+import { Deadline, Name, Payloads, Prose, Thrown, Why } from "../parts/services.js";
+import { href, type Route } from "../router.js";
+
+type Actor = Read<"actor">;
+type Pause = NonNullable<Actor["pause"]>;
+
+const CAUSES: Readonly<Record<Pause["cause"], string>> = {
+  timer: "A timer kept failing",
+  message: "A message from another actor kept failing",
+  invocation: "An invoked actor kept failing",
+  snapshot: "The stored snapshot does not fit the machine",
+};
+
+export function ActorScreen({ id, query: { kind = "" } }: Route) {
+  const live = useReading("actor", { kind, id });
+  const actor = live.value;
+  return (
+    <>
+      <Heading
+        title={`${kind} ${id}`}
+        note={
+          <>
+            {actor && <Status of={actor.status} />}
+            {actor?.state}
+            <a href={href("actors", kind)}>All of its kind</a>
+          </>
+        }
+      >
+        {actor?.pause && <ResumeButton of={actor} pause={actor.pause} />}
+        {actor && <SendButton of={actor} />}
+      </Heading>
+      <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
+    </>
+  );
+}
+
+function SendButton({ of: { kind, id, status, chart, handled } }: { of: Actor }) {
+  return (
+    <ActionButton
+      name="actor.send"
+      label="Send event"
+      target={`to ${kind} ${id}`}
+      whyNot={status === "active" ? "" : `the actor is ${status}`}
+      params={(form) => ({ kind, id, ...eventParams(form) })}
+    >
+      <EventFields chart={chart} handled={handled} />
+    </ActionButton>
+  );
+}
+
+function ResumeButton({ of: { kind, id }, pause: { cause } }: { of: Actor; pause: Pause }) {
+  return (
+    <ActionButton
+      name="actor.resume"
+      label="Resume"
+      target={`${kind} ${id}`}
+      params={(form) => ({ kind, id, discard: form.has("discard"), ...reasonOf(form) })}
+    >
+      <p>The actor tries again what has failed. Fix the cause first, or it will be paused again.</p>
+      {(cause === "timer" || cause === "message") && (
+        <label class="row">
+          <input type="checkbox" name="discard" />
+          Discard the {cause} that failed
+        </label>
+      )}
+      <ReasonField />
+    </ActionButton>
+  );
+}
+
+function Details({ of }: { of: Actor }) {
+  const { pause, status, chart, active, context, output, timers, invocations, events } = of;
+  return (
+    <>
+      {pause ? (
+        <Paused of={pause} />
+      ) : (
+        <Why state={status === "done" ? "completed" : "running"}>{withLocalTimes(of.summary)}</Why>
+      )}
+      <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
+      <div class="columns">
+        <Timers
+          of={timers}
+          more={timers.some(({ retry }) => retry) ? { Failures: ({ retry }) => <Retry of={retry} /> } : {}}
+        />
+        <RecentEvents of={events} more={{ From: ({ cause }) => cause }} />
+      </div>
+      {invocations.length > 0 && (
+        <Card title="Invoked actors">
+          <Table
+            rows={invocations}
+            empty=""
+            columns={{
+              Source: ({ src }) => <Name of={src} />,
+              Id: ({ path }) => <Name of={path.join(" / ")} />,
+              Failures: ({ retry }) => <Retry of={retry} />,
+            }}
+          />
+        </Card>
+      )}
+      <div class="columns">
+        <Card title="Data">
+          <Payloads of={{ Context: context, ...(output && { Output: output }) }} />
+        </Card>
+        <About of={of} />
+      </div>
+    </>
+  );
+}
+
+function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {
+  return (
+    <Card title="Why it is paused">
+      <Facts
+        of={{
+          Cause: CAUSES[cause],
+          Reason: reason,
+          Since: <Time atMs={atMs} />,
+          Error: error && <Thrown error={error} />,
+        }}
+      />
+    </Card>
+  );
+}
+
+function Retry({ of }: { of: Actor["timers"][number]["retry"] }) {
+  if (of === null) return <span class="muted">–</span>;
+  return (
+    <Prose>
+      {of.failures}, the last with “{of.error.message}”. Next attempt: <Deadline atMs={of.retryAtMs} />
+    </Prose>
+  );
+}
+
+function About({ of }: { of: Actor }) {
+  return (
+    <Card title="About">
+      <Facts
+        of={{
+          Host: of.host && <NodeLink path={of.host} />,
+          Shard: of.shard,
+          "Machine version": of.version,
+          Revision: of.revision,
+          "Parked messages": of.parkedMessages || null,
+          Created: <Time atMs={of.createdAtMs} />,
+          Changed: <Time atMs={of.updatedAtMs} />,
+        }}
+      />
+    </Card>
+  );
+}

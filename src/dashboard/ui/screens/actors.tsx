@@ -1,0 +1,139 @@
+/** One kind of durable actor: how many are in each state, the actors, their hosts and their dead letters. */
+import type { Read } from "../../../observe/model.js";
+import { payloadText } from "../../../observe/words.js";
+import { useReading } from "../api.js";
+import { count } from "../format.js";
+import { Badge, Card, Heading, NodeLink, Table, Time } from "../parts/layout.js";
+import { hrefWith, StateFilter, useSteady } from "../parts/lists.js";
+import { MachineChartCard } from "../parts/machine-chart.js";
+import { Status } from "../parts/machine-parts.js";
+import { Loaded } from "../parts/reading.js";
+import { age, Name, Prose } from "../parts/services.js";
+import { href, route, type Route, setQuery } from "../router.js";
+
+type Kind = Read<"actorKind">;
+
+export function ActorsScreen({ id: kind }: Route) {
+  const live = useReading("actorKind", { kind });
+  const label = "Open an actor by its id";
+  const open = ({ key, target }: KeyboardEvent): void => {
+    const id = (target as HTMLInputElement).value;
+    if (key === "Enter" && id !== "") location.assign(href("actor", id, { kind }));
+  };
+  return (
+    <>
+      <Heading title={`Actors of the kind ${kind}`} note={<a href={href("machines")}>All machines</a>}>
+        <input type="search" aria-label={label} placeholder={label} spellcheck={false} onKeyDown={open} />
+      </Heading>
+      <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
+    </>
+  );
+}
+
+function Details({ of }: { of: Kind }) {
+  const { kind, chart, counts, hosts } = of;
+  const byState = new Map(Object.entries(counts.byState));
+  return (
+    <>
+      <StateFilter counts={counts.byStatus} name="status" list="after" />
+      <MachineChartCard chart={chart} active={[...byState.keys()]} tone="active" counts={byState} />
+      <Actors kind={kind} byState={byState} />
+      <div class="columns">
+        <Card title="Hosts">
+          <Table
+            rows={hosts}
+            empty="No node hosts this kind now."
+            columns={{
+              Node: ({ path, isLeaving }) => (
+                <>
+                  <NodeLink path={path} /> {isLeaving && <Badge tone="warning">Leaving</Badge>}
+                </>
+              ),
+              Version: ({ version }) => <Name of={version} />,
+              Shards: ({ shards }) => shards,
+            }}
+          />
+        </Card>
+        <DeadLetters kind={kind} />
+      </div>
+    </>
+  );
+}
+
+function Actors({ kind, byState }: { kind: string; byState: ReadonlyMap<string, number> }) {
+  const { state = "", status, after } = route.value.query;
+  const live = useSteady("actors", { kind, state, status, after, limit: 25 });
+  const next = live.value?.next;
+  const tools = (
+    <>
+      <select
+        aria-label="Filter by state"
+        value={state}
+        onChange={({ currentTarget }) => setQuery({ state: currentTarget.value, after: "" })}
+      >
+        <option value="">All states</option>
+        {[...new Set([...byState.keys(), state])]
+          .filter(Boolean)
+          .toSorted()
+          .map((path) => (
+            <option key={path} value={path}>
+              {path} ({count(byState.get(path) ?? 0)})
+            </option>
+          ))}
+      </select>
+      {after && <a href={hrefWith({ after: "" })}>First page</a>}
+      {next && <a href={hrefWith({ after: next })}>Next page</a>}
+    </>
+  );
+  return (
+    <Card title="Actors" tools={tools}>
+      <Loaded live={live}>
+        {({ items }) => (
+          <Table
+            rows={items}
+            keyOf={({ id }) => id}
+            empty="No actor matches."
+            columns={{
+              Actor: ({ id }) => <ActorLink kind={kind} id={id} />,
+              Status: (actor) => <Status of={actor.status} />,
+              State: (actor) => <Prose>{actor.state}</Prose>,
+              Version: ({ version }) => <Name of={version} />,
+              Changed: ({ updatedAtMs }) => <>{age(updatedAtMs)} ago</>,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function ActorLink({ kind, id, text = id }: { kind: string; id: string; text?: string }) {
+  return (
+    <bdi class="named" title={text}>
+      <a href={href("actor", id, { kind })}>{text}</a>
+    </bdi>
+  );
+}
+
+function DeadLetters({ kind }: { kind: string }) {
+  const live = useReading("actorDeadLetters", { kind, limit: 25 }, 5_000);
+  return (
+    <Card title="Dead letters">
+      <Loaded live={live}>
+        {(letters) => (
+          <Table
+            rows={letters}
+            empty="No message between actors has been given up."
+            columns={{
+              Time: ({ atMs }) => <Time atMs={atMs} />,
+              From: ({ from }) => <ActorLink {...from} text={`${from.kind} ${from.id}`} />,
+              To: ({ to }) => <ActorLink {...to} text={`${to.kind} ${to.id}`} />,
+              Event: ({ type, event }) => <span title={payloadText(event)}>{type}</span>,
+              Reason: ({ reason }) => <Prose>{reason}</Prose>,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,163 @@
+/** Readings and actions for durable actors. They need no kind object: charts come from the hosts. */
+import { actors } from "../actors/cluster/actors.js";
+import type { ActorsOf, KindInfo } from "../actors/cluster/api.js";
+import type { ActorCount } from "../actors/cluster/queries.js";
+import type { ActorRetry, ActorView } from "../actors/kind/views.js";
+import { WrongStateError } from "../errors.js";
+import { textOf } from "../mishaps.js";
+import { activeStates } from "../statechart/view.js";
+import { eventText, handledEvents, innermostText, stateText } from "./charts.js";
+import { EVENT, eventOf } from "./machines.js";
+import { param, WINDOW } from "./params.js";
+import { payload, shownError } from "./payloads.js";
+import { reading, serviceAction, type Source } from "./source.js";
+
+const KIND = { kind: param.text };
+const ACTOR = { ...KIND, id: param.text };
+const STATUSES: readonly ActorView["status"][] = ["active", "paused", "done"];
+
+/** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
+const ACTORS_PER_KEPT_MS = 100;
+
+export const ACTOR_READINGS = {
+  /** The kinds that have had a host since the root started. `counts` is null, with a `problem`, if no host answers. */
+  actorKinds: reading({}, async (source) => {
+    const kinds = await actors(source.endpoint).kinds(source.within);
+    return await Promise.all(kinds.map((kind) => summaryOf(source, kind)));
+  }),
+
+  /** A kind's chart, hosts and counts. */
+  actorKind: reading(KIND, async (source, { kind }) => {
+    const info = await hostedKind(source, kind);
+    const [chart, counts] = await Promise.all([handleOf(source, kind).describe(source.within), countOf(source, kind)]);
+    return { kind, hosts: hostsOf(info), chart, counts };
+  }),
+
+  /** One page of a kind's actors, in the order of their ids. `next` is the `after` of the following page, or null. */
+  actors: reading(
+    {
+      ...KIND,
+      state: param.optional(param.text),
+      status: param.optional(param.oneOf(STATUSES)),
+      after: param.optional(param.text),
+      limit: WINDOW.limit,
+    },
+    async (source, { kind, limit, state, status, after }) => {
+      const filter = { ...(state && { state }), ...(status && { status }), ...(after && { after }) };
+      const listed = await handleOf(source, kind).list({ ...filter, ...source.within, limit: limit + 1 });
+      const items = listed.slice(0, limit).map((actor) => ({
+        id: actor.id,
+        status: actor.status,
+        state: innermostText(actor.states),
+        version: actor.version,
+        updatedAtMs: actor.updatedAtMs,
+      }));
+      return { items, next: listed.length > limit ? (items.at(-1)?.id ?? null) : null };
+    },
+  ),
+
+  /** Events are listed newest first. */
+  actor: reading(ACTOR, async (source, { kind, id }) => {
+    const handle = handleOf(source, kind);
+    const [actor, chart] = await Promise.all([handle.explain(id, source.within), handle.describe(source.within)]);
+    const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
+    return {
+      ...{ kind, id, status, version, revision, createdAtMs, updatedAtMs, summary, parkedMessages, host, shard, chart },
+      state: stateText(actor.value),
+      active: activeStates(actor.value),
+      handled: handledEvents(chart, actor.value),
+      context: payload(actor.context),
+      output: payload(actor.output),
+      pause: pause && { ...pause, error: pause.error && shownError(pause.error) },
+      timers: actor.timers.map(({ type, dueAtMs, retry }) => ({
+        event: eventText(chart, type),
+        dueAtMs,
+        retry: shownRetry(retry),
+      })),
+      invocations: actor.invocations.map(({ src, path, retry }) => ({ src, path, retry: shownRetry(retry) })),
+      events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value }) => ({
+        atMs,
+        event: eventText(chart, type),
+        state: stateText(value),
+        cause,
+      })),
+    };
+  }),
+
+  /** The messages between actors that a kind has given up, newest first. */
+  actorDeadLetters: reading({ ...KIND, limit: WINDOW.limit }, async (source, { kind, limit }) => {
+    const letters = await handleOf(source, kind).deadLetters({ ...source.within, limit });
+    return letters.map(({ event, ...letter }) => ({ ...letter, type: event.type, event: payload(event) }));
+  }),
+};
+
+export const ACTOR_ACTIONS = {
+  "actor.send": serviceAction(
+    { ...ACTOR, ...EVENT },
+    {
+      check: (source, { kind, id }) => existing(source, kind, id),
+      async run(source, { kind, id, type, data }) {
+        const { value } = await handleOf(source, kind).send(id, eventOf(type, data), source.within);
+        return { effect: `${kind} ${id} has processed ${type}, and its state is ${stateText(value)}` };
+      },
+    },
+  ),
+
+  "actor.resume": serviceAction(
+    { ...ACTOR, discard: param.optional(param.flag, false), reason: param.optional(param.text) },
+    {
+      async check(source, { kind, id }) {
+        const { status } = await existing(source, kind, id);
+        if (status !== "paused") throw new WrongStateError(`${kind} ${id} is not paused`);
+      },
+      async run(source, { kind, id, discard }) {
+        const { status } = await handleOf(source, kind).resume(id, { ...source.within, discard });
+        if (status === "paused") throw new WrongStateError(`${kind} ${id} is still paused: its cause is not fixed`);
+        return { effect: `${kind} ${id} is resumed` };
+      },
+    },
+  ),
+};
+
+function handleOf({ endpoint }: Source, kind: string): ActorsOf {
+  return actors(endpoint).of(kind);
+}
+
+async function existing(source: Source, kind: string, id: string): Promise<ActorView> {
+  const view = await handleOf(source, kind).get(id, source.within);
+  if (view === null) throw new WrongStateError(`there is no ${kind} ${id}`);
+  return view;
+}
+
+/** A call to a kind without a host would wait until its deadline. */
+async function hostedKind(source: Source, kind: string): Promise<KindInfo> {
+  const info = (await actors(source.endpoint).kinds(source.within)).find((each) => each.kind === kind);
+  if (info === undefined || info.hosts.length === 0) throw new WrongStateError(`no node hosts the actor kind ${kind}`);
+  return info;
+}
+
+function countOf(source: Source, kind: string): Promise<ActorCount> {
+  const count = (): Promise<ActorCount> => handleOf(source, kind).count(source.within);
+  return source.memo.get(["actor counts", kind], count, ({ total }) => total / ACTORS_PER_KEPT_MS);
+}
+
+/** A silent kind leaves time for the others to be listed. */
+async function summaryOf(source: Source, info: KindInfo) {
+  const summary = { kind: info.kind, hosts: hostsOf(info) };
+  if (info.hosts.length === 0) return { ...summary, counts: null, problem: "No node hosts this kind now." };
+  const within = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) };
+  try {
+    return { ...summary, counts: await countOf({ ...source, within }, info.kind), problem: "" };
+  } catch (error) {
+    within.signal.throwIfAborted();
+    return { ...summary, counts: null, problem: textOf(error) };
+  }
+}
+
+function hostsOf({ hosts }: KindInfo) {
+  return hosts.map(({ shards, ...host }) => ({ ...host, shards: shards.length }));
+}
+
+function shownRetry(retry: ActorRetry | null) {
+  return retry && { ...retry, error: shownError(retry.error) };
+}
