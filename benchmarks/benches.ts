@@ -2,6 +2,7 @@
 import type { Bench } from "./bench.js";
 
 export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
+  ["actors", async () => (await import("./actors/actors.js")).actors],
   ["agreement", async () => (await import("./agreement/agreement.js")).agreement],
   ["codec", async () => (await import("./codec.js")).codec],
   ["commands", async () => (await import("./commands.js")).commands],

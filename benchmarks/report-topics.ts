@@ -199,6 +199,33 @@ export const TOPICS: readonly Topic[] = [
         ],
       },
       {
+        name: "actors",
+        method:
+          "Each event has an idempotency key, and is committed to PostgreSQL before it is answered. By hand, a transaction locks a row, restores the XState actor and saves it.",
+        figures: [
+          [
+            "Events of durable actors, 256 in flight",
+            "PostgreSQL, 256 in flight, rate",
+            { "by hand": "by hand, 256 in flight, rate", "one UPDATE": "bare UPDATE, 256 in flight, rate" },
+          ],
+          [
+            "The same, one at a time",
+            "PostgreSQL, 1 in flight, rate",
+            { "one UPDATE": "bare UPDATE, 1 in flight, rate" },
+          ],
+          [
+            "Events from a client over NATS, 64 in flight",
+            "over NATS, 64 in flight, rate",
+            { Restate: "Restate, 64 in flight, rate" },
+          ],
+          [
+            "A host's memory with ten times as many sleeping actors",
+            "many sleeping, the host's memory",
+            { "a tenth of them": "few sleeping, the host's memory" },
+          ],
+        ],
+      },
+      {
         name: "schedules",
         method: "A root holds 10,000 schedules, none of which is due.",
         figures: [

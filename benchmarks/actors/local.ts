@@ -1,0 +1,51 @@
+/** One process that sends events and stores their results: through a host of its own, or by hand. */
+import { logActors, postgresActors } from "../../src/actors.js";
+import { raftLog } from "../../src/raft.js";
+import { scratchFolder } from "../../test/raft/folders.js";
+import { byHand, type Sender } from "./by-hand.js";
+import { hostAlone, type Role, sendTo } from "./kit.js";
+import { actorIds, type Load, rateOf, sendEvents } from "./load.js";
+
+export interface LocalInput {
+  readonly variant: "PostgreSQL" | "folder" | "by hand" | "bare UPDATE";
+  readonly connectionString: string;
+  readonly shards: number;
+  /** The most events that will be in flight. */
+  readonly inFlight: number;
+}
+
+export async function local(input: LocalInput): Promise<Role<Load>> {
+  const sender = await senderOf(input);
+  return {
+    answer: async (load) => {
+      const sent = await sendEvents(sender.send, load);
+      const cpu = {
+        case: `${load.inFlight} in flight, CPU per event`,
+        unit: "µs",
+        value: sent.cpuMicros / sent.events,
+      };
+      return [rateOf(load, sent), cpu];
+    },
+    [Symbol.asyncDispose]: () => sender[Symbol.asyncDispose](),
+  };
+}
+
+async function senderOf({ variant, connectionString, shards, inFlight }: LocalInput): Promise<Sender> {
+  const ids = actorIds(inFlight);
+  if (variant === "by hand") return byHand("by_hand", connectionString, ids);
+  if (variant === "bare UPDATE") return byHand("bare", connectionString, ids);
+  const folder = variant === "folder" ? scratchFolder() : null;
+  const log = folder === null ? null : raftLog({ dir: folder.path, silenceMs: 120_000 });
+  const host = await hostAlone(
+    log === null ? postgresActors({ connectionString, schema: "alone", shards }) : logActors(log),
+  );
+  await Promise.all(ids.map((id) => host.orders.create(id)));
+  return {
+    send: sendTo(host.orders),
+    [Symbol.asyncDispose]: async () => {
+      await host[Symbol.asyncDispose]();
+      await log?.close();
+      folder?.[Symbol.dispose]();
+    },
+  };
+}
