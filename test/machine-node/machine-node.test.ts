@@ -26,7 +26,7 @@ const pump = setup({
   types: {} as {
     input: { rpm: number } | undefined;
     context: { rpm: number };
-    events: { type: "start"; rpm: number } | { type: "halt" | "jam" | "retire" };
+    events: { type: "start"; rpm: number } | { type: "primed" | "halt" | "jam" | "retire" };
     output: { rpm: number };
   },
 }).createMachine({
@@ -47,7 +47,7 @@ const pump = setup({
       tags: "busy",
       initial: "priming",
       on: { halt: "idle" },
-      states: { priming: { after: { 1: "pumping" } }, pumping: {} },
+      states: { priming: { on: { primed: "pumping" } }, pumping: {} },
     },
     retired: { type: "final" },
   },
@@ -92,7 +92,9 @@ describe("a caller", () => {
     expect(await handle.get()).toEqual({ value: "idle", context: { rpm: 5 }, status: "active", tags: [] });
     const view = await handle.send({ type: "start", rpm: 900 });
     expect(view).toEqual({ value: { on: "priming" }, context: { rpm: 900 }, status: "active", tags: ["busy"] });
-    expect((await handle.until({ on: "pumping" })).value).toEqual({ on: "pumping" });
+    const pumping = handle.until({ on: "pumping" });
+    await handle.send({ type: "primed" });
+    expect((await pumping).value).toEqual({ on: "pumping" });
     expectTypeOf(view.context).toEqualTypeOf<{ rpm: number }>();
   });
 

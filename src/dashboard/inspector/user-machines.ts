@@ -67,7 +67,8 @@ export class UserMachines {
   keepOnly(ids: ReadonlySet<string>): readonly InspectionEvent[] {
     const gone = [...this.#shown].filter(([id]) => !ids.has(id));
     for (const [id] of gone) this.#shown.delete(id);
-    return gone.map(([id, { snapshot }]) => this.#snapshot(id, { ...snapshot, status: "stopped" }));
+    const running = gone.filter(([, { snapshot }]) => snapshot.status === "active");
+    return running.map(([id, { snapshot }]) => this.#snapshot(id, { ...snapshot, status: "stopped" }));
   }
 
   /** For a browser that comes late: all machines, what they have lately done, and how they are now. */

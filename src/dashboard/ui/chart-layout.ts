@@ -101,13 +101,13 @@ function linksOf(transition: TransitionDescription, byPath: ReadonlyMap<string, 
     if (source === undefined || destination === undefined) {
       return { within: from, ends: null, source: from, label: `${prefix}${trigger} → ${target}` };
     }
-    const origin = source === from ? "" : `${from.slice(source.length + 1)}: `;
+    const origin = source === from ? "" : ` in ${from.slice(source.length + 1)}`;
     const goal = destination === target ? "" : ` → ${target.slice(destination.length + 1)}`;
     return {
       within: sources[depth - 1] ?? "",
       ends: [source, destination],
       source: from,
-      label: origin + trigger + goal,
+      label: trigger + origin + goal,
     };
   });
 }

@@ -98,7 +98,7 @@ function Actors({ kind, byState }: { kind: string; byState: ReadonlyMap<string, 
               Status: (actor) => <Status of={actor.status} />,
               State: (actor) => <Prose>{actor.state}</Prose>,
               Version: ({ version }) => <Name of={version} />,
-              Changed: ({ updatedAtMs }) => <>{age(updatedAtMs)} ago</>,
+              Changed: ({ updatedAtMs }) => <span class="muted">{age(updatedAtMs)} ago</span>,
             }}
           />
         )}

@@ -31,7 +31,7 @@ export function MachinesScreen({ query: { q: prefix } }: Route) {
           Machine: ({ machine }) => <Name of={machine} />,
           Status: ({ status }) => <Status of={status} />,
           State: ({ state, problem }) => <Prose>{problem || state}</Prose>,
-          "Last event": ({ steppedAtMs }) => steppedAtMs !== null && <>{age(steppedAtMs)} ago</>,
+          "Last event": ({ steppedAtMs }) => steppedAtMs !== null && <span class="muted">{age(steppedAtMs)} ago</span>,
         }}
       >
         {matching > (total ?? 0) && (
