@@ -26,6 +26,8 @@ const FENCED = { status: "fenced" } as const;
 /** A statement takes about this many bytes, unless one shard's commit is larger. */
 const GROUP_BYTES = 4_000_000;
 const ROW_BYTES = 200;
+/** Beyond this many actors, two statements are faster than one: the host runs steps while the server writes others. */
+const GROUP_ACTORS = 128;
 
 /** The part of a statement that a commit takes; 0 for a commit without changes. */
 export function shareOf(changes: Commit): number {
@@ -34,7 +36,7 @@ export function shareOf(changes: Commit): number {
   for (const { snapshot } of actors) bytes += ROW_BYTES + snapshot.length;
   for (const { data } of messages) bytes += ROW_BYTES + data.length;
   for (const { data } of deadLetters) bytes += ROW_BYTES + data.length;
-  return bytes / GROUP_BYTES;
+  return Math.max(bytes / GROUP_BYTES, actors.length / GROUP_ACTORS);
 }
 
 /** Each shard may appear once. If the server rejects one shard's data, the others are written without it. */
