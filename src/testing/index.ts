@@ -1,4 +1,6 @@
 /** What the runtime is tested with, for users' tests too: virtual time, seeded randomness, a network full of faults. */
+export { ActorTestError } from "../errors.js";
+export { actorPaths, testActor } from "./actors/test-actor.js";
 export { seededRandom } from "./world/prng.js";
 export { SimulatedClock } from "./world/simulated-clock.js";
 export { SkippingClock } from "./skipping-clock.js";
@@ -8,6 +10,9 @@ export { SimulatedWorld } from "./world/simulated-world.js";
 export { simulate } from "./simulation/simulate.js";
 export { blockConvergence, deadlockStreams, silenceStream } from "./workstream-faults.js";
 
+export type { InvocationOutcome } from "../statechart/model/stand-ins.js";
+export type { ActorFault, ActorTestOptions, ActorUnderTest, ModelState } from "./actors/options.js";
+export type { ActorTestPath, ActorTestReport } from "./actors/test-actor.js";
 export type { RunOptions, SimulatedClockOptions } from "./world/simulated-clock.js";
 export type { SimulatedHost } from "./world/simulated-host.js";
 export type { NetworkFaults, NetworkOptions, NetworkStats, SimulatedHostOptions } from "./world/simulated-network.js";

@@ -1,0 +1,149 @@
+/** A machine on plain XState, whose timers fire only when they are told to. It is the model for a durable actor. */
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  type InspectionEvent,
+  isMachineSnapshot,
+  type Snapshot,
+} from "xstate";
+import { callUser } from "../../mishaps.js";
+import { TimerTable } from "../durable-timers.js";
+import { type StandIn, StandIns } from "./stand-ins.js";
+
+export interface PlainRunOptions {
+  readonly id: string;
+  readonly input: unknown;
+  readonly maxMicrosteps: number;
+}
+
+/** The earliest pending timer. */
+export interface NextTimer {
+  readonly type: string;
+  readonly inMs: number;
+}
+
+const ignore = (): void => {};
+
+export class PlainRun {
+  /** Set once a step has failed. */
+  failure: { readonly thrown: unknown } | null = null;
+  readonly #standIns = new StandIns();
+  readonly #timers = new TimerTable(() => ++this.#serial);
+  readonly #maxMicrosteps: number;
+  readonly #actor: AnyActorRef;
+  #serial = 0;
+  #microsteps = 0;
+
+  constructor(machine: AnyStateMachine, { id, input, maxMicrosteps }: PlainRunOptions) {
+    this.#maxMicrosteps = maxMicrosteps;
+    const inspect = (event: InspectionEvent): void => this.#inspect(event);
+    this.#actor = createActor(this.#standIns.replaceIn(machine), { id, input, inspect });
+    this.#actor.subscribe({ error: (thrown) => (this.failure ??= { thrown }) });
+    this.step(() => this.#actor.start());
+  }
+
+  get snapshot(): AnyMachineSnapshot {
+    return this.#actor.getSnapshot() as AnyMachineSnapshot;
+  }
+
+  get invocations(): readonly StandIn[] {
+    return [...this.#standIns.running];
+  }
+
+  /** The pending timers, the earliest first. */
+  get timers(): readonly NextTimer[] {
+    const { timers, nowMs } = this.#timers;
+    const pending = timers.map(({ event, dueAtMs }) => ({ type: event.type, inMs: dueAtMs - nowMs }));
+    return pending.toSorted((left, right) => left.inMs - right.inMs);
+  }
+
+  /** The types of the events that the active states handle. They may be wildcards. */
+  get handledTypes(): readonly string[] {
+    const { machine, value } = this.snapshot;
+    return [...new Set(activeNodes(machine.root, value).flatMap((node) => [...node.transitions.keys()]))];
+  }
+
+  /** All that decides how the machine goes on, apart from its timers. `select` chooses from the top machine's context. */
+  describe(select: (context: unknown) => unknown): unknown {
+    return describeSnapshot(this.snapshot, select);
+  }
+
+  send(event: AnyEventObject): void {
+    this.step(() => this.#actor.send(event));
+  }
+
+  wait(ms: number): void {
+    this.step(() => (this.#timers.nowMs += ms));
+  }
+
+  /** Makes a change, and then fires the timers that are due, as a host does. */
+  step(change: () => unknown): void {
+    this.#microsteps = 0;
+    try {
+      change();
+      while (this.failure === null && this.#fireTimer()) this.#countMicrostep();
+    } catch (thrown) {
+      this.failure ??= { thrown };
+    }
+  }
+
+  #fireTimer(): boolean {
+    const [first] = this.#timers.timers.toSorted((left, right) => left.dueAtMs - right.dueAtMs);
+    if (first === undefined || first.dueAtMs > this.#timers.nowMs) return false;
+    this.#timers.take(first.serial);
+    if ((first.target.getSnapshot() as Snapshot<unknown>).status === "active") first.target.send(first.event);
+    return true;
+  }
+
+  #countMicrostep(): void {
+    if (++this.#microsteps > this.#maxMicrosteps) throw new Error(`it takes over ${this.#maxMicrosteps} transitions`);
+  }
+
+  #inspect(event: InspectionEvent): void {
+    if (event.type === "@xstate.microstep") this.#countMicrostep();
+    if (event.type !== "@xstate.actor") return;
+    const ref = event.actorRef as AnyActorRef & { logic: AnyActorLogic };
+    if (ref.id === ref.sessionId) ref.id = `spawn:${++this.#serial}`;
+    ref.system.scheduler = this.#timers;
+    ref.logic = withLenientActions(ref.logic);
+  }
+}
+
+/** In a durable actor, an action that throws does not fail its machine. `sendToActor` is such an action here. */
+function withLenientActions(logic: AnyActorLogic): AnyActorLogic {
+  const lenient = (scope: AnyActorScope): AnyActorScope => ({
+    ...scope,
+    id: scope.self.id,
+    actionExecutor: (action) => {
+      const exec = (): void => callUser(() => action.exec?.(action.info, action.params), undefined, ignore);
+      scope.actionExecutor(action.type.startsWith("xstate.") ? action : { ...action, exec });
+    },
+  });
+  const overrides: Partial<AnyActorLogic> = {
+    getInitialSnapshot: (scope, input) => logic.getInitialSnapshot(lenient(scope), input),
+    transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope)),
+  };
+  return Object.assign(Object.create(logic) as AnyActorLogic, overrides);
+}
+
+type StateNode = AnyStateMachine["root"];
+
+function activeNodes(node: StateNode | undefined, value: AnyMachineSnapshot["value"]): readonly StateNode[] {
+  if (node === undefined) return [];
+  const children = typeof value === "string" ? [[value, {}] as const] : Object.entries(value as object);
+  return [node, ...children.flatMap(([key, inner]) => activeNodes(node.states[key], inner))];
+}
+
+function describeSnapshot(snapshot: Snapshot<unknown>, select = (context: unknown): unknown => context): unknown {
+  if (!isMachineSnapshot(snapshot)) return snapshot;
+  const { status, value, context, historyValue, children } = snapshot;
+  const history = Object.entries(historyValue).map(([id, nodes]) => [id, nodes.map((node) => node.id)]);
+  const running = Object.values(children as Record<string, AnyActorRef | undefined>).flatMap((child) => child ?? []);
+  const described = running.map((child) => [child.id, describeSnapshot(child.getSnapshot() as Snapshot<unknown>)]);
+  return { status, value, context: select(context), history: Object.fromEntries(history), children: described };
+}

@@ -1,0 +1,110 @@
+/**
+ * One durable actor in a simulated tree: a root that calls it, and one host at a time. The date stands still between
+ * `wait` steps, so that the time that a crash or a move takes fires none of the machine's timers.
+ */
+import { actors } from "../../actors/cluster/actors.js";
+import type { ActorsOf } from "../../actors/cluster/api.js";
+import type { ActorExplanation } from "../../actors/kind/views.js";
+import { memoryActors } from "../../actors/state/memory.js";
+import { memoryLog } from "../../log/memory-log.js";
+import { propertyOf, textOf } from "../../mishaps.js";
+import { createNode } from "../../node/create-node.js";
+import type { Logger } from "../../node/options/options.js";
+import { hosting } from "../../services/host/hosting.js";
+import { StandIns } from "../../statechart/model/stand-ins.js";
+import { type Here, SimulatedWorld } from "../world/simulated-world.js";
+import { ACTOR_ID } from "./model.js";
+import type { ActorFault, TestSettings } from "./options.js";
+import { actOn, type Step } from "./steps.js";
+
+const ROOT = "test";
+/** The limit for one call, start or stop, in virtual time. */
+const WAIT_MS = 60_000;
+/** How often the actor is read while it still takes steps of its own. */
+const READS_MAX = 100;
+const ignore = (): void => {};
+
+export class HostedActor {
+  readonly world: SimulatedWorld;
+  readonly #settings: TestSettings;
+  readonly #state = memoryActors();
+  readonly #actors: ActorsOf;
+  #host = "a";
+  /** Those of the present host. */
+  #standIns = new StandIns();
+  #dateMs: number;
+  /** The first error of an action, timer or invocation. */
+  #failure: Error | null = null;
+
+  constructor(settings: TestSettings) {
+    this.#settings = settings;
+    this.world = new SimulatedWorld({ seed: settings.seed });
+    this.#dateMs = this.world.clock.wallNow();
+    const root = this.world.process(ROOT, (here) =>
+      createNode({ path: ROOT, ...this.#optionsOf(here), ...hosting(memoryLog({ clock: here.clock })) }),
+    );
+    this.#actors = actors(root).of(settings.kind().name);
+  }
+
+  /** A `wait` only moves the date. Its timers fire in the next `read`. */
+  async take(step: Step): Promise<void> {
+    if (step.type === "create") {
+      await this.#startHost();
+      await this.#settle(this.#actors.create(ACTOR_ID, step.input, { timeoutMs: WAIT_MS }));
+    } else if (step.type === "send")
+      await this.#settle(this.#actors.send(ACTOR_ID, step.event, { timeoutMs: WAIT_MS }));
+    else if (step.type === "wait") this.#dateMs += step.ms;
+    else if (!actOn(this.#standIns.running, step)) throw new Error(`the invocation ${step.name} is not running`);
+  }
+
+  /** Resolves when a new host has loaded the actor from the storage. */
+  async suffer(fault: ActorFault): Promise<void> {
+    const old = this.#host;
+    if (fault === "crash") this.world.kill(old);
+    else this.#host = old === "a" ? "b" : "a";
+    await this.#startHost();
+    if (fault === "crash") return;
+    await this.#settle(this.world.node(old).stop());
+    this.world.kill(old);
+  }
+
+  /** Returns the actor once it takes no further step. @throws what an action, timer or invocation has thrown */
+  async read(): Promise<ActorExplanation> {
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      const view = await this.#settle(this.#actors.explain(ACTOR_ID, { timeoutMs: WAIT_MS }));
+      if (this.#failure !== null) throw this.#failure;
+      if (view.pause !== null) throw new Error(`the actor is paused: ${view.pause.reason}`);
+      if (view.timers.every(({ dueAtMs }) => dueAtMs > this.#dateMs)) return view;
+    }
+    throw new Error("its timers without delay do not end");
+  }
+
+  async #startHost(): Promise<void> {
+    const name = this.#host;
+    const kind = this.#settings.kind();
+    const standIns = (this.#standIns = new StandIns());
+    const node = this.world.process(name, (here) => createNode({ path: `${ROOT}.${name}`, ...this.#optionsOf(here) }));
+    await this.#settle(node.until("SYNCHRONIZED"));
+    await this.#settle(
+      actors(node).host([{ ...kind, machine: standIns.replaceIn(kind.machine) }], { state: this.#state }),
+    );
+  }
+
+  #optionsOf(here: Here): Here & { readonly logger: Logger } {
+    const note = (fields: object, text?: string): void => {
+      if (!["actor.actionFailed", "actor.retrying"].includes(propertyOf(fields, "event") as string)) return;
+      const cause = propertyOf(fields, "err");
+      this.#failure ??= new Error(`${text}: ${textOf(cause)}`, { cause });
+    };
+    const logger = { debug: ignore, info: ignore, warn: note, error: note };
+    return { ...here, clock: { ...here.clock, wallNow: () => this.#dateMs }, logger };
+  }
+
+  async #settle<Value>(promise: Promise<Value>): Promise<Value> {
+    let isSettled = false;
+    const note = (): void => void (isSettled = true);
+    promise.then(note, note);
+    if (await this.world.until(() => isSettled, { withinMs: 2 * WAIT_MS })) return await promise;
+    throw new Error(`the simulated tree does not answer within ${2 * WAIT_MS} ms of virtual time`);
+  }
+}

@@ -1,0 +1,103 @@
+/** The options of model-based tests, and their checks. */
+import type { AnyEventObject, AnyStateMachine, ContextFrom } from "xstate";
+import { checkKind } from "../../actors/cluster/host.js";
+import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
+import type { ActorView } from "../../actors/kind/views.js";
+import { InvalidOptionError } from "../../errors.js";
+import { callable, known, list, positiveInteger, record } from "../../option-checks.js";
+import type { InvocationOutcome } from "../../statechart/model/stand-ins.js";
+import type { MachineView } from "../../statechart/view.js";
+
+/** A kind, or a function that builds it anew for each simulated process, as a restarted program does. */
+export type ActorUnderTest<Machine extends AnyStateMachine = AnyStateMachine> =
+  | ActorKind<Machine>
+  | (() => ActorKind<Machine>);
+
+/** `crash` kills the actor's host and starts it again. `move` hands the actor over to another host. */
+export type ActorFault = "crash" | "move";
+
+/** A state of the model. */
+export type ModelState<Machine extends AnyStateMachine = AnyStateMachine> = Pick<
+  MachineView<Machine>,
+  "value" | "context"
+>;
+
+export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMachine> {
+  /** The input with which the actor is created. */
+  readonly input?: ActorInput<Machine>;
+  /**
+   * The events that callers send. Each is tried in every state that handles its type.
+   * @default each type that the machine handles, without a payload
+   */
+  readonly events?: readonly ActorEvent<Machine>[] | ((state: ModelState<Machine>) => readonly ActorEvent<Machine>[]);
+  /**
+   * What each promise, callback or observable may do, by its name in `actors`. The real logic never runs. Inline logic
+   * has the `id` of its `invoke` as its name, or else the key of its state.
+   */
+  readonly invocations?: Readonly<
+    Record<string, readonly InvocationOutcome[] | ((input: never) => readonly InvocationOutcome[])>
+  >;
+  /** Returns the part of the context that is compared, and that tells states apart. @default the whole context */
+  select?(this: void, context: ContextFrom<Machine>): unknown;
+  /** Ends a path at a state. */
+  stopWhen?(this: void, state: ModelState<Machine>): boolean;
+  /** How many states the model may have. @default 500 */
+  readonly maxStates?: number;
+  /** Your own assertions. It receives the hosted actor after each step, and throws to fail the path. */
+  check?(this: void, view: ActorView<Machine>): unknown;
+  /** What happens between any two steps. @default both */
+  readonly faults?: readonly ActorFault[];
+  /** Determines the order of the faults and the delays of the network. @default 1 */
+  readonly seed?: number;
+}
+
+export interface TestSettings extends Required<Omit<ActorTestOptions, "events">> {
+  /** Null if the user has given no events. */
+  readonly events: ((state: ModelState) => readonly AnyEventObject[]) | null;
+  /** Returns the kind for a new process. */
+  readonly kind: () => ActorKind;
+}
+
+const FAULTS: readonly ActorFault[] = ["crash", "move"];
+const OPTIONS = ["input", "events", "invocations", "select", "stopWhen", "maxStates", "check", "faults", "seed"];
+
+/** @throws InvalidOptionError */
+export function resolveSettings(given: ActorUnderTest, options: ActorTestOptions): TestSettings {
+  known("options", record("options", options), OPTIONS);
+  const { events, faults = FAULTS, seed = 1 } = options;
+  if (!list("faults", faults).every((fault) => FAULTS.includes(fault))) {
+    throw new InvalidOptionError("faults", faults, 'a list of "crash" and "move"');
+  }
+  if (!Number.isSafeInteger(seed) || seed < 0) throw new InvalidOptionError("seed", seed, "an integer >= 0");
+  return {
+    kind: () => {
+      const kind = typeof given === "function" ? given() : given;
+      checkKind("kind", kind);
+      return kind;
+    },
+    input: options.input,
+    events:
+      events === undefined ? null : (state) => list("events", typeof events === "function" ? events(state) : events),
+    invocations: record("invocations", options.invocations ?? {}),
+    select: callable("select", options.select ?? ((context: unknown) => context)),
+    stopWhen: callable("stopWhen", options.stopWhen ?? (() => false)),
+    maxStates: positiveInteger("maxStates", options.maxStates ?? 500),
+    check: callable("check", options.check ?? (() => {})),
+    faults,
+    seed,
+  };
+}
+
+/** Returns what the invocation of this name may do. @throws InvalidOptionError */
+export function outcomesOf({ invocations }: TestSettings, name: string, input: unknown): readonly InvocationOutcome[] {
+  const given = Object.hasOwn(invocations, name) ? invocations[name] : undefined;
+  const outcomes = typeof given === "function" ? given(input as never) : given;
+  if (Array.isArray(outcomes) && outcomes.every(isOutcome)) return outcomes;
+  const rule = "a list of what this invocation may do: { output }, { error } or { event }; [] if it does nothing";
+  throw new InvalidOptionError(`invocations.${name}`, outcomes, rule);
+}
+
+function isOutcome(value: unknown): value is InvocationOutcome {
+  const fields = typeof value === "object" && value !== null ? Object.keys(value) : [];
+  return fields.length === 1 && ["output", "error", "event"].includes(fields.join());
+}

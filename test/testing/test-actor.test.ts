@@ -1,0 +1,245 @@
+import { describe, expect, it } from "vitest";
+import {
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  fromCallback,
+  fromPromise,
+  raise,
+  sendParent,
+  sendTo,
+  setup,
+} from "xstate";
+import { z } from "zod";
+import { type ActorKind, actorKind, sendToActor } from "../../src/actors.js";
+import {
+  actorPaths,
+  ActorTestError,
+  type ActorTestOptions,
+  type ActorUnderTest,
+  testActor,
+} from "../../src/testing/index.js";
+
+const DAY = 86_400_000;
+
+function unreachable(): never {
+  throw new Error("the real invocation ran");
+}
+
+const order = actorKind(
+  "order",
+  setup({
+    types: {
+      input: {} as { sku: string },
+      context: {} as { sku: string; receipt: string | null },
+      events: {} as { type: "pay"; cents: number } | { type: "return" },
+    },
+    actors: { charge: fromPromise<string, { cents: number }>(unreachable) },
+  }).createMachine({
+    context: ({ input }) => ({ sku: input.sku, receipt: null }),
+    initial: "unpaid",
+    states: {
+      unpaid: {
+        after: { 100: "expired" },
+        on: { pay: { guard: ({ event }) => event.cents >= 500, target: "charging" } },
+      },
+      charging: {
+        invoke: {
+          src: "charge",
+          input: { cents: 500 },
+          onDone: { target: "paid", actions: assign({ receipt: ({ event }) => event.output }) },
+          onError: "unpaid",
+        },
+      },
+      paid: {
+        entry: sendToActor("stock", "A1", { type: "take" }),
+        after: { [30 * DAY]: "kept" },
+        on: { return: "returned" },
+      },
+      returned: {},
+      expired: { type: "final" },
+      kept: { type: "final" },
+    },
+  }),
+);
+
+const ORDER_OPTIONS = {
+  input: { sku: "A1" },
+  events: [
+    { type: "pay", cents: 1 },
+    { type: "pay", cents: 500 },
+  ],
+  invocations: { charge: [{ output: "r-1" }, { error: new Error("declined") }] },
+} as const;
+
+function kindOf(config: Parameters<typeof createMachine>[0]): ActorKind {
+  return actorKind("sample", createMachine(config) as AnyStateMachine);
+}
+
+async function failureOf(kind: ActorUnderTest, options: ActorTestOptions = {}): Promise<ActorTestError> {
+  const error: unknown = await testActor(kind, options).catch((thrown: unknown) => thrown);
+  expect.assert(error instanceof ActorTestError);
+  return error;
+}
+
+/** The defect: the count of attempts is not in the context, so a new process begins again at 0. */
+function forgetfulLock(): ActorKind {
+  let attempts = 0;
+  return kindOf({
+    initial: "open",
+    states: {
+      open: {
+        on: { wrongPin: [{ guard: () => attempts >= 2, target: "locked" }, { actions: () => void attempts++ }] },
+      },
+      locked: {},
+    },
+  });
+}
+
+describe("actorPaths", () => {
+  it("takes every transition, with each sample, outcome and timer", () => {
+    const paid = "create { sku: 'A1' } → send pay { cents: 500 } → charge resolves with 'r-1'";
+    expect(actorPaths(order, ORDER_OPTIONS).map(({ description }) => description)).toEqual([
+      "create { sku: 'A1' } → send pay { cents: 1 }",
+      "create { sku: 'A1' } → wait 100 ms",
+      "create { sku: 'A1' } → send pay { cents: 500 } → charge fails with { message: 'declined', name: 'Error' }",
+      `${paid} → wait 30 d`,
+    ]);
+  });
+
+  const counter = kindOf({
+    context: { n: 0 },
+    on: { up: { actions: assign({ n: ({ context }) => context["n"] + 1 }) } },
+  });
+
+  it("rejects a machine with too many states, and names the remedies", () => {
+    expect(() => actorPaths(counter, { maxStates: 5 })).toThrow(
+      /maxStates must be at least .* of sample, which has over 5, such as .*n: 5.*stopWhen, select or events/,
+    );
+  });
+
+  it("is bounded by stopWhen, by select, and by events that depend on the state", () => {
+    const descriptions = (options: ActorTestOptions): string[] =>
+      actorPaths(counter, options).map((path) => path.description);
+    const twice = ["create → send up → send up"];
+    expect(descriptions({ stopWhen: ({ context }) => context.n === 2 })).toEqual(twice);
+    expect(descriptions({ select: ({ n }) => n % 2 })).toEqual(twice);
+    expect(descriptions({ events: ({ context }) => (context.n < 2 ? [{ type: "up" }] : []) })).toEqual(twice);
+  });
+
+  it.each<[object, RegExp]>([
+    [{ invocations: {} }, /invocations\.charge must be a list of what this invocation may do/],
+    [{ invocations: { charge: ["r-1"] } }, /invocations\.charge must be/],
+    [{ events: [{ type: "xstate.init" }] }, /reserved for XState/],
+    [{ faults: ["flood"] }, /faults must be/],
+    [{ seed: -1 }, /seed must be/],
+    [{ maxState: 1 }, /maxState/],
+  ])("rejects %j", (options, message) => {
+    expect(() => actorPaths(order, { ...ORDER_OPTIONS, ...options })).toThrow(message);
+  });
+});
+
+describe("testActor", () => {
+  it("passes a sound machine, fires a 30-day timer on time, and tells what was not reached", async () => {
+    const ages: number[] = [];
+    const report = await testActor(order, {
+      ...ORDER_OPTIONS,
+      check: ({ value, createdAtMs, updatedAtMs }) => value === "kept" && ages.push(updatedAtMs - createdAtMs),
+    });
+    expect(report).toEqual({ paths: 4, states: 5, transitions: 6, unreached: ["returned"] });
+    expect(ages).toEqual([30 * DAY]);
+  });
+
+  it("covers child machines, inline callbacks, delayed events and history", async () => {
+    const child = createMachine({
+      initial: "idle",
+      states: {
+        idle: { on: { go: "fetching" } },
+        fetching: { invoke: { src: fromPromise(unreachable), onDone: "resting" } },
+        resting: { after: { 1: { actions: sendParent({ type: "rested" }) } } },
+      },
+    });
+    const machine = setup({ actors: { child } }).createMachine({
+      context: ({ spawn }) => ({ helper: spawn("child") }),
+      initial: "on",
+      states: {
+        on: {
+          initial: "first",
+          on: { rested: "off" },
+          states: {
+            first: {
+              invoke: { id: "socket", src: fromCallback(unreachable) },
+              on: { ping: { target: "second", actions: sendTo(({ context }) => context["helper"], { type: "go" }) } },
+            },
+            second: {},
+            last: { type: "history" },
+          },
+        },
+        off: { entry: raise({ type: "back" }, { delay: 2_000 }), on: { back: "on.last" } },
+      },
+    });
+    const invocations = { socket: [{ event: { type: "ping" } }], fetching: () => [{ output: undefined }] };
+    const [path, ...others] = actorPaths(actorKind("family", machine), { events: [], invocations });
+    expect(others).toEqual([]);
+    expect(path?.description).toBe("create → socket sends ping → fetching resolves → wait 1 ms → wait 2 s");
+    await expect(path?.run()).resolves.toBeUndefined();
+  });
+
+  it("gives the model the output of the kind's schema", async () => {
+    const machine = createMachine({
+      context: { n: 0 },
+      on: { set: { actions: assign({ n: ({ event }) => event["n"] }) } },
+    });
+    const kind = actorKind("number", machine, {
+      events: z.object({ type: z.literal("set"), n: z.number().default(7) }),
+    });
+    expect(await testActor(kind, { faults: [] })).toMatchObject({ states: 2 });
+    expect(() => actorPaths(kind, { events: [{ type: "set", n: "x" }] })).toThrow(/pass the kind's schema/);
+  });
+
+  it.each(["crash", "move"] as const)("finds state outside the context, which a %s loses", async (fault) => {
+    const error = await failureOf(forgetfulLock, { faults: [fault], seed: 7 });
+    expect(error.path).toEqual(["create", fault, "send wrongPin", fault, "send wrongPin", fault, "send wrongPin"]);
+    expect(error.message).toMatch(/^actor kind sample fails with seed 7 on this path:\n {2}1\. create\n/);
+    expect(error.message).toMatch(/expected: .*'locked'.*\nactual: .*'open'.*\nThe path passes without crashes/);
+    await expect(testActor(forgetfulLock, { faults: [] })).resolves.toMatchObject({ unreached: [] });
+  });
+
+  it("has a crash and a move between any two steps, in an order that the seed replays", async () => {
+    const pathOf = async (seed: number): Promise<readonly string[]> => (await failureOf(forgetfulLock, { seed })).path;
+    const path = await pathOf(1);
+    expect(path.join()).toMatch(/^create(?:,(?:crash,move|move,crash),send \w+){3}$/);
+    expect(await pathOf(1)).toEqual(path);
+    expect(await pathOf(2)).not.toEqual(path);
+  });
+
+  it("finds state that all actors of a process share", async () => {
+    let next = 0;
+    const kind = kindOf({ context: () => ({ number: next++ }), on: { touch: {} } });
+    expect((await failureOf(kind)).reason).toMatch(/two runs of the same steps on plain XState differ/);
+  });
+
+  it("finds a context that cannot be stored", async () => {
+    const kind = kindOf({ on: { keep: { actions: assign({ callback: () => Math.max }) } } });
+    expect((await failureOf(kind)).reason).toMatch(/context\.callback/);
+  });
+
+  it("fails a path on which an invocation's error is not handled, or the machine loops", async () => {
+    const unhandled = kindOf({ invoke: { id: "job", src: fromPromise(unreachable) } });
+    const cause = new Error("no route");
+    expect(await failureOf(unhandled, { invocations: { job: [{ error: cause }] } })).toMatchObject({ cause });
+    const looping = kindOf({
+      initial: "a",
+      states: { a: { on: { go: "b" } }, b: { after: { 0: "c" } }, c: { after: { 0: "b" } } },
+    });
+    const bounded = actorKind("loop", looping.machine, { maxMicrosteps: 20 });
+    expect((await failureOf(bounded)).reason).toMatch(/fails on plain XState: it takes over 20 transitions/);
+  });
+
+  it("fails a path on which an action or the user's check throws", async () => {
+    const throwing = kindOf({ on: { go: { actions: () => Promise.reject(new Error("no mail server")) } } });
+    expect((await failureOf(throwing)).reason).toMatch(/an action failed.*no mail server/);
+    const check: ActorTestOptions["check"] = ({ value }) => expect(value).not.toBe("expired");
+    expect((await failureOf(order, { ...ORDER_OPTIONS, check, faults: [] })).path.at(-1)).toBe("wait 100 ms");
+  });
+});
