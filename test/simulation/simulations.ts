@@ -1,5 +1,6 @@
 /** Everything that `npm run simulate` can run: trees, or what a flag names. */
 import { shrink } from "fractal-tree/testing";
+import { ACTORS } from "../actors/simulation/simulation.js";
 import { POOLS } from "../pools/simulation/simulation.js";
 import { RAFT } from "../raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
@@ -58,6 +59,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
     tell: tellServices,
   },
   workflows: WORKFLOWS,
+  actors: ACTORS,
   raft: RAFT,
   clients: CLIENTS,
 };

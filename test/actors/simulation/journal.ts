@@ -1,0 +1,36 @@
+/** What happened in a run, and which invariants it broke. */
+import type { Clock } from "../../../src/time/clock.js";
+import type { BrokenRule } from "../../simulation/seed-worker.js";
+
+/** The first ten are explained in docs/internals/simulation.md. */
+export type Invariant =
+  | "one-history"
+  | "linearizable"
+  | "plain-xstate"
+  | "once-per-key"
+  | "commit-first"
+  | "timers"
+  | "messages"
+  | "invocations"
+  | "contained-failure"
+  | "heals"
+  | "no-uncaught";
+
+export class Journal {
+  readonly lines: string[] = [];
+  readonly broken: BrokenRule[] = [];
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  note(text: string): void {
+    this.lines.push(`${this.#clock.now().toFixed(1)} ms: ${text}`);
+  }
+
+  violated(invariant: Invariant, what: string): void {
+    this.note(`BROKEN ${invariant}: ${what}`);
+    this.broken.push({ invariant, what, atMs: this.#clock.now() });
+  }
+}

@@ -1,0 +1,146 @@
+/** Known bugs of durable actors, which the simulation has to notice. */
+import type { Mutation } from "../../simulation/mutations/mutation.js";
+
+const SHARD = "src/actors/shard";
+const COMMITTER = `${SHARD}/committer.ts`;
+const CALLS = "src/actors/cluster/actor-calls.ts";
+const LOGIC = "src/statechart/durable-logic.ts";
+
+const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
+  ["no-fence", "a former owner can still commit", "src/actors/state/memory.ts", "void previous?.release();", ""],
+  [
+    "unknown-is-committed",
+    "a commit with an unknown outcome counts as stored",
+    COMMITTER,
+    'if (outcome.status === "committed") {',
+    'if (outcome.status === "committed" || outcome.status === "unknown") {',
+  ],
+  [
+    "unfenced-read",
+    "a read is answered without a commit",
+    `${SHARD}/calls.ts`,
+    "  const isKept =",
+    '  if (call.type === "get") return done();\n  const isKept =',
+  ],
+  [
+    "state-not-restored",
+    "a restored machine is in its initial state",
+    LOGIC,
+    "const bare = { status, value,",
+    "const bare = { status, value: {},",
+  ],
+  [
+    "keys-not-stored",
+    "idempotency keys are not committed",
+    COMMITTER,
+    "if (key !== undefined) keys.push",
+    "if (false) keys.push",
+  ],
+  [
+    "no-rollback",
+    "the step of a repeated key is kept",
+    `${SHARD}/resident.ts`,
+    "this.keys.clear();\n    this.stepper.reset(this.#committed);",
+    "this.keys.clear();",
+  ],
+  [
+    "false-not-started",
+    "a call that timed out in flight is reported as not started",
+    CALLS,
+    "(pending.isInFlight || pending.mayHaveBegun)",
+    "pending.mayHaveBegun",
+  ],
+  [
+    "action-before-commit",
+    "actions run inside the step",
+    LOGIC,
+    'tree.effect({ type: "action", name: type, run: () => exec(info, params) })',
+    "exec(info, params)",
+  ],
+  [
+    "early-timer",
+    "a timer that is nearly due fires with another one",
+    `${SHARD}/stepper.ts`,
+    "dueAtMs(this.#head) <= nowMs",
+    "dueAtMs(this.#head) <= nowMs + 100",
+  ],
+  [
+    "cancel-ignored",
+    "a cancelled timer fires",
+    "src/statechart/durable-timers.ts",
+    "timer.source !== source || timer.id !== id",
+    "true",
+  ],
+  ["timers-not-loaded", "a new owner does not read the wake times", `${SHARD}/shard.ts`, "this.#waker.start();", ""],
+  ["outbox-not-loaded", "a new owner does not read the outbox", `${SHARD}/shard.ts`, "this.#outbox.start();", ""],
+  [
+    "sequence-not-stored",
+    "a new owner forgets which messages have arrived",
+    COMMITTER,
+    'if (input?.type === "message") counters.set',
+    "if (false) counters.set",
+  ],
+  [
+    "parked-overtaken",
+    "a message overtakes one that waits for its retry",
+    `${SHARD}/stepper.ts`,
+    "parked: [...head.parked, input.data]",
+    "parked: [input.data, ...head.parked]",
+  ],
+  [
+    "invocation-not-restarted",
+    "a new owner leaves an actor with an invocation asleep",
+    "machines/actors/progress.ts",
+    "return isRunning || ",
+    "return ",
+  ],
+  [
+    "invocation-key-changes",
+    "an invocation gets another key on each owner",
+    `${SHARD}/invocations.ts`,
+    "invocationKey(kind.name, record, spec.serial)",
+    "invocationKey(kind.name, record, spec.serial) + store.token",
+  ],
+  [
+    "failed-machine-kept",
+    "the machine is not restored after a failed step",
+    `${SHARD}/stepper.ts`,
+    "this.#actor = null; // SP1",
+    "",
+  ],
+  [
+    "older-overwrites",
+    "an older host runs an actor that a newer version wrote",
+    `${SHARD}/activation.ts`,
+    "compareVersions(version, kind.version) <= 0",
+    "true",
+  ],
+  [
+    "move-fails-calls",
+    "a call is not repeated when its shard moves",
+    CALLS,
+    'result.error.code === "ACTOR_UNAVAILABLE"',
+    "false",
+  ],
+  [
+    "never-sleeps",
+    "idle actors stay in memory",
+    `${SHARD}/residents.ts`,
+    "this.#sweepLater(this.#context.kind.settings.idleMs);",
+    "",
+  ],
+  [
+    "through-the-root",
+    "every event passes the root",
+    "src/actors/cluster/kind-host.ts",
+    "offerDirectly(node, handlers.keys())",
+    "() => {}",
+  ],
+];
+
+export const ACTOR_MUTATIONS: readonly Mutation[] = BUGS.map(([name, bug, file, find, replace]) => ({
+  name: `actor-${name}`,
+  bug,
+  edits: [{ file, find, replace }],
+  withinSeeds: 200,
+}));

@@ -1,0 +1,23 @@
+/** Durable actors under faults. `npm run simulate -- --actors` runs more, and `--actors --seed N` tells what happened. */
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { applyEdit } from "../../simulation/mutations/mutation.js";
+import { ActorsRun } from "./actors-run.js";
+import { ACTOR_MUTATIONS } from "./mutations.js";
+
+it.each([1, 2, 3, 4, 5, 6])("keeps the invariants with seed %i", async (seed) => {
+  expect((await new ActorsRun(seed).run()).broken).toEqual([]);
+});
+
+it("replays a seed exactly", async () => {
+  const [first, second] = [new ActorsRun(7), new ActorsRun(7)];
+  expect(await first.run()).toEqual(await second.run());
+  expect(first.journal.lines).toEqual(second.journal.lines);
+});
+
+it("has mutations that fit the sources", () => {
+  for (const edit of ACTOR_MUTATIONS.flatMap(({ edits }) => edits)) {
+    const text = readFileSync(new URL(`../../../${edit.file}`, import.meta.url), "utf8");
+    expect(applyEdit(text, edit)).not.toBe(text);
+  }
+});
