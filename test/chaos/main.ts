@@ -1,19 +1,21 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
+import { ACTOR_ENGINES, type ActorChaosOptions, runActorChaos } from "./actors/run.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
 import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
   --memory      the same with the log in the memory of one process, which is stopped but not killed
   --deploys N   so many rolling deploys of a pool of four under 1,000 calls a second, instead of faults
   --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
+  --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run
   --fast        shorter limits than the library's default options, and more faults
@@ -25,12 +27,13 @@ const EXIT_ABORTED = 130;
 class UsageError extends Error {}
 
 async function main(args: readonly string[]): Promise<void> {
-  const { deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
+  const { actors, deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
   if (deploys !== null) return await deploy({ deploys, direct }, json);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
   await using programs = await compilePrograms();
   const forMs = minutes * 60_000;
+  if (actors !== null) return await account({ engine: actors, programs: programs.folder, seed, forMs, tell }, json);
   if (engine !== null) return await agree({ engine, programs: programs.folder, seed, forMs, tell }, json);
   const result = await runChaos({ programs: programs.folder, seed, forMs, pace, middles: 3, leaves: 4, keeps, tell });
   const report = toReport(result);
@@ -50,6 +53,19 @@ async function agree(options: AgreementOptions, json: boolean): Promise<void> {
   process.exitCode = 1;
 }
 
+async function account(
+  options: Omit<ActorChaosOptions, "eventsPerSecond" | "patienceMs">,
+  json: boolean,
+): Promise<void> {
+  const report = {
+    seed: options.seed,
+    ...(await runActorChaos({ ...options, eventsPerSecond: 100, patienceMs: 120_000 })),
+  };
+  console.log(json ? JSON.stringify(report) : inspect(report));
+  if (report.ok) console.error("chaos: every event, message and timer was applied once");
+  else process.exitCode = 1;
+}
+
 async function deploy(plan: Pick<DeploysOptions, "deploys" | "direct">, json: boolean): Promise<void> {
   await using programs = await compilePrograms();
   const result = await runDeploys({ programs: programs.folder, ...plan, callsPerSecond: 1_000, calmMs: 4_000 });
@@ -60,9 +76,11 @@ async function deploy(plan: Pick<DeploysOptions, "deploys" | "direct">, json: bo
 
 function parse(args: readonly string[]) {
   try {
-    const { values } = parseArgs({
+    const { values, positionals } = parseArgs({
       args: [...args],
+      allowPositionals: args.includes("--actors"),
       options: {
+        actors: { type: "boolean" },
         agreement: { type: "boolean" },
         raft: { type: "boolean" },
         memory: { type: "boolean" },
@@ -86,6 +104,7 @@ function parse(args: readonly string[]) {
     const pace: Pace = fast ? "fast" : "default";
     const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
+      actors: values.actors === true ? actorEngine(positionals) : null,
       engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
       deploys: values.deploys === undefined ? null : positive("--deploys", values.deploys),
       direct: values.direct === true,
@@ -98,6 +117,12 @@ function parse(args: readonly string[]) {
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));
   }
+}
+
+function actorEngine(given: readonly string[]): ActorChaosOptions["engine"] {
+  const engine = ACTOR_ENGINES.find((name) => name === (given.join(" ") || "postgres"));
+  if (engine === undefined) throw new UsageError(`--actors takes ${ACTOR_ENGINES.join(" or ")}`);
+  return engine;
 }
 
 function positive(option: string, given: string): number {

@@ -8,8 +8,8 @@ import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import { rootOf } from "../../protocol/path.js";
 
-/** How long one request may take, in milliseconds. */
-const REQUEST_MS = 2_000;
+/** How long one request may take, in milliseconds. It is long, so that a slow root still gets its answers through. */
+const REQUEST_MS = 10_000;
 
 /** Codes of calls that would fail in the same way again. */
 const FINAL_CODES: ReadonlySet<string> = new Set([

@@ -2,7 +2,8 @@
  * Keeps one host registered in the root's directory, and holds the list of the kind's hosts.
  *
  * AM1. Without the root, the last list stays in force.
- * AM2. Hosts that a new root does not list yet are assumed to live for one more lease.
+ * AM2. A root that did not know this host may be new, or may have been cut off from all hosts. Hosts that it does not
+ *      list yet are then assumed to live until the list is one lease old.
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
 import { actorOperation, type Registration } from "../../node/directory/protocol.js";
@@ -40,9 +41,9 @@ export class Membership {
   isOutOfTouch = false;
   readonly #port: MembershipPort;
   readonly #closed = new AbortController();
-  readonly #rootEnds: Subscription;
-  #root = "";
-  /** Hosts that an earlier root listed and the present one has not, by path. */
+  /** Only for a host that does not renew its entry, and so would not notice a new root. */
+  #rootEnds: Subscription | null = null;
+  /** Hosts that the root has not listed since it last failed to know this one, by path. */
   readonly #assumed = new Map<string, { readonly host: HostEntry; readonly untilMs: number }>();
   #needsRenewal = true;
   #running: Promise<void> | null = null;
@@ -52,8 +53,6 @@ export class Membership {
 
   constructor(port: MembershipPort) {
     this.#port = port;
-    const { path, options } = port.runtime.core;
-    this.#rootEnds = options.transport.subscribe(endSubject(options.transport, rootOf(path)), () => this.renew());
   }
 
   /** Reports to the root and fetches the list, at the end of this turn or after the request in flight. */
@@ -66,7 +65,7 @@ export class Membership {
   async leave(): Promise<void> {
     const { kind, runtime } = this.#port;
     this.#closed.abort();
-    this.#rootEnds.unsubscribe();
+    this.#rootEnds?.unsubscribe();
     this.#clearTimer();
     await this.#running;
     const isReachable = runtime.isRoot || (runtime.uplink?.isOpen === true && runtime.core.options.transport.connected);
@@ -113,11 +112,11 @@ export class Membership {
     }
   }
 
-  #accept({ rejection, hosts, root, needsRenewal }: Registration): void {
+  #accept({ rejection, hosts, wasListed, ageMs, needsRenewal }: Registration): void {
     const { core } = this.#port.runtime;
     const nowMs = core.now();
-    if (root !== this.#root) {
-      for (const host of this.others) this.#assumed.set(host.path, { host, untilMs: nowMs + host.leaseMs }); // AM2
+    if (!wasListed && this.isAdmitted) {
+      for (const host of this.others) this.#assumed.set(host.path, { host, untilMs: nowMs + host.leaseMs - ageMs }); // AM2
     }
     for (const [path, { untilMs }] of this.#assumed) {
       if (untilMs <= nowMs || hosts.some((host) => host.path === path)) this.#assumed.delete(path);
@@ -126,8 +125,10 @@ export class Membership {
     this.others = [...hosts.filter(({ path }) => path !== core.path), ...assumed];
     this.isAdmitted = rejection === null;
     this.isOutOfTouch = false;
-    this.#root = root;
     this.#needsRenewal = needsRenewal;
+    if (needsRenewal || this.#port.runtime.isRoot) return;
+    const { transport } = core.options;
+    this.#rootEnds ??= transport.subscribe(endSubject(transport, rootOf(core.path)), () => this.renew());
   }
 
   /** Null if only the root's notification or an event of the node can bring news. */

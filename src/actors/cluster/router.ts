@@ -71,8 +71,7 @@ export class Router {
   #discoveries = 0;
   #isLookingUp = false;
   #lookedUpAtMs = -Infinity;
-  /** True if the last request to the root failed. */
-  #isRootSilent = false;
+  #hasLookupFailed = false;
 
   constructor(kind: string, runtime: NodeRuntime, ended: AbortSignal) {
     this.kind = kind;
@@ -195,7 +194,9 @@ export class Router {
     route.why = textOf(error);
     if (status === "timedOut" && route.path === path && route.pause === null) route.timeouts++;
     // Without the root, another host can still tell who owns the shard now.
-    if (this.#isRootSilent && route.path === path && route.failures >= 2) route.path = this.#hostAfter(path);
+    const isRootSilent =
+      this.#hasLookupFailed || (this.#isLookingUp && this.clock.now() > this.#lookedUpAtMs + ATTEMPT_MIN_MS);
+    if (isRootSilent && route.path === path && route.failures >= 2) route.path = this.#hostAfter(path);
     return { mayHaveBegun: status !== "notStarted" }; // AR3
   }
 
@@ -219,13 +220,13 @@ export class Router {
     this.#isLookingUp = true;
     this.#lookedUpAtMs = this.clock.now();
     void this.#lookUp()
-      .catch(() => (this.#isRootSilent = true))
+      .catch(() => (this.#hasLookupFailed = true))
       .finally(() => (this.#isLookingUp = false));
   }
 
   async #lookUp(): Promise<void> {
     const { hosts, isKnown } = await askDirectory<KindListing>(this.runtime, actorOperation(this.kind, "hosts"));
-    this.#isRootSilent = false;
+    this.#hasLookupFailed = false;
     this.isUnknown = !isKnown && this.shards === 0;
     this.learn(hosts);
   }

@@ -55,6 +55,8 @@ export class HostDirectory {
   readonly #port: HostDirectoryPort;
   /** By kind and path. A kind without hosts stays, so that its callers wait for the next host. */
   readonly #kinds = new Map<string, Map<string, Registered>>();
+  /** When each list of hosts last got its first entry. */
+  readonly #listedSinceMs = new WeakMap<object, number>();
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
   #isTicking = false;
@@ -84,12 +86,15 @@ export class HostDirectory {
     const { core, work } = this.#port;
     const rejection = rejectionOf(entry, this.#listing(kind).hosts, work.requesting.serves(exits.ended.command));
     const needsRenewal = entry.boot !== core.boot && !core.isLocal(entry.boot);
+    const wasListed = this.#kinds.get(kind)?.get(entry.path)?.entry.boot === entry.boot;
     if (rejection === null && !core.isOver) this.#admit(kind, entry, needsRenewal);
-    return { rejection, hosts: this.#listing(kind).hosts, root: core.boot, needsRenewal };
+    const ageMs = core.now() - (this.#listedSinceMs.get(this.#kinds.get(kind) ?? {}) ?? core.now());
+    return { rejection, hosts: this.#listing(kind).hosts, wasListed, ageMs, needsRenewal };
   }
 
   #admit(kind: string, entry: HostEntry, needsRenewal: boolean): void {
     const hosts = this.#hostsWithRoom(kind, entry.path);
+    if (hosts.size === 0) this.#listedSinceMs.set(hosts, this.#port.core.now());
     const before = hosts.get(entry.path);
     const endNotices = before?.endNotices ?? this.#followEnd(kind, entry.path);
     hosts.set(entry.path, { entry, silentMs: 0, needsRenewal, endNotices });

@@ -31,8 +31,10 @@ export interface Registration {
   /** Null if the host is admitted. */
   readonly rejection: HostRejection | null;
   readonly hosts: readonly HostEntry[];
-  /** The root's boot id. */
-  readonly root: string;
+  /** False if the root had no entry of this host. */
+  readonly wasListed: boolean;
+  /** For how long the kind has had a listed host without a break, in milliseconds. */
+  readonly ageMs: number;
   /** False for a host in the root's thread, which cannot end unnoticed. */
   readonly needsRenewal: boolean;
 }

@@ -3,7 +3,6 @@ import { assign, createMachine, fromPromise, setup } from "xstate";
 import { actorKind, actors, logActors } from "../../../src/actors.js";
 import { createNode, memoryLog, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
 import { SimulatedClock } from "../../../src/testing/index.js";
-import { runtimeOf } from "../../../src/actors/cluster/directory-client.js";
 import { Cluster, listKind, listMachine, range } from "./kit.js";
 
 async function oneHost(options: ConstructorParameters<typeof Cluster>[0] = {}) {
@@ -79,6 +78,27 @@ describe("a host with state in memory", () => {
     expect(await cluster.settle(late.get("x"))).toMatchObject({ id: "x" });
   });
 
+  it("in the root's thread needs no renewals, and registers with the next root there", async () => {
+    const clock = new SimulatedClock();
+    const here = { transport: memoryTransport({ clock }), clock };
+    const run = async (): Promise<unknown> => {
+      const first = createNode({ path: "shop", ...here });
+      await using middle = createNode({ path: "shop.a", ...here });
+      await using node = createNode({ path: "shop.a.b", ...here });
+      await Promise.all([first.start(), middle.start(), node.start()]);
+      await actors(node).host([listKind]);
+      await actors(first).of(listKind).create("x");
+      await first.stop();
+      await using second = createNode({ path: "shop", ...here });
+      await second.start();
+      return await actors(second).of(listKind).get("x");
+    };
+    const view = run();
+    await clock.advance(20_000);
+    expect(await view).toMatchObject({ id: "x" });
+    expect(clock.pending).toBe(0);
+  });
+
   it("answers its own node's handlers while that node stops", async () => {
     const cluster = new Cluster();
     const slow = async (): Promise<number> => {
@@ -106,6 +126,39 @@ describe("calls", () => {
       { reason: { name: "ActorError", code: "ACTOR_STEP_FAILED", id: "x", outcome: "notStarted" } },
     ]);
     expect((await cluster.settle(read))?.context.seen).toEqual(range(300).filter((n) => n !== 7));
+  });
+
+  it("never apply an event that failed after later ones, although its answer was lost", async () => {
+    const machine = createMachine({
+      context: { seen: [] as string[] },
+      on: {
+        "*": {
+          actions: assign(({ context, event }) => {
+            if (event.type === "early" && context.seen.length === 0) throw new Error("it is too early");
+            return { seen: [...context.seen, event.type] };
+          }),
+        },
+      },
+    });
+    const picky = actorKind("picky", machine);
+    const cluster = new Cluster();
+    const observer = { count: (what: string) => void (what === "failure" && loseAnswer()) };
+    let loseAnswer = (): void => {
+      loseAnswer = () => {};
+      cluster.world.network.cut(
+        [cluster.world.host("a").name],
+        [cluster.world.host("gateway").name, cluster.world.host("shop").name],
+      );
+      cluster.world.clock.setTimeout(() => cluster.world.network.heal(), 3_000);
+    };
+    await cluster.host("a", [picky], { observer });
+    const handle = actors(cluster.client()).of(picky);
+    void handle.create("x");
+    const sends = ["early", "late"].map((type) => handle.send("x", { type }));
+    expect(await cluster.settle(Promise.allSettled(sends))).toMatchObject([
+      { reason: { code: "ACTOR_STEP_FAILED", outcome: "unknown" } },
+      { value: { context: { seen: ["late"] } } },
+    ]);
   });
 
   it("send the event as it was at the call", async () => {
@@ -203,14 +256,6 @@ describe("bad input", () => {
     });
     expect(await codeOf(client.request("ft.actor.list.register", {}))).toMatchObject({ code: "INVALID_INPUT" });
     expect(await cluster.settle(lists.get("x"))).toMatchObject({ revision: 1 });
-  });
-
-  it("names a root that has no directory of hosts", async () => {
-    const cluster = new Cluster();
-    runtimeOf(cluster.root).ownHandler = () => undefined;
-    const tooOld = /the root shop runs a release of fractal-tree without durable actors/;
-    await expect(cluster.host("a")).rejects.toThrow(tooOld);
-    await expect(cluster.settle(actors(cluster.client()).of(listKind).get("x"))).rejects.toThrow(tooOld);
   });
 });
 

@@ -163,6 +163,26 @@ describe("the root", () => {
   });
 });
 
+describe("a frozen parent of all hosts", () => {
+  it("costs no host a shard, although the root has given them all up", async () => {
+    const cluster = new Cluster();
+    cluster.node("middle");
+    const claimed: number[] = [];
+    const open: typeof cluster.state.open = async (...args) => {
+      const store = await cluster.state.open(...args);
+      return { ...store, claim: (shard, options) => store.claim(shard, options).finally(() => claimed.push(shard)) };
+    };
+    for (const name of ["middle.a", "middle.b"])
+      await cluster.host(name, [listKind], { state: { ...cluster.state, open } });
+    await cluster.world.run(1_000);
+    claimed.length = 0;
+    cluster.world.host("middle").pause(15_000);
+    await cluster.world.run(40_000);
+    expect(cluster.shares("middle.a", "middle.b")).toEqual([4, 4]);
+    expect(claimed).toEqual([]);
+  });
+});
+
 describe("a rolling deploy", () => {
   const next = actorKind("list", createMachine({ ...listMachine.config, version: "2" } as never));
 

@@ -23,8 +23,6 @@ export interface ActorChaosOptions extends Pick<Role, "eventsPerSecond" | "patie
   readonly seed: number;
   /** How long there are faults, in milliseconds. Each kind of fault happens once in any case. */
   readonly forMs: number;
-  /** @default all */
-  readonly faults?: readonly Fault[];
   readonly tell?: (line: string) => void;
 }
 
@@ -38,7 +36,7 @@ const HOSTS = 4;
 const FREEZE_MAX_MS = 7_000;
 
 export async function runActorChaos(options: ActorChaosOptions): Promise<ActorChaosResult> {
-  const { engine, programs, seed, forMs, eventsPerSecond, patienceMs, faults: kinds = FAULTS, tell } = options;
+  const { engine, programs, seed, forMs, eventsPerSecond, patienceMs, tell } = options;
   await using server = await startNatsServer({ jetstream: engine === "jetstream" });
   await using postgres = engine === "postgres" ? await startPostgres(await findPostgres()) : null;
   const connectionString = postgres?.connectionString ?? null;
@@ -48,10 +46,10 @@ export async function runActorChaos(options: ActorChaosOptions): Promise<ActorCh
   const faults: Partial<Record<Fault, number>> = {};
   for (
     let count = 0, untilMs = performance.now() + forMs;
-    count < kinds.length || performance.now() < untilMs;
+    count < FAULTS.length || performance.now() < untilMs;
     count++
   ) {
-    const fault = (kinds[count] ?? kinds[Math.floor(random() * kinds.length)]) as Fault;
+    const fault = (FAULTS[count] ?? FAULTS[Math.floor(random() * FAULTS.length)]) as Fault;
     await after(random() * 2_000);
     tell?.(fault);
     faults[fault] = (faults[fault] ?? 0) + 1;
