@@ -147,6 +147,20 @@ describe("a member that stops", () => {
     expect(stage.runs).toHaveLength(400);
   });
 
+  it("does not confirm a session again once it is stopping", async () => {
+    const stage = new DirectStage();
+    const { gateway } = await stage.open(["a"]);
+    const b = await stage.join("b");
+    await stage.run(300);
+    stage.processOf(stage.shop).stop();
+    stage.processOf(b).passes = ({ kinds }) => !kinds.includes("ready.session");
+    const calls = [stage.call(gateway), stage.call(gateway)];
+    await stage.run(10);
+    stage.processOf(b).passes = ({ frame }) => frame?.session === "";
+    void b.stop();
+    expect(await stage.all(...calls)).toEqual(["a", "a"]);
+  });
+
   it("waits only pauseMs for an idle caller that has died", async () => {
     const stage = new DirectStage();
     const { gateway, a } = await stage.open(["a"]);

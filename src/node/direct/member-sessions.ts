@@ -139,7 +139,8 @@ export class MemberSessions implements MemberSessionPort, AlarmPort {
     const { callerBoot, attempt } = message;
     const known = this.#byProcess.get(processKey(caller, callerBoot));
     if (known !== undefined && attempt < known.connection.attempt) return;
-    if (known?.connection.attempt === attempt) return this.#confirm(known);
+    // A stopping member may be gone before the calls arrive that a late confirmation would release.
+    if (known?.connection.attempt === attempt && !this.core.isLeaving) return this.#confirm(known);
     const reason = this.#obstacleTo(message, caller, known === undefined);
     if (reason !== null) return this.#tell(caller, { kind: "error.connect", seq: 0, callerBoot, attempt, reason });
     if (known !== undefined) this.forget(known);
