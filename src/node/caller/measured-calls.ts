@@ -2,7 +2,7 @@
 import type { Outcome } from "../../calls/call.js";
 import type { RoutableCall } from "../direct/direct-call.js";
 import type { NodeCore } from "../core/core.js";
-import type { ActivityEnd, CallRoute } from "../options/activity.js";
+import type { ActivityEnd } from "../options/activity.js";
 import type { CommandOutcome, FanOut } from "../options/calls.js";
 import { COMPLETED, type Measured } from "../options/instruments.js";
 import { fits, type PreparedCall } from "./prepared-call.js";
@@ -20,8 +20,7 @@ export function endCall(measured: Measured, outcome: Outcome, route: RoutableCal
   if (route === null) return measured.settle(outcome);
   const { status, code, message } = outcome;
   const end = status === "completed" ? COMPLETED : { status, code, message };
-  const taken: CallRoute = route === "direct" ? { route } : { route: "tree", fallback: route };
-  measured.end({ ...end, ...taken });
+  measured.end(route === "direct" ? { ...end, route } : { ...end, route: "tree", fallback: route });
 }
 
 /** With the headers that telemetry has added, unless they would make the call too large. */

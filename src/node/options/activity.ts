@@ -66,10 +66,7 @@ export interface ActivityEnd {
   /** Of the error; empty or absent without one. */
   readonly code?: string;
   readonly message?: string;
-}
-
-/** How a call to a direct pool was sent last. Other activities have neither field. */
-export interface CallRoute {
+  /** Of a call to a direct pool: how it was sent last. */
   readonly route?: "direct" | "tree";
   /** Why `route` is "tree". */
   readonly fallback?: FallbackReason;
@@ -82,7 +79,7 @@ export interface Measurement {
   /** Calls `work`, the user's handler or executor, at once: the place to enter an asynchronous context. */
   run?(work: () => void): void;
   /** Called once. The duration has fractions of milliseconds, unless the node has a clock of its own. */
-  end?(end: ActivityEnd & CallRoute, durationMs: number): void;
+  end?(end: ActivityEnd, durationMs: number): void;
 }
 
 export interface ActivityListener {

@@ -136,7 +136,7 @@ export class Measured {
   }
 
   /** Ends it with the outcome of a call, of which a telemetry is not to see the payloads. */
-  settle({ status, code, message }: Required<ActivityEnd>): void {
+  settle({ status, code, message }: Required<Pick<ActivityEnd, "status" | "code" | "message">>): void {
     this.end(status === "completed" ? COMPLETED : { status, code, message });
   }
 
