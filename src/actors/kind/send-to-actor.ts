@@ -1,5 +1,13 @@
 /** The action with which one durable actor sends an event to another. */
-import type { ActionArgs, AnyEventObject, AnyStateMachine, EventObject, MachineContext } from "xstate";
+import type {
+  ActionArgs,
+  ActionFunction,
+  AnyEventObject,
+  AnyStateMachine,
+  EventObject,
+  MachineContext,
+  ParameterizedObject,
+} from "xstate";
 import { propertyOf } from "../../mishaps.js";
 import { messageAction } from "../../statechart/durable-logic.js";
 import { type ActorEvent, type ActorKind, assertKindName } from "./actor-kind.js";
@@ -25,16 +33,18 @@ type EventFor<Kind> =
  * @throws InvalidOptionError
  */
 export function sendToActor<
-  Kind extends ActorKind | string,
   Context extends MachineContext,
-  Trigger extends EventObject,
-  Params,
+  Trigger extends AnyEventObject,
+  Params extends ParameterizedObject["params"] | undefined,
   Event extends EventObject,
+  Kind extends ActorKind | string,
+  // Without const, TypeScript widens the type of an event that a function returns to string.
+  const Sent extends EventFor<Kind>,
 >(
   kind: Kind,
   id: Computed<string, ActionArgs<Context, Trigger, Event>, Params>,
-  event: Computed<EventFor<Kind>, ActionArgs<Context, Trigger, Event>, Params>,
-): (args: ActionArgs<Context, Trigger, Event>, params: Params) => void {
+  event: Computed<Sent, ActionArgs<Context, Trigger, Event>, Params>,
+): ActionFunction<Context, Trigger, Event, Params, never, never, never, never, never> {
   const name = typeof kind === "string" ? kind : propertyOf(kind, "name");
   assertKindName("kind", name);
   return messageAction("sendToActor", (args, params): OutgoingMessage => ({

@@ -23,7 +23,7 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { stepper, keys } = callee;
   const { key } = call;
   const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
-  const change = isDuplicate ? {} : changeFor(context, callee, call);
+  const change: Change | ActorError = isDuplicate ? {} : changeFor(context, callee, call);
   call.hasFailed = change instanceof ActorError;
   if (change instanceof ActorError)
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
@@ -38,7 +38,17 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   };
   const isKept = !isDuplicate && (isNew || call.type !== "delete");
   if (key !== undefined && isKept) keys.add(key);
-  stepper.add({ ...change, input: call, key: isKept ? key : undefined, done });
+  const { cause, effects, messages, deadLetters } = change;
+  stepper.add({
+    input: call,
+    record: change.record,
+    cause,
+    key: isKept ? key : undefined,
+    effects,
+    messages,
+    deadLetters,
+    done,
+  });
 }
 
 function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {

@@ -20,7 +20,7 @@ import { type DurableActor, type StepInput, type StepResult, toFailure } from ".
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
-import { activate, newActor, steppedBy } from "./activation.js";
+import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
@@ -94,7 +94,7 @@ export class Stepper {
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = { ...blank, retries: [], parked: [], recent: [], ...steppedBy(this.#context, result) };
-    const change = this.#changeOf(base, result, { source: "create", event: { type: "xstate.init", input } });
+    const change = this.#changeOf(base, base, result, { source: "create", event: { type: "xstate.init", input } });
     this.#actor = actor;
     return change;
   }
@@ -105,7 +105,7 @@ export class Stepper {
       this.#activate();
       if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
       const result = this.#actor.step(input, this.#context.clock.wallNow());
-      return this.#changeOf({ ...base, ...steppedBy(this.#context, result) }, result, cause);
+      return this.#changeOf(base, steppedBy(this.#context, result), result, cause);
     } catch (thrown) {
       this.#actor = null; // SP1
       return toFailure(thrown);
@@ -241,11 +241,18 @@ export class Stepper {
   }
 
   /** @throws StepFailure */
-  #changeOf(stepped: ActorRecord, { value, effects, messages: outgoing }: StepResult, cause: Cause): Change {
+  #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
+    const { value, effects, messages: outgoing } = result;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[]);
-    if (!stepped.isDone) return { record: this.#revise(stepped, cause, value), cause, effects, messages };
-    const deadLetters = this.#undeliverable(stepped.parked, "the receiver has finished");
-    return { record: this.#revise({ ...stepped, parked: [] }, cause, value), cause, effects, messages, deadLetters };
+    if (!stepped.isDone) return { record: this.#revise(base, cause, stepped, value), cause, effects, messages };
+    const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
+    return {
+      record: this.#revise({ ...base, parked: [] }, cause, stepped, value),
+      cause,
+      effects,
+      messages,
+      deadLetters,
+    };
   }
 
   #encode(outgoing: readonly OutgoingMessage[]): readonly EncodedMessage[] {
@@ -260,18 +267,38 @@ export class Stepper {
     return messages;
   }
 
-  /** Makes the next revision of a record. */
+  /** Makes the next revision of a record. Its fields are listed, because a spread costs several times as much. */
   #revise(
-    record: ActorRecord,
+    base: ActorRecord,
     { source, event }: Cause,
-    value: StateValue = contentOf(record.snapshot).value,
+    stepped: Stepped = base,
+    value: StateValue = contentOf(stepped.snapshot).value,
   ): ActorRecord {
     const updatedAtMs = wholeNowMs(this.#context);
     const { recentEvents } = this.#context.kind.settings;
-    const entry: Recent = [shortened(String(event.type), 100), source, updatedAtMs, value];
-    const recent = recentEvents === 0 ? [] : [...record.recent, entry].slice(-recentEvents);
-    const retries = record.retries.length === 0 ? record.retries : liveRetries(record);
-    return { ...record, revision: record.revision + 1, updatedAtMs, recent, retries };
+    const recent: Recent[] = base.recent.slice(Math.max(0, base.recent.length + 1 - recentEvents));
+    if (recentEvents > 0) recent.push([shortened(String(event.type), 100), source, updatedAtMs, value]);
+    const record = {
+      id: base.id,
+      incarnation: base.incarnation,
+      version: stepped.version,
+      revision: base.revision + 1,
+      createdAtMs: base.createdAtMs,
+      updatedAtMs,
+      snapshot: stepped.snapshot,
+      isDone: stepped.isDone,
+      states: stepped.states,
+      tags: stepped.tags,
+      index: stepped.index,
+      timers: stepped.timers,
+      invocations: stepped.invocations,
+      pause: base.pause,
+      retries: base.retries,
+      parked: base.parked,
+      recent,
+    };
+    if (record.retries.length > 0) record.retries = liveRetries(record);
+    return record;
   }
 }
 
