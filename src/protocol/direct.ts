@@ -57,10 +57,8 @@ export interface TicketGrant {
   readonly spare: SpareOptions | null;
 }
 
-type Unchecked<Shape> = { readonly [Key in keyof Shape]?: unknown };
-
-function fieldsOf<Shape>(value: unknown): Unchecked<Shape> {
-  return typeof value === "object" && value !== null ? value : {};
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null ? { ...value } : {};
 }
 
 function isToken(value: unknown): boolean {
@@ -68,23 +66,23 @@ function isToken(value: unknown): boolean {
 }
 
 function isListedMember(value: unknown): boolean {
-  const { id, boot, direct } = fieldsOf<ListedMember>(value);
+  const { id, boot, direct } = fieldsOf(value);
   // Both become subject tokens.
   return isToken(id) && (direct === true ? isToken(boot) : direct === false && isId(boot));
 }
 
 export function isMemberList(value: unknown): value is MemberList {
-  const { issuer, epoch, counter, members } = fieldsOf<MemberList>(value);
+  const { issuer, epoch, counter, members } = fieldsOf(value);
   return isId(issuer) && isEpoch(epoch) && isUint(counter) && Array.isArray(members) && members.every(isListedMember);
 }
 
 function isSpare(value: unknown): boolean {
-  const { afterFailures, forMs } = fieldsOf<SpareOptions>(value);
+  const { afterFailures, forMs } = fieldsOf(value);
   return value === null || (isUint(afterFailures) && typeof forMs === "number" && forMs > 0);
 }
 
 export function isTicketGrant(value: unknown): value is TicketGrant {
-  const { expiresAtMs, signature, lifetimeMs, list, published, spare } = fieldsOf<TicketGrant>(value);
+  const { expiresAtMs, signature, lifetimeMs, list, published, spare } = fieldsOf(value);
   const isTicket = isUint(expiresAtMs) && isBytes(signature) && isUint(lifetimeMs);
   return isTicket && isMemberList(list) && typeof published === "boolean" && isSpare(spare);
 }

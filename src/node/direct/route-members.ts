@@ -118,7 +118,7 @@ export class RouteMembers implements RouteMemberPort {
   }
 
   #recallFromRemoved(): void {
-    for (const { wasRemoved, session, path } of [...this.#members.values()]) {
+    for (const { wasRemoved, session, path } of this.#members.values()) {
       if (wasRemoved) session?.calls.recall(`${path} is not ready`); // DL1
     }
   }

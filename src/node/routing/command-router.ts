@@ -198,7 +198,7 @@ export class CommandRouter implements CallSink, Way {
     if (uplink === null || (isEarlier && isOfItsSession(outcome))) return;
     if (isEarlier || uplink.channel === null) core.needLostAnswers().note("", commandId, outcome, target);
     if (uplink.channel === null)
-      return void rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
+      return rememberLatest((this.#untold ??= new Map()), commandId, true, core.options.outcomesMax);
     const answer = toAnswer(commandId, outcome, core.maxBodyBytes());
     if (target !== "" && !uplink.isLocal) noteTarget(answer, target);
     uplink.send(answer, true);
