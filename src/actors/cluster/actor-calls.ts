@@ -7,24 +7,17 @@
  * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard.
  */
 import { shardOf } from "../../../machines/actors/placement.js";
-import type { Deadline, WaitOptions } from "../../async/deadline.js";
+import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
-import type { ActorOperation, ItemResult, RequestItem } from "./messages.js";
-import type { Router } from "./router.js";
-import { beginWait } from "./waits.js";
+import type { NodeCore } from "../../node/core/core.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { ActorRequest, ItemResult } from "./messages.js";
+import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
+import type { Attempt, Router } from "./router.js";
+import { FIRST_HOST_MS, unknownKind } from "./waits.js";
 
-export interface ActorCall extends RequestItem {
-  readonly operation: ActorOperation;
-  readonly id: string;
-}
-
-interface Pending extends ActorCall {
-  readonly deadline: Deadline;
-  readonly resolve: (value: unknown) => void;
-  isInFlight: boolean;
-  mayHaveBegun: boolean;
-}
+type Queue = Set<PendingCall>;
 
 /** The requests in flight to one shard, and the actors that wait for their turn. */
 interface Window {
@@ -38,74 +31,86 @@ const BATCH_BYTES_MAX = 32_768;
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
 
-export class ActorCalls {
+export class ActorCalls implements PendingCallPort {
+  readonly core: NodeCore;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
-  readonly #queues = new Map<string, Set<Pending>>();
+  readonly #queues = new Map<string, Queue>();
   readonly #windows = new Map<number, Window>();
   #size = 0;
 
   constructor(router: Router) {
+    this.core = router.runtime.core;
     this.#router = router;
+    onAbort(router.ended, () => {
+      for (const queue of this.#queues.values()) for (const pending of queue) pending.reject(router.ended.reason);
+    });
   }
 
-  /** @throws ActorError, InvalidOptionError, CommandError, NodeEndedError, the signal's reason */
-  async call(call: ActorCall, options: WaitOptions, queueMax: number): Promise<unknown> {
-    const { core } = this.#router.runtime;
+  /** @throws ActorError, InvalidOptionError, NodeEndedError, the signal's reason; by rejection also CommandError */
+  call(call: ActorCall, options: WaitOptions, queueMax: number): Promise<unknown> {
+    if (this.core.isOver) this.#router.ended.throwIfAborted();
     if (this.#size >= queueMax) {
-      throw this.#error(call, "ACTOR_OVERLOADED", `${this.#size} calls of ${core.path} already wait for this kind`); // AQ4
+      throw this.#error(
+        call,
+        "ACTOR_OVERLOADED",
+        `${this.#size} calls of ${this.core.path} already wait for this kind`,
+      ); // AQ4
     }
-    const timedOut = (timeoutMs: number): Error => this.#timedOut(pending, timeoutMs);
-    const purpose = { id: call.id, defaultMs: core.options.commandTimeoutMs, timedOut };
-    const deadline = beginWait(this.#router, options, purpose);
-    let resolve: Pending["resolve"] = () => {};
-    const answer = new Promise((settle) => (resolve = settle));
-    const { operation, id, key, data } = call;
-    const pending: Pending = { operation, id, key, data, deadline, resolve, isInFlight: false, mayHaveBegun: false };
-    const { ownCalls } = core;
-    ownCalls.underWay++;
+    const pending = new PendingCall(this, call, options);
     this.#size++;
-    try {
-      if (!deadline.isOver) this.#enqueue(pending);
-      return await deadline.race(answer);
-    } finally {
-      deadline.close();
-      this.#queues.get(id)?.delete(pending);
-      this.#size--;
-      ownCalls.underWay--;
-    }
+    const queue = this.#queues.get(call.id);
+    if (queue === undefined) void this.#work(call.id, new Set<PendingCall>().add(pending));
+    else queue.add(pending); // AQ1
+    return pending.answer;
   }
 
-  #enqueue(pending: Pending): void {
-    const queue = this.#queues.get(pending.id);
-    if (queue !== undefined) return void queue.add(pending); // AQ1
-    const first = new Set([pending]);
-    this.#queues.set(pending.id, first);
-    void this.#work(pending.id, first);
+  ended(pending: PendingCall): void {
+    this.#size--;
+    this.#queues.get(pending.call.id)?.delete(pending);
+  }
+
+  timedOut({ call, isInFlight, mayHaveBegun }: PendingCall, timeoutMs: number): ActorError {
+    const router = this.#router;
+    if (router.isUnknown) return unknownKind(router, call.id);
+    const why = router.why(router.shards === 0 ? undefined : shardOf(call.id, router.shards));
+    const isUnknown = call.key !== null && (isInFlight || mayHaveBegun); // AQ3
+    const reason = `no answer to ${call.operation} within ${timeoutMs} ms: ${why}`;
+    return this.#error(call, "ACTOR_UNAVAILABLE", reason, isUnknown ? "unknown" : "notStarted");
   }
 
   /** Sends the calls to one actor until none is left. */
-  async #work(id: string, queue: Set<Pending>): Promise<void> {
+  async #work(id: string, queue: Queue): Promise<void> {
     const router = this.#router;
     let batchMax = BATCH_MAX;
-    while (queue.size > 0 && !router.ended.aborted) {
-      if (router.shards === 0) {
-        await router.discover().catch((error: unknown) => this.#reject([...queue], queue, error));
-        continue;
-      }
+    this.#queues.set(id, queue);
+    while (queue.size > 0 && router.shards === 0) await this.#discover(queue);
+    while (queue.size > 0) {
       const shard = shardOf(id, router.shards);
       const turn = this.#enter(shard);
       if (turn !== null) await turn;
       const batch = nextBatch(queue, batchMax);
       try {
-        if (batch.length > 0) await this.#send(shard, batch, queue);
+        const pause = batch.length === 0 ? null : this.#settle(shard, batch, await this.#attempt(shard, batch));
+        if (pause !== null) await pause;
       } catch (error) {
+        for (const pending of batch) pending.landed(mayHaveRun(error));
         if (codeOf(error) === "RESULT_NOT_SENDABLE" && batch.length > 1) batchMax = 1;
-        else this.#reject(batch, queue, error);
+        else for (const pending of batch) this.#fail(pending, error);
       }
       this.#leave(shard);
     }
     this.#queues.delete(id);
+  }
+
+  async #discover(queue: Queue): Promise<void> {
+    const router = this.#router;
+    await router.discover().catch((error: unknown) => queue.forEach((pending) => pending.reject(error)));
+    if (!router.isUnknown) return;
+    for (const pending of queue) {
+      const isDue = !pending.hasTimeout && this.core.now() >= pending.startedAtMs + FIRST_HOST_MS;
+      if (isDue) pending.reject(unknownKind(router, pending.call.id));
+    }
   }
 
   /** Takes a place in the shard's window. Returns null if the request can be sent at once. */
@@ -128,56 +133,32 @@ export class ActorCalls {
     next();
   }
 
-  /** Makes one attempt, and backs off if calls of the batch remain. */
-  async #send(shard: number, batch: readonly Pending[], queue: Set<Pending>): Promise<void> {
-    const router = this.#router;
-    const { id, operation } = batch[0] as Pending;
-    const request = { id, items: batch.map(({ key, data }) => ({ key, data })) }; // AQ2
+  #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
+    const { id, operation } = (batch[0] as PendingCall).call;
+    const request: ActorRequest = { id, items: batch.map(({ call: { key, data } }) => ({ key, data })) }; // AQ2
     for (const pending of batch) pending.isInFlight = true;
-    const attempt = await router.attempt<readonly ItemResult[]>(shard, operation, request).catch((error: unknown) => {
-      const mayHaveBegun = (propertyOf(error, "status") ?? "notStarted") !== "notStarted";
-      for (const pending of batch) landed(pending, mayHaveBegun);
-      throw error;
-    });
+    return this.#router.attempt(shard, operation, request);
+  }
+
+  /** Ends the calls that were answered. Returns the pause before the others are repeated, if they need one. */
+  #settle(shard: number, batch: readonly PendingCall[], attempt: Attempt<readonly ItemResult[]>): Promise<void> | null {
     if (!("value" in attempt)) {
-      for (const pending of batch) landed(pending, attempt.mayHaveBegun);
-      return router.backOff(shard);
+      for (const pending of batch) pending.landed(attempt.mayHaveBegun);
+      return this.#router.backOff(shard);
     }
-    let why: string | undefined;
-    for (const [place, pending] of batch.entries()) {
-      why = this.#settle(pending, attempt.value[place] as ItemResult, queue) ?? why;
-    }
-    // If the first call has ended, the shard works: the host has only held back the calls behind a failed one.
-    const isStuck = why !== undefined && isUnavailable(attempt.value[0] as ItemResult);
-    return isStuck ? router.backOff(shard, why) : router.succeeded(shard);
+    const results = attempt.value;
+    batch.forEach((pending, place) => settle(pending, results[place] as ItemResult));
+    // If the first call has ended, the shard works: the host has at most held back the calls behind a failed one.
+    const first = results[0] as ItemResult;
+    if ("error" in first && first.error.code === "ACTOR_UNAVAILABLE")
+      return this.#router.backOff(shard, first.error.reason);
+    this.#router.succeeded(shard);
+    return null;
   }
 
-  /** Returns why the call has to be repeated, or undefined if it has ended. */
-  #settle(pending: Pending, result: ItemResult, queue: Set<Pending>): string | undefined {
-    landed(pending, "error" in result && result.error.outcome === "unknown");
-    if (isUnavailable(result)) return result.error.reason;
-    queue.delete(pending);
-    // An unanswered attempt may still arrive, and succeed where this one has failed (AQ3).
-    const outcome = pending.mayHaveBegun ? "unknown" : "notStarted";
-    if ("error" in result) pending.deadline.end(new ActorError({ ...result.error, outcome }));
-    else pending.resolve(result.value);
-    return undefined;
-  }
-
-  #reject(batch: readonly Pending[], queue: Set<Pending>, error: unknown): void {
-    for (const pending of batch) {
-      queue.delete(pending);
-      const isMisleading = pending.mayHaveBegun && (propertyOf(error, "status") ?? "notStarted") === "notStarted";
-      pending.deadline.end(isMisleading ? this.#error(pending, "ACTOR_UNAVAILABLE", textOf(error), "unknown") : error); // AQ3
-    }
-  }
-
-  #timedOut(pending: Pending, timeoutMs: number): ActorError {
-    const router = this.#router;
-    const why = router.why(router.shards === 0 ? undefined : shardOf(pending.id, router.shards));
-    const isUnknown = pending.key !== null && (pending.isInFlight || pending.mayHaveBegun); // AQ3
-    const reason = `no answer to ${pending.operation} within ${timeoutMs} ms: ${why}`;
-    return this.#error(pending, "ACTOR_UNAVAILABLE", reason, isUnknown ? "unknown" : "notStarted");
+  #fail(pending: PendingCall, error: unknown): void {
+    const isMisleading = pending.mayHaveBegun && !mayHaveRun(error); // AQ3
+    pending.reject(isMisleading ? this.#error(pending.call, "ACTOR_UNAVAILABLE", textOf(error), "unknown") : error);
   }
 
   #error(
@@ -190,28 +171,27 @@ export class ActorCalls {
   }
 }
 
-/** Notes the end of an attempt. A read changes nothing, whatever became of it. */
-function landed(pending: Pending, mayHaveBegun: boolean): void {
-  pending.isInFlight = false;
-  pending.mayHaveBegun ||= mayHaveBegun && pending.key !== null;
+function settle(pending: PendingCall, result: ItemResult): void {
+  if ("value" in result) return pending.resolve(result.value);
+  pending.landed(result.error.outcome === "unknown");
+  if (result.error.code === "ACTOR_UNAVAILABLE") return;
+  // An unanswered attempt may still arrive, and succeed where this one has failed (AQ3).
+  pending.reject(new ActorError({ ...result.error, outcome: pending.mayHaveBegun ? "unknown" : "notStarted" }));
 }
 
-function isUnavailable(result: ItemResult): result is { error: ActorErrorDetails & { code: "ACTOR_UNAVAILABLE" } } {
-  return "error" in result && result.error.code === "ACTOR_UNAVAILABLE";
+function mayHaveRun(error: unknown): boolean {
+  return (propertyOf(error, "status") ?? "notStarted") !== "notStarted";
 }
 
 /** The first calls of a queue that have the same operation. */
-function nextBatch(queue: Set<Pending>, batchMax: number): readonly Pending[] {
-  const batch: Pending[] = [];
+function nextBatch(queue: Queue, batchMax: number): readonly PendingCall[] {
+  const batch: PendingCall[] = [];
   let bytes = 0;
   for (const pending of queue) {
-    if (pending.deadline.isOver) {
-      queue.delete(pending);
-      continue;
-    }
-    bytes += pending.data.length + (pending.key?.length ?? 0);
-    const [first] = batch;
-    if (first && (first.operation !== pending.operation || batch.length >= batchMax || bytes > BATCH_BYTES_MAX)) break;
+    const { operation, data, key } = pending.call;
+    bytes += data.length + (key?.length ?? 0);
+    const first = batch[0]?.call;
+    if (first && (first.operation !== operation || batch.length >= batchMax || bytes > BATCH_BYTES_MAX)) break;
     batch.push(pending);
   }
   return batch;

@@ -70,7 +70,7 @@ export class HostOperations implements LocalHost {
       case "deliver":
         return this.#deliver(input as Delivery);
       case "describe":
-        return Promise.resolve({ value: describeMachine(this.#kind.machine) });
+        return Promise.resolve({ value: structuredClone(describeMachine(this.#kind.machine)) });
       case "list":
       case "count":
       case "deadLetters":
@@ -84,15 +84,27 @@ export class HostOperations implements LocalHost {
     if (!isStorableName(id) || !Array.isArray(items as unknown) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
     // Each item is an event, an input or an option.
-    const calls = items.map(({ data, key }) => ({ event: decodePayload(data, "input"), ...(key !== null && { key }) }));
-    const failed = (error: unknown): ItemResult => this.#failure(number, error);
-    return this.#inShard(number, ({ shard }) => {
-      const answers: readonly Promise<unknown>[] =
-        operation === "send"
-          ? shard.sendAll(id, calls)
-          : calls.map(({ event, key }) => APPLY[operation](shard, id, event, key));
-      return Promise.all(answers.map((answer) => answer.then(ok, failed)));
+    const calls = items.map(({ data, key }) => {
+      const event = decodePayload(data, "input");
+      return key === null ? { event } : { event, key };
     });
+    const open = this.#keeper.slots.get(number)?.open;
+    if (open) return this.#replyOf(number, start(open.shard, operation, id, calls));
+    return this.#inShard(number, async ({ shard }) => {
+      return (await this.#replyOf(number, start(shard, operation, id, calls))).value;
+    });
+  }
+
+  /** Nearly every request has one item, which is spared the cost of `Promise.all`. */
+  #replyOf(shard: number, answers: readonly Promise<unknown>[]): Promise<{ readonly value: readonly ItemResult[] }> {
+    const failed = (error: unknown): ItemResult => this.#failure(shard, error);
+    const only = answers.length === 1 ? answers[0] : undefined;
+    if (only !== undefined)
+      return only.then(
+        (value) => ({ value: [{ value }] }),
+        (error: unknown) => ({ value: [failed(error)] }),
+      );
+    return Promise.all(answers.map((answer) => answer.then(ok, failed))).then((value) => ({ value }));
   }
 
   /** A caller waits for an actor that is too new for this host if a newer host is about to get its shard. */
@@ -155,6 +167,16 @@ export class HostOperations implements LocalHost {
     await Promise.race([event, sleep(this.#clock, limitMs, over.signal)]);
     over.abort();
   }
+}
+
+function start(
+  shard: Shard,
+  operation: ActorOperation,
+  id: string,
+  calls: Parameters<Shard["sendAll"]>[1],
+): readonly Promise<unknown>[] {
+  if (operation === "send") return shard.sendAll(id, calls);
+  return calls.map(({ event, key }) => APPLY[operation](shard, id, event, key));
 }
 
 function ok(value: unknown): ItemResult {

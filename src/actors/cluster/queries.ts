@@ -47,7 +47,8 @@ export const QUERIES: Readonly<Record<QueryOperation, (store: KindStore, query: 
 
 function toListed(actor: ActorSummary): ListedActor {
   const { id, status, version, revision, states, tags, index, createdAtMs, updatedAtMs } = actor;
-  return { id, status, version, revision, states, tags, index, createdAtMs, updatedAtMs };
+  const copies = { states: [...states], tags: [...tags], index: { ...index } };
+  return { id, status, version, revision, ...copies, createdAtMs, updatedAtMs };
 }
 
 const PAGE_MAX = 1_000;

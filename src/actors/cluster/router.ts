@@ -13,12 +13,14 @@ import { sleep } from "../../async/sleep.js";
 import { propertyOf, textOf } from "../../mishaps.js";
 import { actorOperation, type KindListing } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
-import { decodePayload, toPayload } from "../../protocol/payload.js";
 import type { Clock } from "../../time/clock.js";
 import { askDirectory, inBackground, isTransient } from "./directory-client.js";
 import type { HostOperation, Reply } from "./messages.js";
 
-/** The host of this kind on the caller's own node. It is called without the tree, also while the node stops. */
+/**
+ * The host of this kind on the caller's own node. It is called without the tree, also while the node stops.
+ * Its answers are not copied, so they must share nothing with its actors or its state.
+ */
 export interface LocalHost {
   answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>>;
 }
@@ -54,7 +56,6 @@ const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 500;
 /** The least time between two requests to the root, in milliseconds. */
 const LOOKUP_GAP_MS = 100;
-const COPY_BYTES_MAX = 16_384;
 
 export class Router {
   readonly kind: string;
@@ -171,7 +172,7 @@ export class Router {
     return (route.pause = sleep(this.clock, pauseMs, this.ended).then(() => void (route.pause = null)));
   }
 
-  async #call<Value>(
+  #call<Value>(
     route: Route,
     path: string,
     operation: HostOperation,
@@ -181,8 +182,7 @@ export class Router {
     const { core, caller } = this.runtime;
     if (path === core.path && this.local !== null) {
       const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
-      const reply = await (signal === undefined ? answer : unlessAborted(answer, signal));
-      return decodePayload(toPayload(reply, "result", COPY_BYTES_MAX), "result") as Reply<Value>;
+      return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
     }
     const timeoutMs = holdMs + Math.min(ATTEMPT_MIN_MS * 2 ** route.timeouts, ATTEMPT_MAX_MS);
     const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };

@@ -24,6 +24,7 @@ export class ShardSlot {
   readonly ended: Promise<ShardEnd>;
   /** Null until the claim is granted. */
   token: number | null = null;
+  isClosing = false;
   readonly #unwanted = new AbortController();
   #open: OpenShard | null = null;
 
@@ -34,7 +35,7 @@ export class ShardSlot {
       if (end !== null) return end;
       const { shard, watches } = this.#open as OpenShard;
       const shardEnd = await shard.ended;
-      this.#unwanted.abort();
+      this.#giveUp();
       watches.close();
       return shardEnd;
     });
@@ -45,22 +46,23 @@ export class ShardSlot {
     return this.isClosing ? null : this.#open;
   }
 
-  get isClosing(): boolean {
-    return this.#unwanted.signal.aborted;
-  }
-
   /** Commits what the shard has accepted, and releases it. */
   close(): void {
     if (this.isClosing) return;
-    this.#unwanted.abort();
+    this.#giveUp();
     const open = this.#open;
     void open?.shard.close().finally(() => open.watches.close());
   }
 
   abort(reason: string): void {
-    this.#unwanted.abort();
+    this.#giveUp();
     this.#open?.shard.abort(reason);
     this.#open?.watches.close();
+  }
+
+  #giveUp(): void {
+    this.isClosing = true;
+    this.#unwanted.abort();
   }
 
   /** Resolves with null if the shard is open. */

@@ -6,7 +6,7 @@ import type { HostOperation } from "./messages.js";
 import type { Router } from "./router.js";
 
 /** How long a call without `timeoutMs` waits for the first host of a kind, in milliseconds. */
-const FIRST_HOST_MS = 3_000;
+export const FIRST_HOST_MS = 3_000;
 
 export interface WaitPurpose {
   readonly id: string | null;
@@ -49,7 +49,7 @@ class FirstHostDeadline extends Deadline {
   }
 }
 
-function unknownKind({ kind }: Router, id: string | null): ActorError {
+export function unknownKind({ kind }: Router, id: string | null): ActorError {
   const reason = "no node of this tree hosts the kind; check its name, or call actors(node).host([kind])";
   return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
 }

@@ -1,0 +1,85 @@
+/** One call to an actor, from when it is made until it is answered or given up. It is on the path of every event, so it is lean. */
+import { whenAborted } from "../../async/abort.js";
+import type { WaitOptions } from "../../async/deadline.js";
+import type { NodeCore } from "../../node/core/core.js";
+import type { OwnCalls } from "../../node/core/own-calls.js";
+import { abortSignal, delay } from "../../option-checks.js";
+import type { Timer } from "../../time/clock.js";
+import type { ActorOperation, RequestItem } from "./messages.js";
+
+export interface ActorCall extends RequestItem {
+  readonly operation: ActorOperation;
+  readonly id: string;
+}
+
+export interface PendingCallPort {
+  readonly core: NodeCore;
+  /** The error for a call whose time is over. */
+  timedOut(pending: PendingCall, timeoutMs: number): Error;
+  /** The call is about to be settled. */
+  ended(pending: PendingCall): void;
+}
+
+interface Settlers {
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+export class PendingCall {
+  readonly call: ActorCall;
+  readonly answer: Promise<unknown>;
+  readonly startedAtMs: number;
+  /** Whether the caller gave a `timeoutMs`. */
+  readonly hasTimeout: boolean;
+  isInFlight = false;
+  /** Whether an attempt that has ended may have been committed, or may be yet. */
+  mayHaveBegun = false;
+  readonly #port: PendingCallPort;
+  /** A node that stops waits for these. */
+  readonly #ownCalls: OwnCalls;
+  readonly #timer: Timer;
+  readonly #forgetSignal: (() => void) | undefined;
+  #settle: Settlers | null = null;
+
+  /** @throws InvalidOptionError, the signal's reason */
+  constructor(port: PendingCallPort, call: ActorCall, { timeoutMs, signal }: WaitOptions) {
+    const { core } = port;
+    const limitMs = timeoutMs === undefined ? core.options.commandTimeoutMs : delay("timeoutMs", timeoutMs);
+    if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
+    this.call = call;
+    this.answer = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
+    this.startedAtMs = core.now();
+    this.hasTimeout = timeoutMs !== undefined;
+    this.#port = port;
+    this.#ownCalls = core.ownCalls;
+    this.#ownCalls.underWay++;
+    this.#timer = core.options.clock.setTimeout(() => this.reject(port.timedOut(this, limitMs)), limitMs);
+    this.#forgetSignal = signal && whenAborted(signal, () => this.reject(signal.reason));
+  }
+
+  /** Notes the end of an attempt. A read changes nothing, whatever became of it. */
+  landed(mayHaveBegun: boolean): void {
+    this.isInFlight = false;
+    this.mayHaveBegun ||= mayHaveBegun && this.call.key !== null;
+  }
+
+  resolve(value: unknown): void {
+    this.#end()?.resolve(value);
+  }
+
+  reject(error: unknown): void {
+    this.#end()?.reject(error);
+  }
+
+  /** Returns null if the call has ended before. */
+  #end(): Settlers | null {
+    const settle = this.#settle;
+    if (settle === null) return null;
+    this.#settle = null;
+    this.#port.core.options.clock.clearTimeout(this.#timer);
+    this.#forgetSignal?.();
+    this.#ownCalls.underWay--;
+    this.#port.ended(this);
+    return settle;
+  }
+}
