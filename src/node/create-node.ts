@@ -1,5 +1,4 @@
 /** Makes nodes: the public face over the running parts. */
-import type { AnyStateMachine } from "xstate";
 import type { CoordinationState } from "../../machines/node/coordination.js";
 import { formatEpoch } from "../../machines/node/epoch.js";
 import { unlessAborted } from "../async/abort.js";
@@ -54,8 +53,9 @@ import { type Health, healthOf } from "./obstacles.js";
  *
  * @throws InvalidOptionError, InvalidPathError
  */
-export function createNode<Machine extends AnyStateMachine = AnyStateMachine>(
-  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions<Machine>,
+export function createNode(
+  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles (TS7022).
+  options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
 ): Node {
   const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));
   const machine = resolveMachine("", options);

@@ -16,7 +16,7 @@ import type { UserMachineNews, UserSnapshot } from "./user-machines.js";
 interface DurablePlan {
   readonly path: string;
   readonly actorsMax: number;
-  readonly durableActors: readonly string[] | null;
+  readonly durableActors?: readonly string[];
   readonly payloads: PayloadPolicy;
 }
 

@@ -14,8 +14,8 @@ import { UserMachines } from "./user-machines.js";
 export interface InspectionPlan {
   readonly path: string;
   readonly actorsMax: number;
-  /** Kinds and `kind/id`s; null for all kinds. */
-  readonly durableActors: readonly string[] | null;
+  /** Kinds and `kind/id`s; absent for all kinds. */
+  readonly durableActors?: readonly string[];
   readonly heartbeats: boolean;
   readonly payloads: PayloadPolicy;
 }

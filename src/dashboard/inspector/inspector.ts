@@ -75,7 +75,7 @@ function planOf(endpoint: Endpoint, options: InspectorOptions): InspectionPlan {
     path,
     payloads,
     actorsMax: positiveInteger("actorsMax", actorsMax),
-    durableActors: options.durableActors === undefined ? null : checkSelection(options.durableActors),
+    ...(options.durableActors !== undefined && { durableActors: checkSelection(options.durableActors) }),
     heartbeats: flag("heartbeats", heartbeats),
   };
 }

@@ -39,7 +39,7 @@ export function Graph(props: GraphProps) {
   );
 }
 
-function Drawing({ graph: { vertices }, selected, laidOut }: GraphProps & typeof Layout) {
+function Drawing({ graph: { vertices }, selected, laidOut }: GraphProps & Pick<typeof Layout, "laidOut">) {
   const shape = JSON.stringify(vertices.map(({ id, dependencies }) => [id, dependencies]));
   const { width, height, centres, edges } = useMemo(() => laidOut(vertices), [shape]);
   const room = useSize();
