@@ -32,7 +32,7 @@ import {
   visitStored,
 } from "./durable-persist.js";
 import { TimerTable } from "./durable-timers.js";
-import { activeNodes, afterEventType } from "./fit.js";
+import { activeNodes, activePaths, afterEventType } from "./fit.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
 import {
@@ -68,6 +68,8 @@ export interface StepResult extends Pending {
   readonly value: StateValue;
   /** The live context. */
   readonly context: unknown;
+  /** The paths of the active states, each after its parent. */
+  readonly states: readonly string[];
   readonly tags: ReadonlySet<string>;
   readonly isDone: boolean;
   readonly effects: readonly Effect[];
@@ -250,6 +252,7 @@ export class DurableActor implements Tree {
       bytes: encodeSnapshot(stored, this.#serial, (part) => this.#locate(part)),
       value,
       context,
+      states: activePaths(this.#options.machine, value),
       tags,
       isDone: status !== "active",
       timers: pending.timers,

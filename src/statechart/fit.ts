@@ -5,10 +5,11 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
 import { isMachine } from "./describe.js";
 import type { StoredAfter, StoredChild, StoredSnapshot } from "./stored-snapshot.js";
-import { isStateValue } from "./view.js";
+import { isStateValue, statePath } from "./view.js";
 
 type Stored = StoredSnapshot<unknown>;
 
+const pathsByState = new WeakMap<AnyStateNode, string>();
 const statesByMachine = new WeakMap<AnyStateMachine, ReadonlyMap<string, AnyStateNode>>();
 
 /** The type of the event that an `after` timer sends, which is also the timer's id. */
@@ -26,6 +27,17 @@ export function activeNodes(
   if (typeof value === "string") found.push(node.states[value] as AnyStateNode);
   else for (const key in value) activeNodes(node.states[key] as AnyStateNode, value[key], found);
   return found;
+}
+
+/** As `activeStates`, for a value that fits. Each state's path is computed once. */
+export function activePaths(machine: AnyStateMachine, value: StateValue): readonly string[] {
+  return activeNodes(machine.root, value).slice(1).map(pathOf);
+}
+
+function pathOf(node: AnyStateNode): string {
+  let path = pathsByState.get(node);
+  if (path === undefined) pathsByState.set(node, (path = statePath(node.path)));
+  return path;
 }
 
 /** Returns the first reason why the snapshot does not fit the machine, or null if it fits. */

@@ -33,6 +33,8 @@ export interface InvocationOptions {
   /** Returned by `detailsOf` for the invocation's `self`. */
   readonly details: object;
   readonly node: object | undefined;
+  /** The system of the actor's latest tree, which replaces that of the spec after a failed step. */
+  system(): InvocationSpec["system"];
   report(report: InvocationReport): void;
   /** Receives what the invocation throws while it is being stopped. */
   complain(thrown: unknown): void;
@@ -61,7 +63,10 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
       else if (!isStopped && !isEndOf(spec.id, event)) options.report({ type: "event", event });
     }),
   );
-  Object.assign(parent.system, { get: spec.system.get, getAll: spec.system.getAll });
+  Object.assign(parent.system, {
+    get: (id: string): unknown => options.system().get(id),
+    getAll: () => options.system().getAll(),
+  });
   if (options.node !== undefined) bindHost(parent.system, options.node);
   const actor: AnyActorRef = createActor(spec.logic, { id: spec.id, parent, snapshot: { ...spec.snapshot } });
   details.set(actor, options.details);
@@ -72,7 +77,13 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     last = snapshot;
     options.report({ type: "snapshot", snapshot });
   };
-  actor.subscribe({ next: changed, error: (thrown) => (isStopped ? options.complain(thrown) : changed()) });
+  const failed = (thrown: unknown): void => {
+    last = undefined;
+    if (isStopped) options.complain(thrown);
+    else changed();
+  };
+  actor.subscribe({ next: changed, error: failed });
+  parent.subscribe({ error: (thrown) => options.complain(thrown) });
   parent.start();
   return {
     start: () => actor.start(),
@@ -86,7 +97,8 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   };
 }
 
-function isEndOf(id: string, { type }: AnyEventObject): boolean {
+function isEndOf(id: string, event: AnyEventObject | undefined): boolean {
+  const type = event?.type;
   return type === `xstate.done.actor.${id}` || type === `xstate.error.actor.${id}`;
 }
 

@@ -4,7 +4,7 @@ import type { AnyStateMachine, EmittedFrom, EventFromLogic, EventObject, InputFr
 import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { atLeast, callable, duration, known, positiveInteger, record } from "../../option-checks.js";
+import { atLeast, callable, delay, duration, known, positiveInteger, record } from "../../option-checks.js";
 import { isMachine } from "../../statechart/describe.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { MachineView } from "../../statechart/view.js";
@@ -52,6 +52,8 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   ): Readonly<Record<string, IndexValue | undefined>>;
   /** Receives what the machine emits: on the actor's host, after the commit, at most once. */
   onEmit?(this: void, event: EmittedFrom<Machine>, actor: ActorAddress): unknown;
+  /** How long an asynchronous `events` schema may take. The actor's later inputs wait for it. @default 10_000 */
+  readonly validationTimeoutMs?: number;
   readonly retry?: ActorRetryOptions;
   readonly retention?: ActorRetention;
   /** How long an unused actor stays in memory. @default 30_000 */
@@ -69,6 +71,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
 /** A kind's options with their defaults filled in. */
 export interface KindSettings extends Pick<ActorKindOptions, "migrate" | "index" | "onEmit"> {
   readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
+  readonly validationTimeoutMs: number;
   readonly retry: RetryPolicy;
   readonly doneMs: number | null;
   readonly keysMs: number;
@@ -92,6 +95,7 @@ export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine> {
 const DAY_MS = 86_400_000;
 const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "events",
+  "validationTimeoutMs",
   "migrate",
   "index",
   "onEmit",
@@ -137,6 +141,7 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
     ...(migrate !== undefined && { migrate: callable("migrate", migrate) }),
     ...(index !== undefined && { index: callable("index", index) }),
     ...(onEmit !== undefined && { onEmit: callable("onEmit", onEmit) }),
+    validationTimeoutMs: delay("validationTimeoutMs", options.validationTimeoutMs ?? 10_000),
     retry: resolveRetry(options.retry ?? {}),
     ...resolveRetention(options.retention ?? {}),
     idleMs: duration("idleMs", options.idleMs ?? 30_000),

@@ -8,7 +8,6 @@ import { misfitOf } from "../../statechart/fit.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
-import { activeStates } from "../../statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName } from "../state/names.js";
 import type { IndexValue, StoredActor } from "../state/state.js";
@@ -90,11 +89,10 @@ function migrate({ settings }: ActorKind, stored: DecodedSnapshot, from: string)
 
 /** @throws StepFailure */
 export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult): Stepped {
-  const { bytes, isDone, timers, invocations } = result;
+  const { bytes, isDone, states, timers, invocations } = result;
   if (bytes.length > bytesMax) {
     throw new StepFailure("tooLarge", `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax}`);
   }
-  const states = activeStates(result.value);
   const tags = result.tags.size === 0 ? [] : [...result.tags].toSorted();
   return {
     version: kind.version,

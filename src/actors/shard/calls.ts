@@ -89,7 +89,7 @@ function answer(
   record: ActorRecord | null,
   isDuplicate: boolean,
 ): void {
-  if (record === null) return call.type === "get" ? call.resolve(null) : call.reject(notFound(kind.name, id));
+  if (record === null) return call.type === "get" ? call.resolve(null) : call.reject(missing(kind.name, id, call));
   if (call.type === "explain") return call.resolve(explanationOf(kind.name, record));
   const view = viewOf(record);
   call.resolve(call.type === "create" || call.type === "send" ? Object.assign(view, { isDuplicate }) : view);
@@ -107,6 +107,13 @@ async function fail(context: ShardContext, callee: Callee, call: Call, error: Ac
   }
   if (error.code !== "ACTOR_UNAVAILABLE") context.observer.count?.("failure");
   call.reject(error);
+}
+
+/** A call other than `explain` comes here only with a used key, so it was applied before its actor was deleted. */
+function missing(kind: string, id: string, { type }: Call): ActorError {
+  if (type === "explain") return notFound(kind, id);
+  const reason = "it was deleted after a call with this idempotency key had been applied";
+  return new ActorError({ code: "ACTOR_NOT_FOUND", kind, id, reason, outcome: "unknown" });
 }
 
 function notFound(kind: string, id: string): ActorError {

@@ -1,12 +1,15 @@
 /** Checks of what callers pass, and the errors for failed steps. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyEventObject } from "xstate";
+import { withDeadline } from "../../async/deadline.js";
 import { ActorError, type ActorErrorCode, InvalidOptionError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { describeIssues } from "../../node/options/schema-issues.js";
 import { toStoredError } from "../../protocol/stored-error.js";
 import type { StepFailure } from "../../statechart/step-failure.js";
 import { eventProblem } from "../../statechart/view.js";
+import type { Clock } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 
@@ -33,7 +36,11 @@ export function checkEvent(kind: string, id: string, event: unknown): asserts ev
 export type Validated = AnyEventObject | string;
 
 /** Applies the kind's schema. It never throws or rejects, and is synchronous if the schema is. */
-export function validateEvent({ settings }: ActorKind, event: AnyEventObject): Validated | Promise<Validated> {
+export function validateEvent(
+  { settings }: ActorKind,
+  event: AnyEventObject,
+  clock: Clock = realClock,
+): Validated | Promise<Validated> {
   if (settings.events === undefined) return event;
   const failed = (why: string): string => shortened(`the event ${shortened(event.type, 100)} fails its schema: ${why}`);
   const read = (result: StandardSchemaV1.Result<AnyEventObject>): Validated =>
@@ -41,7 +48,8 @@ export function validateEvent({ settings }: ActorKind, event: AnyEventObject): V
   try {
     const result = settings.events["~standard"].validate(event);
     if (!("then" in result)) return read(result);
-    return Promise.resolve(result)
+    const wait = { clock, what: "the schema" };
+    return withDeadline({ timeoutMs: settings.validationTimeoutMs }, wait, async () => await result)
       .then(read)
       .catch((thrown: unknown) => failed(textOf(thrown)));
   } catch (thrown) {

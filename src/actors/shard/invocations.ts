@@ -32,10 +32,11 @@ export class Invocations {
     return this.#running.size;
   }
 
-  /** Each restore announces the active invocations again; the known ones are left as they are. */
+  /** Each restore announces the active invocations again; those that are known keep running. */
   add(spec: InvocationSpec, record: ActorRecord): void {
-    if (this.#specs.has(spec.serial)) return;
+    const isKnown = this.#specs.has(spec.serial);
     this.#specs.set(spec.serial, spec);
+    if (isKnown) return;
     if (record.pause === null && retryOf(record, spec.serial)?.isStarted !== false) this.#start(spec, record);
   }
 
@@ -78,6 +79,7 @@ export class Invocations {
     const running = createInvocation(spec, {
       details,
       node,
+      system: () => (this.#specs.get(spec.serial) ?? spec).system,
       report: (report) => this.#port.report(incarnation, spec.serial, report),
       complain: (thrown) => this.#port.complain(spec.id, thrown),
     });

@@ -86,7 +86,7 @@ export interface StepReport extends ActorAddress {
   view(): ActorView;
 }
 
-/** Receives measurements and incidents. Its methods must not throw. */
+/** Receives measurements and incidents. What a method throws becomes a process warning. */
 export interface ShardObserver {
   /** Called in the order of the commits. */
   step?(step: StepReport): void;

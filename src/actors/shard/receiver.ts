@@ -58,7 +58,7 @@ export class Receiver {
     const message = decodeMessage(data);
     if (message === null) return { ...arrival, problem: "it cannot be read" };
     if (this.#context.kind.settings.events === undefined) return arrival;
-    const event = await validateEvent(this.#context.kind, message.event);
+    const event = await validateEvent(this.#context.kind, message.event, this.#context.clock);
     try {
       return typeof event === "string"
         ? { ...arrival, problem: event }

@@ -14,6 +14,7 @@ import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
+import { guardObserver } from "./observer.js";
 import { Outbox } from "./outbox.js";
 import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
@@ -144,7 +145,7 @@ class OwnedShard implements Shard {
       random,
       logger,
       node,
-      observer,
+      observer: guardObserver(observer),
       bytesMax: snapshotBytesMax(kind, valueBytesMax),
       signal: this.#controller.signal,
       end: (cause, reason) => this.#end(cause, reason),
@@ -208,7 +209,7 @@ class OwnedShard implements Shard {
   }
 
   #validate(call: Call, resident: Resident): void {
-    const validated = validateEvent(this.#context.kind, call.argument as AnyEventObject);
+    const validated = validateEvent(this.#context.kind, call.argument as AnyEventObject, this.#context.clock);
     if (!(validated instanceof Promise)) return void (call.argument = validated);
     call.isValidating = true;
     void validated.then((event) => {

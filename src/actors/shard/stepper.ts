@@ -153,7 +153,7 @@ export class Stepper {
     const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
     const change = isOverloaded
-      ? new StepFailure("overloaded", "it sends events faster than they can be committed")
+      ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
       : this.attempt({ type: "report", serial, report }, { source: "invocation", event }, base);
     if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name }, change, input);
     else this.add({ ...change, input });

@@ -1,5 +1,6 @@
 /** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
 import { retryOf } from "../../../machines/actors/progress.js";
+import type { StoredError } from "../../../machines/state/stored-error.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
 import { toError } from "../../mishaps.js";
 import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
@@ -26,7 +27,7 @@ export function afterFailure(
   failure: StepFailure,
 ): ActorRecord {
   const { cause, serial } = failing;
-  const error = failure.problem === "threw" ? toStoredError(failure.thrown) : { message: shortened(failure.message) };
+  const error = errorOf(failure);
   // Overload is not the actor's fault, and uses up no attempt.
   const isOverload = failure.problem === "overloaded";
   const failures = (retryOf(record, serial)?.failures ?? 0) + Number(!isOverload);
@@ -47,6 +48,16 @@ export function afterFailure(
     `${describe(failing)} failed ${failures === 1 ? "once" : `${failures} times`}: ${error.message}`,
   );
   return { ...record, retries, pause: { cause, serial, reason, atMs, error } };
+}
+
+/** Leaves out the error's details, since a row that cannot be encoded would fail the commits of other actors. */
+function errorOf(failure: StepFailure): StoredError {
+  if (failure.problem !== "threw") return { message: shortened(failure.message) };
+  const { name, message, code, stack } = toStoredError(failure.thrown);
+  const fields = Object.entries({ name, code, stack }).flatMap(([key, text]) =>
+    text === undefined ? [] : [[key, shortened(text)] as const],
+  );
+  return { ...Object.fromEntries(fields), message: shortened(message) };
 }
 
 function describe({ cause, name }: Failing): string {

@@ -1,5 +1,5 @@
 /** Calls, commits, idempotency keys, sleep and timers of one shard. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { assign, createMachine, emit } from "xstate";
 import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import type { ActorChange } from "../../../src/actors/kind/views.js";
@@ -163,6 +163,15 @@ describe("a shard", () => {
     expect((await rig.run(shard.get("a")))?.context).toEqual({ total: 1 });
   });
 
+  it("answers although its observer throws", async () => {
+    const rig = new Rig();
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    Object.freeze(rig.steps);
+    const shard = await rig.host(account().kind);
+    await rig.run(Promise.all([shard.create("a", 0), shard.send("a", add(1))]));
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
   it("rejects calls beyond maxPending, and keeps room for other actors", async () => {
     const rig = new Rig();
     const shard = await rig.host(account().kind, { maxPending: 4 });
@@ -253,6 +262,16 @@ describe("an idempotency key", () => {
     expect(await rig.run(shard.delete("a", "k"))).toBe(true);
     expect((await rig.run(shard.get("a")))?.context).toEqual({ total: 7 });
     expect(await rig.run(shard.delete("b", "k"))).toBe(false);
+  });
+
+  it("does not claim that an event never started if its actor was deleted afterwards", async () => {
+    const rig = new Rig();
+    const shard = await rig.host(account().kind);
+    await rig.run(Promise.all([shard.create("a", 0), shard.send("a", add(1), "k"), shard.delete("a")]));
+    await expect(rig.run(shard.send("a", add(1), "k"))).rejects.toMatchObject({
+      code: "ACTOR_NOT_FOUND",
+      outcome: "unknown",
+    });
   });
 
   it("is forgotten after retention.keysMs", async () => {

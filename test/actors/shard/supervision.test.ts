@@ -215,6 +215,40 @@ describe("an invocation", () => {
     expect(running).toBe(1);
   });
 
+  it("finds children by systemId that were spawned after a failed event", async () => {
+    const rig = new Rig();
+    const found: unknown[] = [];
+    const finder = fromCallback(({ receive, system }) => receive(() => found.push(system.get("late")?.id)));
+    const grow = [spawnChild("kid", { id: "kid", systemId: "late" }), sendTo("finder", { type: "look" })];
+    const config = { invoke: { id: "finder", src: finder }, on: { crash: { guard: fail }, grow: { actions: grow } } };
+    const shard = await rig.host(
+      actorKind("finding", createMachine(config as never, { actors: { kid: createMachine({}) } } as never)),
+    );
+    await rig.run(
+      Promise.allSettled([shard.create("f", 0), ...["crash", "grow"].map((type) => shard.send("f", { type }))]),
+    );
+    expect(found).toEqual(["kid"]);
+  });
+
+  it("that floods its actor counts as failed", async () => {
+    const rig = new Rig();
+    const src = fromCallback(({ sendBack }) => Array.from({ length: 20 }).forEach(() => sendBack({ type: "drop" })));
+    const kind = actorKind("flooded", createMachine({ invoke: { src } }), { retry: { maxAttempts: 1 } });
+    await rig.run((await rig.host(kind, { maxPending: 10 })).create("f", 0));
+    await rig.clock.advance(1);
+    expect(rig.incidents).toEqual([expect.stringContaining("faster than they can be committed")]);
+  });
+
+  it("pauses only its actor with an error whose details cannot be encoded", async () => {
+    const rig = new Rig();
+    const { kind, runs } = payment();
+    const shard = await rig.host(kind);
+    await rig.run(shard.create("p", undefined));
+    runs[0]?.reject({ isFinal: true, message: "odd \ud800", "\ud800": Number.NaN });
+    await rig.clock.advance(1);
+    expect((await rig.run(shard.get("p")))?.status).toBe("paused");
+  });
+
   it("has no attempt outside a durable actor", () => {
     expect(() => attemptOf(createActor(createMachine({})))).toThrow(/in a durable actor/);
   });
@@ -368,6 +402,17 @@ describe("bad input", () => {
       { reason: { code: "ACTOR_INVALID_EVENT" } },
       { value: { context: { all: [2, 6] } } },
     ]);
+  });
+
+  it("rejects an event whose schema does not answer, and goes on", async () => {
+    const rig = new Rig();
+    const events = z.object({
+      type: z.string().refine((type) => new Promise((resolve) => type === "ok" && resolve(true))),
+    });
+    const shard = await rig.host(actorKind("waiting", createMachine({}), { events, validationTimeoutMs: 500 }));
+    await rig.run(shard.create("w", undefined));
+    const results = await rig.run(Promise.allSettled(["hang", "ok"].map((type) => shard.send("w", { type }))));
+    expect(results).toMatchObject([{ reason: { code: "ACTOR_INVALID_EVENT" } }, { value: { revision: 2 } }]);
   });
 
   it("keeps data that looks like a marker as data", async () => {
