@@ -237,7 +237,7 @@ export class SchedulingRun {
 
   async #act(node: Node, { runId, stepId, attempt, input, variables }: StepContext<Script>): Promise<void> {
     this.#begun.push(`${runId} ${stepId} ${attempt}`);
-    if (runId.startsWith("r") && typeof variables["text"] !== "string") this.#broken.push(`${stepId} has no variables`);
+    if (/^r\d$/.test(runId) && typeof variables["text"] !== "string") this.#broken.push(`${stepId} has no variables`);
     if (input.isFinal === true && attempt > 1) this.#broken.push(`${runId} has repeated a final error`);
     await wait(node, input.ms);
     if (attempt > (input.fails ?? 0)) return;
