@@ -25,11 +25,15 @@ import { judge } from "./judge.js";
 import { SchedulingRun } from "./scheduling-run.js";
 
 const ORCHESTRATORS = ["o0", "o1", "o2"];
-/** Runs that are only paused and signalled have one right end; anything is done to the others. */
-const RUNS = ["tame0", "tame1", "wild0", "wild1"];
 const CORE_RUNS = 5;
-const ACTS = 50;
 const CALM_MS = 300_000;
+
+/** Runs that are only paused and signalled have one right end; anything is done to the others. */
+const LARGE = { runs: ["tame0", "tame1", "wild0", "wild1"], acts: 50, hasScene: true };
+const SMALL = { runs: ["tame0", "wild0"], acts: 20, hasScene: false };
+
+/** The first 300 seeds, in which known bugs are hunted, and each 13th are large. A small one costs a quarter. */
+const sizeOf = (seed: number) => (seed <= 300 || seed % 13 === 0 ? LARGE : SMALL);
 
 const ignore = (): void => {};
 const wait = (node: Node, ms: number): Promise<void> => new Promise((resolve) => node.clock.setTimeout(resolve, ms));
@@ -54,14 +58,15 @@ export class WorkflowsRun {
       path: "shop",
       ...hosting(memoryLog({ clock: world.clock }), { leaseMs: 1_500, tasks: { interruptionsMax: 100 } }),
     });
-    this.#plans = new Map(RUNS.map((id) => [id, randomSteps(world.random)]));
+    this.#plans = new Map(sizeOf(seed).runs.map((id) => [id, randomSteps(world.random)]));
   }
 
   async run() {
     const world = this.#world;
+    const { acts, hasScene } = sizeOf(this.#seed);
     await world.settle(this.#root.start());
     for (const name of [...ORCHESTRATORS, "agent"]) this.#boot(name);
-    for (let count = 0; count < ACTS; count += 1) {
+    for (let count = 0; count < acts; count += 1) {
       await world.run(this.#pick([0, 1, 10, 100, 400]));
       if (world.random() < 0.15) this.#harm();
       else this.#operate();
@@ -70,7 +75,7 @@ export class WorkflowsRun {
     const calmMs = world.nowMs;
     const broken = await world.settle(this.#finish(), 2 * CALM_MS).then(() => this.#complaints[0] ?? null, textOf);
     return {
-      broken: broken ?? (await new SchedulingRun(this.#seed).run().then(() => null, textOf)),
+      broken: broken ?? (hasScene ? await new SchedulingRun(this.#seed).run().then(() => null, textOf) : null),
       steps: world.clock.steps,
       calls: this.#begun.length,
       handovers: this.#replaced,
@@ -186,7 +191,7 @@ export class WorkflowsRun {
     for (let count = 0; count < CORE_RUNS; count += 1) runCore(this.#seed * CORE_RUNS + count);
     runSaga(this.#seed);
     const flows = workflows(this.#root, { runsMax: 0, pollMs: CALM_MS });
-    for (const id of RUNS) await this.#start(flows, id);
+    for (const id of this.#plans.keys()) await this.#start(flows, id);
     await this.#untilAllEnded(flows);
     // Commands of stalled processes may still come.
     for (const node of this.#nodes.values()) this.#world.kill(node);
@@ -201,7 +206,7 @@ export class WorkflowsRun {
     for (const { value } of (await stores(this.#root).list("signal/")).entries) {
       assert.notEqual(this.#commands.get(value as string), "refused", `${String(value)} was refused, and has written`);
     }
-    for (const id of RUNS) {
+    for (const id of this.#plans.keys()) {
       const steps = Object.values((await flows.get(id)).steps);
       const ends = Object.fromEntries(steps.map((step) => [step.id, step.status]));
       if (id.startsWith("tame")) assert.deepEqual(ends, expectedEnds(this.#plans.get(id) ?? []));
