@@ -1,10 +1,11 @@
 /** Runs the scenario of a seed. */
 import { absentRoot } from "./absent-root.js";
 import { bursts } from "./bursts.js";
+import { lateAnswer } from "./late-answer.js";
 import { shortLivedRoots } from "./short-lived-roots.js";
 import { unusualLimits } from "./unusual-limits.js";
 
-export const SCENARIOS = [shortLivedRoots, unusualLimits, shortLivedRoots, bursts, absentRoot] as const;
+export const SCENARIOS = [shortLivedRoots, unusualLimits, shortLivedRoots, bursts, absentRoot, lateAnswer] as const;
 
 export interface ScenarioResult {
   readonly broken: string | null;
