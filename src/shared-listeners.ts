@@ -12,9 +12,31 @@ interface Table<Source> {
 
 /** Those who wait for one source's event. */
 interface Waiting {
-  readonly callbacks: Set<() => void>;
+  /** The newest of a doubly linked list. A Set that many calls pass through keeps them alive until a full collection. */
+  last: Entry | null;
   /** Removes the one listener. */
   readonly unlisten: () => void;
+}
+
+interface Entry {
+  /** Null once it is forgotten. */
+  callback: (() => void) | null;
+  previous: Entry | null;
+  next: Entry | null;
+}
+
+function unlink(waiting: Waiting, entry: Entry): void {
+  const { previous, next } = entry;
+  if (previous !== null) previous.next = next;
+  if (next === null) waiting.last = previous;
+  else next.previous = previous;
+  entry.callback = entry.previous = entry.next = null;
+}
+
+function oldestFirst({ last }: Waiting): readonly Entry[] {
+  const entries: Entry[] = [];
+  for (let entry = last; entry !== null; entry = entry.previous) entries.push(entry);
+  return entries.toReversed();
 }
 
 export class SharedListeners<Source> {
@@ -30,20 +52,22 @@ export class SharedListeners<Source> {
   /** Calls back at the source's next event; the callback must not throw. The returned function forgets it. */
   once(source: Source, callback: () => void): () => void {
     const waiting = this.#bySource.get(source) ?? this.#open(source);
-    // A function that was given twice is called twice.
-    const call = (): void => callback();
-    waiting.callbacks.add(call);
+    const entry: Entry = { callback, previous: waiting.last, next: null };
+    if (waiting.last !== null) waiting.last.next = entry;
+    waiting.last = entry;
     return () => {
-      if (waiting.callbacks.delete(call) && waiting.callbacks.size === 0) this.#close(source, waiting);
+      if (entry.callback === null) return;
+      unlink(waiting, entry);
+      if (waiting.last === null) this.#close(source, waiting);
     };
   }
 
   #open(source: Source): Waiting {
     const fire = (): void => {
       this.#close(source, waiting);
-      for (const call of waiting.callbacks) call();
+      for (const { callback } of oldestFirst(waiting)) callback?.();
     };
-    const waiting: Waiting = { callbacks: new Set(), unlisten: this.#listen(source, fire) };
+    const waiting: Waiting = { last: null, unlisten: this.#listen(source, fire) };
     this.#bySource.set(source, waiting);
     return waiting;
   }

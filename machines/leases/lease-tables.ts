@@ -44,6 +44,8 @@ export interface Told {
 /** How many kept outcomes and how many notices a client has got under its lease. */
 export type Seen = readonly [outcomes: number, notices: number];
 
+const NO_CHANGES: readonly Change[] = [];
+
 const KEPT = "$kept";
 const HEARD = "$heard";
 const LEASES = "$leases";
@@ -146,6 +148,7 @@ export function untold(tables: Tables, lease: string, after: number): readonly T
 
 /** The client has all up to this number (LE3). */
 export function confirmTold(tables: Tables, lease: string, upTo: number): readonly Change[] {
+  if (upTo === 0) return NO_CHANGES; // notices are numbered from 1
   const changes = forgetTold(tables, lease, upTo);
   if (changes.length === 0) return changes;
   return [...changes, { table: HEARD, key: lease, value: numberIn(tables, HEARD, lease) + changes.length }];

@@ -34,6 +34,11 @@ function keyOf({ lease, owner }: LockOwner): string {
 }
 
 export class Book extends Draft<LockNotice> {
+  /** Whether the lock has a holder or a waiter. Most have neither, and then their own tables need not be read. */
+  isUsed(name: string): boolean {
+    return this.get("locks", name) !== undefined;
+  }
+
   *holders(name: string): Iterable<LockHolder> {
     for (const [, holder] of this.entries(`held ${name}`)) yield holder as LockHolder;
   }
@@ -43,7 +48,7 @@ export class Book extends Draft<LockNotice> {
   }
 
   holding(name: string, owner: LockOwner): LockHolder | undefined {
-    return this.get(`held ${name}`, keyOf(owner)) as LockHolder | undefined;
+    return this.isUsed(name) ? (this.get(`held ${name}`, keyOf(owner)) as LockHolder | undefined) : undefined;
   }
 
   /** The names of the locks that it holds. */
@@ -75,7 +80,9 @@ export class Book extends Draft<LockNotice> {
   }
 
   firstBlocker(owner: LockOwner, locks: readonly WantedLock[]): LockBlocker | null {
-    for (const lock of locks) for (const blocker of this.blockers(owner, lock)) return blocker;
+    for (const lock of locks) {
+      if (this.isUsed(lock.name)) for (const blocker of this.blockers(owner, lock)) return blocker;
+    }
     return null;
   }
 
@@ -92,7 +99,7 @@ export class Book extends Draft<LockNotice> {
   hold(name: string, holder: LockHolder): void {
     const owned = this.owned(holder);
     if (!owned.includes(name)) this.set(`owns ${holder.lease}`, holder.owner, [...owned, name]);
-    if (this.get("locks", name) === undefined) this.set("locks", name, true);
+    if (!this.isUsed(name)) this.set("locks", name, true);
     this.set(`held ${name}`, keyOf(holder), holder);
   }
 
@@ -117,7 +124,7 @@ export class Book extends Draft<LockNotice> {
     const { lease, owner, caller, sinceMs } = waiter;
     this.set(`waits ${lease}`, owner, waiter);
     for (const { name, mode } of waiter.locks) {
-      if (this.get("locks", name) === undefined) this.set("locks", name, true);
+      if (!this.isUsed(name)) this.set("locks", name, true);
       this.set(`queue ${name}`, keyOf(waiter), { lease, owner, caller, mode, sinceMs } satisfies Place);
     }
   }

@@ -10,9 +10,11 @@ export function grant(book: Book, { lease, owner, caller, id, locks }: Waiter, f
     const own = book.holding(name, { lease, owner, caller });
     // LK3, LK4
     const token = own?.token ?? (fresh ??= facts.token());
-    const first = { lease, owner, caller, mode, token, count: 0, sinceMs: facts.nowMs, isExpired: false };
-    const holder = own ?? first;
-    book.hold(name, { ...holder, count: holder.count + 1 });
+    const holder =
+      own === undefined
+        ? { lease, owner, caller, mode, token, count: 1, sinceMs: facts.nowMs, isExpired: false }
+        : { ...own, count: own.count + 1 };
+    book.hold(name, holder);
     return { name, mode: holder.mode, token };
   };
   return { type: "lock.granted", owner, id, locks: locks.map(take) };
@@ -21,6 +23,7 @@ export function grant(book: Book, { lease, owner, caller, id, locks }: Waiter, f
 /** After something was given back: grants in the order of the queue, to each whom nobody keeps from any lock that it wants. */
 export function promote(book: Book, names: Iterable<string>, facts: Facts): void {
   for (const name of names) {
+    if (!book.isUsed(name)) continue;
     let passed: LockMode | null = null;
     for (const place of book.queue(name)) {
       // LK2: nobody after a waiting writer, no writer after anybody who waits.

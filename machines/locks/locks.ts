@@ -107,7 +107,7 @@ function refuseAcquire(book: Book, waiter: Waiter, { locksMax }: Limits): Refusa
   if (waiting !== undefined) return refuseSecondWait(waiting);
   const refusal = refuseNames(locks) ?? refuseUpgrade(book, waiter, locks);
   if (refusal !== null) return refusal;
-  const added = locks.filter(({ name }) => book.get("locks", name) === undefined).length;
+  const added = locks.filter(({ name }) => !book.isUsed(name)).length;
   return added > 0 && book.size("locks") + added > locksMax ? refuseTooMany(locksMax) : null;
 }
 

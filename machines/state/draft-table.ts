@@ -21,7 +21,9 @@ export class DraftTable {
   readonly #name: string;
   readonly #before: TableView;
   readonly #writes: Writes;
-  #rows: Map<string, Written> | null = null;
+  /** Most decisions write one row of a table, so the first written row needs no Map. */
+  #row: Written | null = null;
+  #laterRows: Map<string, Written> | null = null;
   #size: number;
   /** Where `first` has got to. */
   #cursor: Iterator<Entry, unknown> | null = null;
@@ -41,15 +43,14 @@ export class DraftTable {
 
   get(key: string): unknown {
     if (this.#size === 0) return undefined;
-    const row = this.#rows?.get(key);
+    const row = this.#written(key);
     return row === undefined ? this.#before.get(key) : row.value;
   }
 
   set(key: string, value: unknown): void {
-    const rows = (this.#rows ??= new Map<string, Written>());
-    const row = rows.get(key);
+    const row = this.#written(key);
     const isNew = (row === undefined ? this.#before.get(key) : row.value) === undefined;
-    if (row === undefined) rows.set(key, { table: this.#name, key, value, isNew });
+    if (row === undefined) this.#add({ table: this.#name, key, value, isNew });
     else row.value = value;
     this.#size += (isNew ? 1 : 0) - (value === undefined ? 1 : 0);
     if (value === undefined && key === this.#first) this.#first = undefined;
@@ -64,11 +65,12 @@ export class DraftTable {
   /** What is set or deleted meanwhile is seen, too. */
   *entries(): Generator<Entry> {
     for (const entry of this.#tables.entries(this.#name)) {
-      const row = this.#rows?.get(entry[0]);
+      const row = this.#written(entry[0]);
       if (row === undefined) yield entry;
       else if (row.value !== undefined) yield [row.key, row.value];
     }
-    for (const { key, value, isNew } of this.#rows?.values() ?? [])
+    if (this.#row?.isNew === true && this.#row.value !== undefined) yield [this.#row.key, this.#row.value];
+    for (const { key, value, isNew } of this.#laterRows?.values() ?? [])
       if (isNew && value !== undefined) yield [key, value];
   }
 
@@ -84,7 +86,25 @@ export class DraftTable {
 
   /** A key that came and went is no change. Deletions are together: a record has them as one list. */
   addChangesTo(changes: Change[]): void {
-    this.#rows?.forEach((row) => row.value === undefined && !row.isNew && changes.push(row));
-    this.#rows?.forEach((row) => row.value !== undefined && changes.push(row));
+    const first = this.#row;
+    const later = this.#laterRows;
+    if (first === null) return;
+    if (isDeletion(first)) changes.push(first);
+    if (later !== null) for (const row of later.values()) if (isDeletion(row)) changes.push(row);
+    if (first.value !== undefined) changes.push(first);
+    if (later !== null) for (const row of later.values()) if (row.value !== undefined) changes.push(row);
   }
+
+  #written(key: string): Written | undefined {
+    return this.#row?.key === key ? this.#row : this.#laterRows?.get(key);
+  }
+
+  #add(row: Written): void {
+    if (this.#row === null) this.#row = row;
+    else (this.#laterRows ??= new Map()).set(row.key, row);
+  }
+}
+
+function isDeletion({ value, isNew }: Written): boolean {
+  return value === undefined && !isNew;
 }

@@ -7,7 +7,7 @@ export class Draft<Told> implements Tables {
   readonly #tables: Tables;
   readonly #drafts = new Map<string, DraftTable>();
   readonly #notices: Notice<Told>[] = [];
-  readonly #alarms = new Map<string, AlarmChange>();
+  #alarms: Map<string, AlarmChange> | null = null;
 
   constructor(tables: Tables) {
     this.#tables = tables;
@@ -47,11 +47,11 @@ export class Draft<Told> implements Tables {
 
   /** Null takes the alarm back. */
   wake(key: string, afterMs: number | null, atMs?: number): void {
-    this.#alarms.set(key, atMs === undefined ? { key, afterMs } : { key, afterMs, atMs });
+    (this.#alarms ??= new Map()).set(key, atMs === undefined ? { key, afterMs } : { key, afterMs, atMs });
   }
 
   get effects(): Required<Omit<Effects<Told>, "version">> {
-    const alarms = [...this.#alarms.values()];
+    const alarms = this.#alarms === null ? [] : [...this.#alarms.values()];
     return { changes: this.#changes(), notices: this.#notices, alarms };
   }
 

@@ -20,6 +20,8 @@ export interface MachineAlarmsPort<Change> {
 /** Until what a busy log refused is tried again, milliseconds. */
 export const BUSY_MS = 1_000;
 
+const NO_ALARMS: readonly never[] = [];
+
 export class MachineAlarms<Change extends AlarmChange> {
   readonly #port: MachineAlarmsPort<Change>;
   readonly #timers = new Map<string, Timer>();
@@ -32,20 +34,38 @@ export class MachineAlarms<Change extends AlarmChange> {
   }
 
   /** Decides, and sets the decision's alarms once it counts. */
-  async decide<Result>(decide: Decide<Result>, alarmsOf: (result: Result) => readonly Change[]): Promise<Result> {
-    let alarms: readonly Change[] = [];
-    try {
-      const result = await this.#port.term.decide((tables, facts) => {
-        const decided = decide(tables, facts);
-        alarms = alarmsOf(decided.result);
-        if (alarms.length > 0) this.#unconfirmed.add(alarms);
-        return decided;
-      });
-      for (const alarm of alarms) this.#set(alarm, alarm.afterMs);
-      return result;
-    } finally {
-      if (alarms.length > 0) this.#unconfirmed.delete(alarms);
-    }
+  decide<Result>(decide: Decide<Result>, alarmsOf: (result: Result) => readonly Change[]): Promise<Result> {
+    return this.decideThen(decide, alarmsOf, (result) => result);
+  }
+
+  /** Like `decide`, and resolves to what `counted` makes of the result, without a further promise for each decision. */
+  decideThen<Result, Value>(
+    decide: Decide<Result>,
+    alarmsOf: (result: Result) => readonly Change[],
+    counted: (result: Result) => Value,
+  ): Promise<Value> {
+    let alarms: readonly Change[] = NO_ALARMS;
+    const deciding = this.#port.term.decide((tables, facts) => {
+      const decided = decide(tables, facts);
+      alarms = alarmsOf(decided.result);
+      if (alarms.length > 0) this.#unconfirmed.add(alarms);
+      return decided;
+    });
+    return deciding.then(
+      (result) => {
+        if (alarms.length > 0) this.#confirm(alarms);
+        return counted(result);
+      },
+      (error: unknown) => {
+        this.#unconfirmed.delete(alarms);
+        throw error;
+      },
+    );
+  }
+
+  #confirm(alarms: readonly Change[]): void {
+    this.#unconfirmed.delete(alarms);
+    for (const alarm of alarms) this.#set(alarm, alarm.afterMs);
   }
 
   /** The next holder rings them. */

@@ -40,6 +40,7 @@ const NONE: readonly never[] = [];
 export class MachineSteps<Request, Answer, Told> {
   readonly #machine: LogMachine<Request, Answer, Told>;
   readonly #names = new Map<string, string>();
+  #latestView: { readonly of: Tables; readonly view: Tables } | null = null;
 
   constructor(machine: LogMachine<Request, Answer, Told>) {
     this.#machine = machine;
@@ -116,6 +117,11 @@ export class MachineSteps<Request, Answer, Told> {
 
   /** The machine's own tables, by the names that it gave them. */
   #own(tables: Tables): Tables {
+    if (this.#latestView?.of !== tables) this.#latestView = { of: tables, view: this.#newView(tables) };
+    return this.#latestView.view;
+  }
+
+  #newView(tables: Tables): Tables {
     return {
       get: (table, key) => tables.get(this.#nameOf(table), key),
       size: (table) => tables.size(this.#nameOf(table)),

@@ -6,6 +6,7 @@
  * PO2. The same barrier follows a repeated proposal that changed nothing. The host keeps no outcome for it, so only
  *      `knownBelow` stops a delayed copy from being decided again.
  */
+import { Registry } from "../../calls/registry.js";
 import { whenAborted } from "../../async/abort.js";
 import { encodePayload } from "../../protocol/payload.js";
 import type { Asked, Outcome, Proposal } from "../host/host-contract.js";
@@ -56,7 +57,7 @@ export class Proposals {
   readonly #port: ProposalsPort;
   /** Numbers of the unanswered proposals, ascending. */
   readonly #unanswered = new Set<number>();
-  readonly #queue = new Set<Pending>();
+  readonly #queue = new Registry<Pending, number>();
   #latest: number;
   /** The `barrier` of proposals that are added from now on. */
   #barrier = 0;
@@ -94,7 +95,7 @@ export class Proposals {
         reject,
       };
       this.#unanswered.add(this.#latest);
-      this.#queue.add(pending);
+      this.#queue.add(this.#latest, pending);
       if (until !== undefined)
         pending.unsubscribe = whenAborted(until, () => this.#giveUp(pending, until, isCommitted));
       this.#flushSoon();
@@ -102,7 +103,7 @@ export class Proposals {
   }
 
   #giveUp(pending: Pending, until: AbortSignal, isCommitted: boolean): void {
-    if (!isCommitted && this.#queue.delete(pending)) this.#settle(pending).reject(until.reason);
+    if (!isCommitted && this.#queue.delete(pending.proposal[0])) this.#settle(pending).reject(until.reason);
     else this.#barrier = Math.max(this.#barrier, pending.proposal[0]); // PO1
   }
 
@@ -124,13 +125,15 @@ export class Proposals {
         const bytes = next.reduce((sum, each) => sum + each.bytes, 0);
         const permit = window.tryAcquire(bytes) ?? (await window.acquire(bytes, signal));
         // Callers may have given up during the wait.
-        const batch = next.filter((each) => this.#queue.delete(each));
+        const batch = next.filter((each) => this.#queue.delete(each.proposal[0]));
         if (batch.length > 0) void this.#send(batch, permit);
         else window.release(permit, 0);
       }
     } catch (error) {
-      for (const each of this.#queue) this.#settle(each).reject(error);
-      this.#queue.clear();
+      for (const each of this.#queue.values()) {
+        this.#queue.delete(each.proposal[0]);
+        this.#settle(each).reject(error);
+      }
     }
     this.#isFlushing = false;
   }
@@ -139,7 +142,7 @@ export class Proposals {
     const batch: Pending[] = [];
     const oldest = this.#oldest;
     let bytes = 0;
-    for (const pending of this.#queue) {
+    for (const pending of this.#queue.values()) {
       bytes += pending.bytes;
       if (pending.barrier >= oldest || batch.length === PROPOSALS_MAX) break; // PO1, PO2
       if (batch.length > 0 && bytes > PROPOSED_BYTES_MAX) break;

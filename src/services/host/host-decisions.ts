@@ -71,6 +71,7 @@ type Steps = MachineSteps<unknown, unknown, unknown>;
 
 const NOTHING: Consequences = Object.freeze({ notices: [], own: [], alarms: [], ended: [] });
 
+const NOT_FOLLOWED: Followed = Object.freeze({ changes: [], consequences: NOTHING });
 export const GONE: Gone = Object.freeze({ status: "gone" });
 
 /** Its client gives the lease up, which then runs out: until then, what the log still knows of it stays held. */
@@ -157,7 +158,7 @@ export class HostDecisions {
       const outcome = { status: "answered", answer: step.answer, isKept: true } as const;
       const kept = keepOutcome(tables, { lease, number, knownBelow, outcome });
       const { changes: tells, consequences } = follow(tables, service, step, facts);
-      const all = [...changes, ...tells, ...kept, ...confirmTold(tables, lease, told)];
+      const all = changes.concat(tells, kept, confirmTold(tables, lease, told));
       return { changes: all, maySpanRecords, result: { consequences, result: outcome } };
     });
   }
@@ -278,7 +279,7 @@ function follow(
   { notices, alarms }: Pick<Step<unknown, unknown>, "notices" | "alarms">,
   facts: Facts,
 ): Followed {
-  if (notices.length + alarms.length === 0) return { changes: [], consequences: NOTHING };
+  if (notices.length + alarms.length === 0) return NOT_FOLLOWED;
   const changes: Change[] = [];
   const told: Notice<Told>[] = [];
   const own: Push[] = [];

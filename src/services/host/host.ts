@@ -220,11 +220,14 @@ export class Host {
   }
 
   /** Decides, and does what follows once that counts. */
-  async #decide<Result>(decide: Decide<With<Result>>): Promise<Result> {
-    const { consequences, result } = await this.#alarms.decide(decide, alarmsOf);
+  #decide<Result>(decide: Decide<With<Result>>): Promise<Result> {
+    return this.#alarms.decideThen<With<Result>, Result>(decide, alarmsOf, this.#counted);
+  }
+
+  readonly #counted = <Result>({ consequences, result }: With<Result>): Result => {
     this.#follow(consequences);
     return result;
-  }
+  };
 
   #add(lease: string, path: string | null, leaseMs: number): void {
     this.#leases.open(lease, leaseMs, this.#port.node.clock.now());

@@ -1,12 +1,13 @@
 /** What a holder has of his locks. */
-import type { LockGrant } from "../../../machines/locks/requests.js";
+import type { LockGrant, LockRequest } from "../../../machines/locks/requests.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import { guardedController } from "../../guarded-signal.js";
 import { codeOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
-import { proposeLock } from "./lock-wait.js";
+import { LOCKS, proposeLock } from "./lock-wait.js";
 import { type HostWaitOptions, type ServiceClient, waitOf } from "../client/client.js";
 import type { UsedLease } from "../client/used-lease.js";
+import { answerOf } from "../client/answers.js";
 
 /** One lock, or several that were granted together. `await using` gives them back. */
 export interface HeldLock extends AsyncDisposable {
@@ -102,7 +103,7 @@ export class GrantedLock implements HeldLock {
   }
 
   release(options?: HostWaitOptions): Promise<void> {
-    const released = (this.#release ??= this.#giveBack().finally(this.#unuse));
+    const released = (this.#release ??= this.#giveBack());
     return options === undefined ? released : this.#waitFor(released, options);
   }
 
@@ -129,10 +130,13 @@ export class GrantedLock implements HeldLock {
     for (const forget of this.#forget) forget();
     const { owner, locks } = this.#grant;
     try {
-      await proposeLock(this.#lease, { type: "lock.release", owner, locks });
+      const request: LockRequest = { type: "lock.release", owner, locks };
+      answerOf(await this.#lease.propose({ service: LOCKS, request }));
     } catch (error) {
       // Then it was taken back already, as the signal has told.
       if (codeOf(error) !== "LEASE_LOST") throw error;
+    } finally {
+      this.#unuse();
     }
   }
 }

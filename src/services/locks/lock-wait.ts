@@ -17,6 +17,7 @@ import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
+import type { Registry } from "../../calls/registry.js";
 
 const IF_DEAD = "if that process has died, the lock is freed when its lease expires";
 
@@ -32,6 +33,10 @@ export async function proposeLock<Type extends LockAnswer["type"]>(
   return answerOf(outcome) as Extract<LockAnswer, { readonly type: Type }>;
 }
 
+type AcquireAnswer = Extract<LockAnswer, { readonly type: "lock.granted" | "lock.queued" | "lock.busy" }>;
+
+function ignore(): void {}
+
 export interface LockWaitOptions {
   readonly lease: UsedLease;
   readonly id: number;
@@ -39,6 +44,8 @@ export interface LockWaitOptions {
   readonly locks: readonly WantedLock[];
   /** Does not wait. */
   readonly isTry: boolean;
+  /** The unsettled waits by their ids, for the notices of the host. */
+  readonly waits: Registry<LockWait, number>;
 }
 
 export class LockWait {
@@ -47,8 +54,9 @@ export class LockWait {
   readonly #options: LockWaitOptions;
   /** Resolves when the host has answered the request. */
   readonly #answered: Promise<void>;
-  #settle: (grant: LockGrant | null) => void = () => {};
-  #fail: (error: unknown) => void = () => {};
+  #resolve: (grant: LockGrant | null) => void = ignore;
+  #reject: (error: unknown) => void = ignore;
+  readonly #unsubscribe: () => void;
   #isSettled = false;
   readonly #unuse: () => void;
   #blocker: LockBlocker | null = null;
@@ -57,17 +65,13 @@ export class LockWait {
     this.#options = options;
     this.#unuse = options.lease.use();
     this.outcome = new Promise((resolve, reject) => {
-      this.#settle = resolve;
-      this.#fail = reject;
+      this.#resolve = resolve;
+      this.#reject = reject;
     });
+    options.waits.add(options.id, this);
     const { signal } = options.lease;
-    const forget = onAbort(signal, () => this.#fail(signal.reason));
-    const settled = (): void => {
-      this.#isSettled = true;
-      forget();
-    };
-    this.outcome.then(settled, settled);
-    this.#answered = this.#ask().catch((error: unknown) => this.#fail(error));
+    this.#unsubscribe = onAbort(signal, () => this.#fail(signal.reason));
+    this.#answered = this.#ask();
   }
 
   /** For people: who is in the way, as far as it is known. */
@@ -81,10 +85,30 @@ export class LockWait {
   async #ask(): Promise<void> {
     const { lease, id, owner, locks, isTry } = this.#options;
     const request = { type: "lock.acquire", owner, id, locks, timeoutMs: isTry ? 0 : null } as const;
-    const answer = await proposeLock<"lock.granted" | "lock.queued" | "lock.busy">(lease, request);
-    if (answer.type === "lock.granted") this.#settle(answer);
-    else if (answer.type === "lock.busy") this.#settle(null);
-    else this.#blocker = answer.blocker;
+    try {
+      const answer = answerOf(await lease.propose({ service: LOCKS, request })) as AcquireAnswer;
+      if (answer.type === "lock.granted") this.#settle(answer);
+      else if (answer.type === "lock.busy") this.#settle(null);
+      else this.#blocker = answer.blocker;
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #settle(grant: LockGrant | null): void {
+    this.#stopWaiting();
+    this.#resolve(grant);
+  }
+
+  #fail(error: unknown): void {
+    this.#stopWaiting();
+    this.#reject(error);
+  }
+
+  #stopWaiting(): void {
+    this.#isSettled = true;
+    this.#unsubscribe();
+    this.#options.waits.delete(this.#options.id);
   }
 
   notified(notice: LockNotice): void {

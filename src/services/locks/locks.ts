@@ -20,6 +20,7 @@ import { GrantedLock, type HeldLock } from "./held-lock.js";
 import { LOCKS, LockWait } from "./lock-wait.js";
 import { Deadline } from "../../async/deadline.js";
 import { prefixOf, text, wantedLocks } from "../client/request-checks.js";
+import { Registry } from "../../calls/registry.js";
 
 export interface AcquireOptions {
   /** Any number of readers have a lock together, or one writer. @default "write" */
@@ -65,6 +66,8 @@ export interface Locks {
   ): Promise<readonly string[]>;
 }
 
+const NO_DEADLINE: Pick<Deadline, "race" | "close"> = { race: (promise) => promise, close: () => {} };
+
 const serviceOf = perHost((client) => new LocksOfNode(client));
 
 /**
@@ -81,7 +84,7 @@ export function locks(node: Endpoint, options?: ServiceOptions): Locks {
 
 class LocksOfNode implements Locks {
   readonly #client: ServiceClient;
-  readonly #waits = new Map<number, LockWait>();
+  readonly #waits = new Registry<LockWait, number>();
   /** Waits that were given up, by their owners, until the host knows that. */
   readonly #abandoned = new SerialQueue();
   #ids = 0;
@@ -146,12 +149,15 @@ class LocksOfNode implements Locks {
       const names = wanted.map(({ name }) => name).join(", ");
       return new WaitTimeoutError(`the grant of ${names}`, timeoutMs ?? 0, wait?.obstacle ?? "no host has answered");
     };
-    const deadline = new Deadline({ clock: this.#client.node.clock, timeoutMs, signal, timedOut });
+    const isBounded = timeoutMs !== null || signal !== undefined;
+    const deadline = isBounded
+      ? new Deadline({ clock: this.#client.node.clock, timeoutMs, signal, timedOut })
+      : NO_DEADLINE;
     try {
       const former = this.#abandoned.drained(flow);
       if (former !== undefined) await deadline.race(former);
       const lease = await deadline.race(this.#client.lease());
-      wait = this.#begin(new LockWait({ lease, id, owner: flow, locks: wanted, isTry }), id);
+      wait = new LockWait({ lease, id, owner: flow, locks: wanted, isTry, waits: this.#waits });
       const grant = await deadline.race(wait.outcome);
       const held =
         grant === null ? null : new GrantedLock({ client: this.#client, lease, grant, first: wanted[0]?.name ?? "" });
@@ -163,12 +169,5 @@ class LocksOfNode implements Locks {
     } finally {
       deadline.close();
     }
-  }
-
-  #begin(wait: LockWait, id: number): LockWait {
-    this.#waits.set(id, wait);
-    const settled = (): void => void this.#waits.delete(id);
-    wait.outcome.then(settled, settled);
-    return wait;
   }
 }
