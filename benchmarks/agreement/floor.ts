@@ -5,7 +5,7 @@ import { pack } from "msgpackr";
 import type { Reading } from "../bench.js";
 import { PAYLOAD } from "../payload.js";
 import { median, quantile } from "../rows.js";
-import { CLIENTS, contend } from "./locking.js";
+import { CLIENTS, contended } from "./locking.js";
 import { connected, loaded, repeated, type Run, type Setting, several } from "./setting.js";
 import { GENERATIONS, PARTICIPANTS } from "./telling.js";
 import { PATIENCE_MS } from "../../test/support/patience.js";
@@ -40,13 +40,14 @@ export async function bareClients(setting: Setting): Promise<Run> {
   const all = await several(CLIENTS, () => connect({ servers: setting.servers, noAsyncTraces: true }));
   const [first, second] = all as [NatsConnection, NatsConnection];
   const alone = loaded(() => lock(first), [1], setting);
+  const contend = contended(
+    all.map((each) => () => lock(each)),
+    setting,
+  );
   const tell = await telling(first, second);
   return async (): Promise<Reading[]> => [
     ...(await alone()),
-    ...(await contend(
-      all.map((each) => () => lock(each)),
-      setting,
-    )),
+    ...(await contend()),
     {
       case: "from put() to its watcher, p95",
       unit: "ms",

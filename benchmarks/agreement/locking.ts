@@ -18,7 +18,8 @@ export async function locking(setting: Setting): Promise<Run> {
     setting,
   );
   const contenders = nodes.map((node) => () => lock(node, "contended"));
-  return async () => [...(await alone()), ...(await contend(contenders, setting))];
+  const contend = contended(contenders, setting);
+  return async () => [...(await alone()), ...(await contend())];
 }
 
 async function lock(node: Node, name: string): Promise<void> {
@@ -44,11 +45,10 @@ export async function kvLocking(setting: Setting): Promise<Run> {
   const open = async (): Promise<KV> => (await connect({ servers, noAsyncTraces: true })).jetstream().views.kv("locks");
   await (await open()).put("contended", "free");
   const buckets = await several(CLIENTS, open);
-  return () =>
-    contend(
-      buckets.map((bucket) => () => lockByKv(bucket)),
-      setting,
-    );
+  return contended(
+    buckets.map((bucket) => () => lockByKv(bucket)),
+    setting,
+  );
 }
 
 async function lockByKv(bucket: KV): Promise<unknown> {
@@ -71,11 +71,20 @@ function withOwnName(call: (name: string) => Promise<void>): Call {
   };
 }
 
-export async function contend(clients: readonly Call[], { length }: Setting): Promise<readonly Reading[]> {
+/** The first measurement is preceded by a longer one that is thrown away: waiting for a lock runs code that is still cold. */
+export function contended(clients: readonly Call[], { length }: Setting): Run {
+  let warmed: Promise<unknown> | null = null;
+  return async () => {
+    await (warmed ??= contendFor(clients, 4 * CONTENDED_MS[length]));
+    return contendFor(clients, CONTENDED_MS[length]);
+  };
+}
+
+async function contendFor(clients: readonly Call[], durationMs: number): Promise<readonly Reading[]> {
   const startedAtMs = performance.now();
   const compete = async (call: Call): Promise<number> => {
     let count = 0;
-    for (; count === 0 || performance.now() - startedAtMs < CONTENDED_MS[length]; count++) await call();
+    for (; count === 0 || performance.now() - startedAtMs < durationMs; count++) await call();
     return count;
   };
   const counts = await Promise.all(clients.map(compete));
