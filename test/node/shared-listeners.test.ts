@@ -22,6 +22,21 @@ const WAITS: readonly (readonly [what: string, wait: Wait])[] = [
 ];
 
 describe("an AbortSignal", () => {
+  it("calls back in order, except the callbacks that were forgotten before or during the abort", () => {
+    const abort = new AbortController();
+    const called: number[] = [];
+    const forgets = [0, 1, 2, 3, 4, 5, 6].map((place) =>
+      onAbort(abort.signal, () => {
+        called.push(place);
+        if (place === 1) for (const other of [1, 2]) forgets[other]?.();
+      }),
+    );
+    for (const place of [0, 4, 6, 4]) forgets[place]?.();
+    onAbort(abort.signal, () => called.push(7));
+    abort.abort();
+    expect(called).toEqual([1, 3, 5, 7]);
+  });
+
   it.each(WAITS)("has one listener for many %s, and none when they are over", async (_, wait) => {
     const world = new World();
     const { shop } = await pair(world, { wait: forever });

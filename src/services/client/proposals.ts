@@ -6,11 +6,13 @@
  * PO2. The same barrier follows a repeated proposal that changed nothing. The host keeps no outcome for it, so only
  *      `knownBelow` stops a delayed copy from being decided again.
  */
+import type { Clock } from "../../time/clock.js";
 import { Registry } from "../../calls/registry.js";
 import { whenAborted } from "../../async/abort.js";
 import { encodePayload } from "../../protocol/payload.js";
 import type { Asked, Outcome, Proposal } from "../host/host-contract.js";
 import type { FlowWindow, Permit } from "./flow-window.js";
+import { OUTCOMES_PER_TURN, OutcomePacer } from "./outcome-pacer.js";
 
 export interface Sent {
   readonly outcomes: readonly Outcome[];
@@ -19,6 +21,7 @@ export interface Sent {
 }
 
 export interface ProposalsPort {
+  readonly clock: Clock;
   readonly window: FlowWindow;
   /** Rejects everything that is queued. */
   readonly signal: AbortSignal;
@@ -49,6 +52,8 @@ interface Pending {
 /** Limits of one call. With several calls in flight, client, host and log work at the same time. */
 const PROPOSALS_MAX = 64;
 const PROPOSED_BYTES_MAX = 32_768;
+/** Calls are smaller than `PROPOSALS_MAX` while that leaves fewer than this many in flight. */
+const CALLS_IN_FLIGHT = 4;
 
 /** Covers a proposal's envelope and an ordinary answer. */
 const OVERHEAD_BYTES = 64;
@@ -58,6 +63,7 @@ export class Proposals {
   /** Numbers of the unanswered proposals, ascending. */
   readonly #unanswered = new Set<number>();
   readonly #queue = new Registry<Pending, number>();
+  readonly #pacer: OutcomePacer;
   #latest: number;
   /** The `barrier` of proposals that are added from now on. */
   #barrier = 0;
@@ -67,6 +73,7 @@ export class Proposals {
   /** Numbering continues after `latest`. */
   constructor(port: ProposalsPort, latest = 0) {
     this.#port = port;
+    this.#pacer = new OutcomePacer(port.clock);
     this.#latest = latest;
   }
 
@@ -141,10 +148,11 @@ export class Proposals {
   #nextBatch(): readonly Pending[] {
     const batch: Pending[] = [];
     const oldest = this.#oldest;
+    const lengthMax = Math.min(PROPOSALS_MAX, Math.max(OUTCOMES_PER_TURN, this.#unanswered.size / CALLS_IN_FLIGHT));
     let bytes = 0;
     for (const pending of this.#queue.values()) {
       bytes += pending.bytes;
-      if (pending.barrier >= oldest || batch.length === PROPOSALS_MAX) break; // PO1, PO2
+      if (pending.barrier >= oldest || batch.length >= lengthMax) break; // PO1, PO2
       if (batch.length > 0 && bytes > PROPOSED_BYTES_MAX) break;
       batch.push(pending);
     }
@@ -155,6 +163,11 @@ export class Proposals {
     try {
       const proposals = batch.map(({ proposal }) => proposal);
       const { outcomes, isRepeated } = await this.#port.send(proposals, this.#oldest);
+      const paced = this.#pacer.admit(batch.length, this.#unanswered.size);
+      if (paced !== null) {
+        await paced;
+        this.#port.signal.throwIfAborted();
+      }
       for (const [place, pending] of batch.entries()) {
         const outcome = outcomes[place] as Outcome;
         if (isRepeated && !("isKept" in outcome)) this.#barrier = Math.max(this.#barrier, pending.proposal[0]); // PO2

@@ -157,7 +157,7 @@ export class UsedLease {
 
   #newProposals(signal: AbortSignal, latest: number): Proposals {
     const send = (proposals: readonly Proposal[], knownBelow: number) => this.#send(proposals, knownBelow, signal);
-    return new Proposals({ window: this.#port.window, signal, send }, latest);
+    return new Proposals({ clock: this.#port.node.clock, window: this.#port.window, signal, send }, latest);
   }
 
   /** The host tells something, maybe again. */
