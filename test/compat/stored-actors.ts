@@ -23,7 +23,7 @@ const ledger = actorKind(
   "ledger",
   createMachine({
     context: { entries: 0 },
-    on: { book: { actions: assign({ entries: ({ context }) => (context["entries"] as number) + 1 }) } },
+    on: { book: { actions: assign({ entries: ({ context }) => context.entries + 1 }) } },
   }),
 );
 

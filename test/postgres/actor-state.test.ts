@@ -55,9 +55,7 @@ describe("postgresActors", () => {
 describe("postgresActors with the application's pool, isolation level, type parsers and search path", () => {
   const options = `${SERIALIZABLE} -c search_path=nowhere -c bytea_output=escape -c extra_float_digits=-9 -c standard_conforming_strings=off`;
   const types = { getTypeParser: (oid: number) => (text: string) => (oid === 25 ? text : { mangled: text }) };
-  conformsToActorState(() =>
-    postgresActors({ schema: "user", pool: poolWith({ options, types, max: 2 } as PoolConfig) }),
-  );
+  conformsToActorState(() => postgresActors({ schema: "user", pool: poolWith({ options, types, max: 2 }) }));
 });
 
 describe("the fence", () => {

@@ -32,6 +32,8 @@ export interface LogShardsOptions {
   readonly closed: AbortSignal;
 }
 
+const whyNotClaimed = (): string => "its previous owner still runs, or the log cannot be reached";
+
 export class LogShards implements ShardSource {
   readonly #options: LogShardsOptions;
 
@@ -42,8 +44,12 @@ export class LogShards implements ShardSource {
   async claim(shard: number, options: StateWaitOptions): Promise<TableClaim> {
     const { log, clock, random, shards, candidacies, closed } = this.#options;
     const name = this.#nameOf(shard);
-    const why = (): string => "its previous owner still runs, or the log cannot be reached";
-    using deadline = deadlineOf(options, { clock, signal: closed, what: `the claim of the log ${name}`, why });
+    using deadline = deadlineOf(options, {
+      clock,
+      signal: closed,
+      what: `the claim of the log ${name}`,
+      why: whyNotClaimed,
+    });
     deadline.signal.throwIfAborted();
     void candidacies.get(name)?.election.close();
     const candidacy: Candidacy = { election: elect(name, { log, clock, random }), claim: null };

@@ -15,7 +15,10 @@ export const LEDGER: Ledger = {
     {
       name: "durable actors",
       oldestReader: 1,
-      sql: (s) => [tables, claimFunction, loadFunction, commitFunction, expireFunction].map((sql) => sql(s)).join("\n"),
+      sql: (s) =>
+        [actorTables, deliveryTables, claimFunction, loadFunction, commitFunction, expireFunction]
+          .map((sql) => sql(s))
+          .join("\n"),
     },
   ],
 };
@@ -23,8 +26,7 @@ export const LEDGER: Ledger = {
 const PLANNING =
   "set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off";
 
-/** The index of the keys' expiry is partial only so that the planner never takes it for the lookup of a key. */
-function tables(s: string): string {
+function actorTables(s: string): string {
   return `
 create table ${s}.actor_kinds (
   kind text collate "C" primary key,
@@ -61,7 +63,12 @@ create index actors_wake on ${s}.actors (kind, shard, wake_at_ms, id) where wake
 create index actors_expiry on ${s}.actors (kind, shard, expires_at_ms) where expires_at_ms is not null;
 create index actors_paused on ${s}.actors (kind, id) where status = 'paused';
 create index actors_search on ${s}.actors using gin (states jsonb_path_ops, tags jsonb_path_ops, fields jsonb_path_ops)
-  with (gin_pending_list_limit = 256);
+  with (gin_pending_list_limit = 256);`;
+}
+
+/** The index of the keys' expiry is partial only so that the planner never takes it for the lookup of a key. */
+function deliveryTables(s: string): string {
+  return `
 create table ${s}.actor_keys (
   kind text collate "C" not null,
   id text collate "C" not null,
@@ -189,7 +196,14 @@ begin
         created_at_ms = excluded.created_at_ms, updated_at_ms = excluded.updated_at_ms, format = excluded.format,
         snapshot = excluded.snapshot;
   end if;
-  if _rest is not null then
+${commitRest(s)}
+  return json_build_object('held', _held, 'repeated', _repeated);
+end $$;`;
+}
+
+/** The part of `actors_commit` that most commits skip. */
+function commitRest(s: string): string {
+  return `  if _rest is not null then
     if _rest -> 'deletions' is not null then
       delete from ${s}.actors where kind = _kind and id = any (array(
         select w.i from json_to_recordset(_rest -> 'deletions') w (s integer, i text) where w.s = any (_writing)));
@@ -220,9 +234,7 @@ begin
         on conflict (kind, shard, key) do update set id = excluded.id, reason = excluded.reason, at_ms = excluded.at_ms,
           expires_at_ms = excluded.expires_at_ms, data = excluded.data;
     end if;
-  end if;
-  return json_build_object('held', _held, 'repeated', _repeated);
-end $$;`;
+  end if;`;
 }
 
 /** Returns null if the claim is fenced. */
