@@ -3,9 +3,18 @@ import { absentRoot } from "./absent-root.js";
 import { bursts } from "./bursts.js";
 import { lateAnswer } from "./late-answer.js";
 import { shortLivedRoots } from "./short-lived-roots.js";
+import { stoppingRoot } from "./stopping-root.js";
 import { unusualLimits } from "./unusual-limits.js";
 
-export const SCENARIOS = [shortLivedRoots, unusualLimits, shortLivedRoots, bursts, absentRoot, lateAnswer] as const;
+export const SCENARIOS = [
+  shortLivedRoots,
+  unusualLimits,
+  shortLivedRoots,
+  bursts,
+  absentRoot,
+  lateAnswer,
+  stoppingRoot,
+] as const;
 
 export interface ScenarioResult {
   readonly broken: string | null;
