@@ -61,8 +61,12 @@ export const ACTOR_READINGS = {
     const handle = handleOf(source, kind);
     const [actor, chart] = await Promise.all([handle.explain(id, source.within), handle.describe(source.within)]);
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
+    const facts = { status, version, revision, createdAtMs, updatedAtMs, summary, parkedMessages, host, shard };
     return {
-      ...{ kind, id, status, version, revision, createdAtMs, updatedAtMs, summary, parkedMessages, host, shard, chart },
+      kind,
+      id,
+      ...facts,
+      chart,
       state: stateText(actor.value),
       active: activeStates(actor.value),
       handled: handledEvents(chart, actor.value),

@@ -159,7 +159,7 @@ export class PlainActor {
 
   #adoptSystem(root: AnyActor): void {
     const { system } = root;
-    const { schedule } = system.scheduler;
+    const schedule = system.scheduler.schedule.bind(system.scheduler);
     bindHost(system, this.#options.host);
     observers.set(system, {
       processing: (actor, event) => {

@@ -1,4 +1,5 @@
 /** The machines that the dashboard's and the inspector's tests look at. */
+/* oxlint-disable typescript/no-unnecessary-type-assertion -- XState infers a machine's types from `{} as` */
 import { assign, fromPromise, setup } from "xstate";
 
 export const sorter = setup({

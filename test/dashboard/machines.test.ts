@@ -79,6 +79,7 @@ test("the list counts machine nodes by state, and filters by path", async () => 
   await stage.sees(/^(?!.*sorter-1).*sorter-3/s, "Machine nodes");
   await stage.page.getByRole("link", { name: "shop.shipping.sorter-3" }).click();
   await stage.sees(/only with the option revealPayloads/, "Context");
+  await expect.poll(litStates).toEqual(["idle"]);
 });
 
 test("a reserved event is rejected, and one that crashes the machine says so", async () => {
@@ -109,6 +110,7 @@ test("a kind shows its counts on the chart, and lists its actors by state and pa
   await stage.sees(/All\s+30\s+Active\s+22\s+Paused\s+1\s+Done\s+7/);
   await stage.sees(/unpaid\s*18.*paid\s*5.*packing\s*4.*labelling\s*1.*shipped\s*7/s, "Statechart");
   await stage.sees(/shop\.orders\.eu-1/, "Hosts");
+  expect(await litStates()).not.toContain("cancelled");
   await stage.look("actors");
   await stage.page.getByRole("link", { name: "Next page" }).click();
   await stage.sees(/^(?!.*o-34).*o-35.*o-39/s, "Actors");

@@ -1,4 +1,5 @@
 /** A user's machine as a node. */
+/* oxlint-disable typescript/no-unnecessary-type-assertion -- XState infers a machine's types from `{} as` */
 import { afterEach, describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise, setup } from "xstate";
 import {
