@@ -54,7 +54,7 @@ import { type Health, healthOf } from "./obstacles.js";
  * @throws InvalidOptionError, InvalidPathError
  */
 export function createNode(
-  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles (TS7022).
+  // No type parameter or overload: with one, a handler that mentions its own node no longer compiles.
   options: Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions,
 ): Node {
   const resolved = resolveNodeOptions(withoutMachines(record("options", options), createNode));
