@@ -27,14 +27,14 @@ export class Scenario {
   broken: string | null = null;
   /** Runs after every step. */
   check = (): void => {};
-  readonly #server: SimulatedServer;
+  readonly server: SimulatedServer;
   #processes = 0;
 
   constructor(seed: number, maxPayloadBytes = 1_048_576) {
     this.random = seededRandom(seed * 2 + 1);
     this.network = new SimulatedNetwork({ clock: this.clock, random: seededRandom(seed * 2), maxPayloadBytes });
-    this.#server = new SimulatedServer(this.clock, this.random, new Truth(this));
-    this.#server.isCalm = true;
+    this.server = new SimulatedServer(this.clock, this.random, new Truth(this));
+    this.server.isCalm = true;
   }
 
   get nowMs(): number {
@@ -52,11 +52,11 @@ export class Scenario {
   }
 
   /** A process whose clock drifts, and whose wall clock may be far off. */
-  process(): Process {
-    const options = { clockRate: this.between(0.991, 1.009), wallSkewMs: this.between(-3_600_000, 3_600_000) };
+  process(skewMaxMs = 3_600_000): Process {
+    const options = { clockRate: this.between(0.991, 1.009), wallSkewMs: this.between(-skewMaxMs, skewMaxMs) };
     const host = this.network.host(`p${++this.#processes}`, options);
     const connection = { cutUntilMs: 0 };
-    return { host, connection, log: simulatedLog(this.#server, host, connection) };
+    return { host, connection, log: simulatedLog(this.server, host, connection) };
   }
 
   node(

@@ -2,6 +2,8 @@
 import { absentRoot } from "./absent-root.js";
 import { bursts } from "./bursts.js";
 import { lateAnswer } from "./late-answer.js";
+import { restoredLog } from "./restored-log.js";
+import { returningHolder } from "./returning-holder.js";
 import { shortLivedRoots } from "./short-lived-roots.js";
 import { stoppingRoot } from "./stopping-root.js";
 import { unusualLimits } from "./unusual-limits.js";
@@ -14,6 +16,8 @@ export const SCENARIOS = [
   absentRoot,
   lateAnswer,
   stoppingRoot,
+  returningHolder,
+  restoredLog,
 ] as const;
 
 export interface ScenarioResult {
