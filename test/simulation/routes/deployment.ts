@@ -26,6 +26,8 @@ export interface Process {
   readonly endpoint: Endpoint;
   /** When its latest pause ends. */
   resumesAtMs: number;
+  /** Set for members. */
+  kind?: MemberKind;
   isHeld: boolean;
   hasEnded: boolean;
 }
@@ -91,6 +93,7 @@ export class Deployment {
       }),
     );
     this.#port.history.note(`${member.name} starts: ${kind}`);
+    member.kind = kind;
     this.members.push(member);
     return member;
   }

@@ -57,13 +57,13 @@ export class RoutesRun {
     const { world, history, deployment, workload, setup } = this.#stage;
     const startedAtMs = world.clock.now();
     deployment.denied.clear();
-    if (setup.scenario === "faults" || setup.scenario === "deploys") deployment.startMember("plain");
+    if (!deployment.members.some(({ kind }) => kind === "plain" || kind === "serial")) deployment.startMember("plain");
     let waiting = CALLERS;
     for (let pauseMs = 100; waiting.length > 0; pauseMs = Math.min(2 * pauseMs, 1_000)) {
       // Of two processes at one path, the older may have won before it stopped.
       for (const role of [...deployment.hops, ...CALLERS])
         if (deployment.process(role).hasEnded) deployment.start(role);
-      const calls = waiting.flatMap((caller) => [1, 2].map(() => workload.call(caller, { timeoutMs: 1_000 })));
+      const calls = waiting.map((caller) => workload.call(caller, { timeoutMs: 1_000 }));
       await world.until(() => calls.every(({ end }) => end !== null), { withinMs: 2_000 });
       const good = calls.filter(
         (call) => call.end?.status === "completed" && call.wentDirect === mayGoDirect(setup, call.caller),

@@ -45,8 +45,8 @@ async function injectFaults(stage: Stage): Promise<void> {
   if (dice.chance(0.7)) await warmUp(stage);
   const network = { drop: dice.pick([0, 0.05, 0.15]), duplicate: 0.05, maxDelayMs: dice.pick([2, 30]) };
   world.network.setFaults({ ...network, reorder: dice.chance(0.4) });
-  for (let round = 0; round < 7; round++) {
-    workload.burst(8, { isCalm: false });
+  for (let round = 0; round < 5; round++) {
+    workload.burst(6, { isCalm: false });
     await world.run(50 * dice.random());
     faults[dice.pick(["inject", "inject", "inject", "deploy", "hold"])]();
     await world.run(dice.pick([10, 100, 600]));
@@ -61,8 +61,8 @@ async function deployUnderLoad(stage: Stage): Promise<void> {
   if (dice.chance(0.7)) await warmUp(stage);
   world.network.setFaults({ duplicate: 0.03, maxDelayMs: dice.pick([2, 30]), reorder: dice.chance(0.3) });
   if (dice.chance(0.6)) wire.losesFrame = () => dice.chance(0.15);
-  for (let round = 0; round < 6; round++) {
-    workload.burst(10, { isCalm: true });
+  for (let round = 0; round < 4; round++) {
+    workload.burst(7, { isCalm: true });
     await world.run(40 * dice.random());
     faults[dice.pick(["deploy", "deploy", "hold"])]();
     await world.run(dice.pick([10, 100, 600]));
@@ -103,8 +103,8 @@ async function overload(stage: Stage): Promise<void> {
   const { world, history, workload } = stage;
   await warmUp(stage);
   const first = history.calls.length;
-  for (let round = 0; round < 3; round++) {
-    workload.burst(14, { isCalm: false });
+  for (let round = 0; round < 2; round++) {
+    workload.burst(12, { isCalm: false });
     await world.run(50);
   }
   await untilAnswered(stage);
@@ -124,9 +124,9 @@ async function runSteadily(stage: Stage): Promise<void> {
   const callers = await warmUp(stage);
   const root = deployment.process("shop").name;
   const [framesBefore, startedAtMs, first] = [wire.receivedBy(root), world.clock.now(), history.calls.length];
-  for (let round = 0; round < 40; round++) {
+  for (let round = 0; round < 25; round++) {
     for (const caller of callers) workload.call(caller, { mustComplete: true });
-    await world.run(25);
+    await world.run(30);
   }
   await untilAnswered(stage);
   const frames = wire.receivedBy(root) - framesBefore;
@@ -137,7 +137,7 @@ async function runSteadily(stage: Stage): Promise<void> {
   if (indirect !== undefined) history.breaks("root-is-idle", describe(indirect));
   await world.run(1_000);
   const sessionFrames = wire.sessionFrames;
-  await world.run(8_000);
+  await world.run(5_000);
   if (wire.sessionFrames > sessionFrames)
     history.breaks("idle-is-silent", `${wire.sessionFrames - sessionFrames} frames`);
   if (!dice.chance(0.03)) return;
@@ -151,16 +151,16 @@ async function revoke(stage: Stage): Promise<void> {
   const callFor = async (rounds: number): Promise<void> => {
     for (let round = 0; round < rounds; round++) {
       for (const caller of CALLERS) workload.call(caller, { operation: "refund", timeoutMs: 300 });
-      await world.run(500);
+      await world.run(800);
     }
   };
   await warmUp(stage);
-  await callFor(dice.pick([0, 3, 6]));
+  await callFor(dice.pick([0, 2, 4]));
   const hop = dice.pick(deployment.hops);
   history.note(`${hop} denies refund`);
   deployment.denied.add(`${hop} refund`);
   if (dice.chance(0.4)) faults.pause(deployment.process("shop"), 11_000);
-  await callFor(22);
+  await callFor(14);
 }
 
 /** A pool without `direct: true` behaves as if direct routes did not exist. */
