@@ -124,6 +124,8 @@ export interface ClientPermissionsOptions extends Pick<
   readonly root: string;
   /** As for `createClient`: the user serves all replicas of this name, which trust each other. */
   readonly name: string;
+  /** The clients take direct calls, as actor hosts. Callers list them as `"<root>._clients.<name>.*"`. @default false */
+  readonly direct?: boolean;
 }
 
 /**
@@ -140,6 +142,7 @@ export function clientPermissions(options: ClientPermissionsOptions): NatsPermis
     "name",
     "watch",
     "watchSubtrees",
+    "direct",
     "directTo",
   ]);
   const names = resolveNatsSettings(options);
@@ -149,11 +152,15 @@ export function clientPermissions(options: ClientPermissionsOptions): NatsPermis
   const replicas = `${clientsPath(root)}.${name}.*`;
   const fromRoot = [downSubject(names, replicas), broadcastSubject(names, clientsPath(root)), rootSubject(names, root)];
   const watched = heardByWatcher(names, options);
-  const ends = watched.length === 0 ? [] : [endSubject(names, ">")];
-  const direct = directCallerSubjects(names, [replicas], options.directTo);
+  // An actor host registers again when the root ends.
+  const rootEnd = options.direct === true ? [endSubject(names, root)] : [];
+  const ends = watched.length === 0 ? rootEnd : [endSubject(names, ">")];
+  const calling = directCallerSubjects(names, [replicas], options.directTo);
+  const hosts = { path: replicas, members: false, subtree: false, pools: [] };
+  const called = directTargetSubjects(names, hosts, flag("direct", options.direct ?? false));
   return {
-    publish: { allow: [upSubject(names, replicas), ...direct.publish] },
-    subscribe: { allow: [...fromRoot, ...ends, ...watched, ...direct.subscribe] },
+    publish: { allow: [upSubject(names, replicas), ...calling.publish, ...called.publish] },
+    subscribe: { allow: [...fromRoot, ...ends, ...watched, ...calling.subscribe, ...called.subscribe] },
   };
 }
 

@@ -1,5 +1,7 @@
 /** Direct routes on a server where each process has the generated permissions and no others. */
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { createMachine } from "xstate";
+import { actorKind, actors } from "../../src/actors.js";
 import { memberPath, pool } from "../../src/index.js";
 import { clientPermissions, natsPermissions } from "../../src/nats.js";
 import { offerDirectly } from "../../src/node/direct/offers.js";
@@ -9,13 +11,14 @@ import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { COMMANDS, DirectStage } from "./direct-stage.js";
 import { authorization, speaker, TREE as tree } from "./permission-stage.js";
 
-const directTo = ["shop.orders", "shop.host", "shop.orders.*"];
+const directTo = ["shop.orders", "shop.host", "shop.orders.*", "shop._clients.worker.*"];
 const USERS = {
   shop: natsPermissions("shop", { tree, pools: ["orders"], direct: true }),
   member: natsPermissions("shop.orders", { tree, members: true, direct: true, directTo: ["shop.host"] }),
   host: natsPermissions("shop.host", { tree, direct: true }),
   api: natsPermissions("shop.api", { tree, subtree: true, directTo }),
   gateway: clientPermissions({ tree, root: "shop", name: "gateway", directTo }),
+  worker: clientPermissions({ tree, root: "shop", name: "worker", direct: true }),
   anywhere: clientPermissions({ tree, root: "shop", name: "anywhere", directTo: ["*"] }),
   whole: natsPermissions("shop", { tree, subtree: true, direct: ["shop.orders", "shop.host"] }),
   plainMember: natsPermissions("shop.orders", { tree, members: true }),
@@ -63,6 +66,18 @@ describe("with the generated permissions", () => {
     ] as const) {
       expect(await stage.callUntil("direct", caller, path)).toBe(`${caller.path} at ${path}`);
     }
+    expect(stage.errors).toEqual([]);
+  });
+
+  it.each(["member", "worker"])("events reach the durable actors of a %s directly", async (user) => {
+    const { stage, member } = await startPool();
+    const host = user === "member" ? member : await stage.client(user, { user });
+    const lamp = actorKind("lamp", createMachine({ initial: "on", states: { on: { on: { touch: "on" } } } }));
+    await actors(host).host([lamp]);
+    const gateway = await stage.client("gateway", { user: "gateway" });
+    const lamps = actors(gateway).of(lamp);
+    await lamps.create("a");
+    await expect.poll(() => lamps.send("a", { type: "touch" }).then(() => stage.routeOf(gateway))).toBe("direct");
     expect(stage.errors).toEqual([]);
   });
 

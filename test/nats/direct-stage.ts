@@ -93,7 +93,7 @@ export class DirectStage {
       void this.warnings.push(`${path} ${event} ${reason}`);
     const begin = ({ kind, name, path }: Record<string, string>) => ({
       end: ({ route, fallback }: ActivityEnd): void => {
-        if (kind === "call" && name === "who")
+        if (kind === "call" && (name === "who" || name?.endsWith(".send")))
           this.#routes.set(path ?? "", [route, fallback].filter(Boolean).join(" "));
       },
     });

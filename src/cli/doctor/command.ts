@@ -20,7 +20,8 @@ nothing. The server logs each probe of a permission as a "Publish Violation", an
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
   --node PATH          they are those of this node instead; the tree is then not checked. As for natsPermissions():
-  --subtree, --members, --pool ID, --direct, --log NAME, --raft-member NAME
+  --subtree, --members, --pool ID, --log NAME, --raft-member NAME
+  --direct             the client or node takes direct calls, as for the option direct
   --direct-to PATH     the client or node calls this direct pool or actor host, as for the option directTo
   --tree-id ID         the nodes' option treeId, if they have one
   --monitor URL        a server's monitoring port: for its clock, connections, slow consumers and disk syncs
@@ -34,12 +35,13 @@ ${CONNECTION_HELP}
 Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
 
 const [TEXT, TEXTS, FLAG] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
-const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, direct: FLAG, log: TEXTS, "raft-member": TEXT };
+const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
   ...OF_NODE,
   ...CLIENT_OPTIONS,
   node: TEXT,
+  direct: FLAG,
   "direct-to": TEXTS,
   monitor: TEXT,
   "js-domain": TEXT,
@@ -102,18 +104,20 @@ function userOf(
   nats: Examination["nats"],
   { root, name, treeId }: ReturnType<typeof identityOf>,
 ): Pick<Examination, "who" | "needed" | "client"> {
-  const { node, subtree, members, pool: pools, direct, log: logs, "raft-member": raftMember } = flags;
+  const { node, subtree, members, pool: pools, log: logs, "raft-member": raftMember } = flags;
   const stray = (node === undefined ? Object.keys(OF_NODE) : ["as"]).find((flag) => flag in flags);
   if (stray !== undefined)
     throw new UsageError(`--${stray} ${node === undefined ? "needs" : "excludes"} --node`, USAGE);
-  const names = { tree: nats.tree, ...present({ namespace: nats.namespace, directTo: flags["direct-to"] }) };
+  const names = {
+    tree: nats.tree,
+    ...present({ namespace: nats.namespace, direct: flags.direct, directTo: flags["direct-to"] }),
+  };
   if (node === undefined)
     return { who: `the client ${name}`, client: { name, treeId }, needed: clientPermissions({ ...names, root, name }) };
   const more = present({
     subtree,
     members,
     pools,
-    direct,
     logs,
     raftMember,
     inboxPrefix: nats.inboxPrefix,

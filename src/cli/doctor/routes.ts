@@ -96,7 +96,7 @@ function fallbacksAt({ path, events, atMs: nowMs }: NodeDetail): Finding[] {
       check: "routes",
       status: "warn",
       found: `${path} logged ${secondsAgo(nowMs - atMs)}: ${text}`,
-      cure: 'see "When calls go through the tree" in docs/operations/scaling.md',
+      cure: 'see "When a call goes through the tree" in docs/guides/pools.md',
     }));
 }
 
