@@ -190,7 +190,7 @@ function placeholderOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
       const { serial, ...stored } = persisted as AnySnapshot & { readonly serial?: number };
       const member = memberOf(scope);
       member.serial = serial ?? member.tree.nextSerial();
-      return guarded(scope, () => inner.restoreSnapshot?.(stored as AnySnapshot, scope) ?? stored);
+      return guarded(scope, () => inner.restoreSnapshot?.(stored, scope) ?? stored);
     },
     start: (live: AnySnapshot, scope) => {
       const { tree, serial, ref } = memberOf(scope);

@@ -134,9 +134,9 @@ function logicOf(machine: AnyStateMachine, src: string): AnyActorLogic | undefin
 
 function missingPart(nodes: readonly AnyStateNode[], stored: Stored): string | null {
   const { timers = [], children = {}, settled = [] } = stored;
-  const pending = timers.map((timer) => (timer.state === undefined ? "" : afterEventType(timer)));
+  const pending = new Set(timers.map((timer) => (timer.state === undefined ? "" : afterEventType(timer))));
   for (const node of nodes) {
-    const after = node.after.find(({ eventType }) => !pending.includes(eventType) && !settled.includes(eventType));
+    const after = node.after.find(({ eventType }) => !pending.has(eventType) && !settled.includes(eventType));
     if (after !== undefined) return `state ${node.id} declares "after ${String(after.delay)}", but no timer is pending`;
     const invoke = node.invoke.find(({ id }) => !Object.hasOwn(children, id) && !settled.includes(id));
     if (invoke !== undefined) return `state ${node.id} invokes ${invoke.id}, but the snapshot has no such child`;

@@ -57,7 +57,10 @@ export class Resident implements StepOwner, Callee {
     this.id = id;
     this.#context = context;
     this.#port = port;
-    const stepperPort = { add: (change: Change) => this.#add(change), hasOutboxCapacity: port.hasOutboxCapacity };
+    const stepperPort = {
+      add: (change: Change) => this.#add(change),
+      hasOutboxCapacity: (kind: string) => port.hasOutboxCapacity(kind),
+    };
     this.stepper = new Stepper(context, stepperPort, id, null);
   }
 

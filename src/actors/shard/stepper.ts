@@ -277,7 +277,7 @@ export class Stepper {
     const updatedAtMs = wholeNowMs(this.#context);
     const { recentEvents } = this.#context.kind.settings;
     const recent: Recent[] = base.recent.slice(Math.max(0, base.recent.length + 1 - recentEvents));
-    if (recentEvents > 0) recent.push([shortened(String(event.type), 100), source, updatedAtMs, value]);
+    if (recentEvents > 0) recent.push([shortened(event.type, 100), source, updatedAtMs, value]);
     const record = {
       id: base.id,
       incarnation: base.incarnation,

@@ -174,7 +174,7 @@ describe("an invocation", () => {
 
   it("as an observable reports each value once, also across a restore", async () => {
     const rig = new Rig();
-    let next = (_: number): void => {};
+    let next: (value: number) => void = () => {};
     const source = fromObservable(() => ({
       subscribe: (observer: unknown) => ((next = (observer as { next: typeof next }).next), { unsubscribe: () => {} }),
     }));

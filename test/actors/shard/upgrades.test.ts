@@ -1,5 +1,8 @@
 /** Stored actors and a changed machine: `migrate`, the fit check, the dry run, and hosts that stand back. */
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import type * as XState from "xstate";
 import { type AnyStateMachine, assign, createMachine, fromCallback, sendTo, stopChild } from "xstate";
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { actorKind, type ActorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
@@ -191,6 +194,20 @@ it("names children that are spawned without an id, and finds them after a restor
     kids: [{ id: "spawn:1" }, { id: "spawn:2" }],
     counts: [{ n: 1 }, { n: 0 }],
   });
+});
+
+it("runs a machine from another copy of XState", async () => {
+  const load = createRequire(import.meta.url);
+  const other = load(join(dirname(load.resolve("xstate")), "xstate.umd.min.js")) as typeof XState;
+  expect(other.createMachine).not.toBe(createMachine);
+  const waiting = { after: { 100: "asking" } };
+  const asking = { invoke: { src: other.fromPromise(async () => 7), onDone: "done" } };
+  const child = other.createMachine({ initial: "waiting", states: { waiting, asking, done: { type: "final" } } });
+  const machine = other.createMachine({ initial: "a", states: { a: { invoke: { src: child, onDone: "b" } }, b: {} } });
+  const rig = await withStored(actorKind("order", machine));
+  await rig.host(actorKind("order", machine));
+  await rig.clock.advance(200);
+  expect((await rowOf(rig)).states).toEqual(["b"]);
 });
 
 it("orders versions by their numbers", () => {
