@@ -2,7 +2,7 @@
  * Wakes the actors of a shard at their stored wake times. It holds only the earliest of these times, and reads the next
  * page when it runs out. It never polls: only this owner writes the shard, and it reports each commit to `set`.
  *
- * WT1. Every wake time up to `#through` that has not rung is in `#times`.
+ * ZW1. Every wake time up to `#through` that has not rung is in `#times`.
  */
 import type { Clock } from "../../time/clock.js";
 import { compareIds } from "../state/names.js";
@@ -40,7 +40,7 @@ export class Waker {
   /** Takes the committed wake time of an actor. */
   set(id: string, wakeAtMs: number | null): void {
     if (this.#isStopped) return;
-    // A page that is being read may not show this commit (WT1).
+    // A page that is being read may not show this commit (ZW1).
     if (wakeAtMs !== null && (this.#isReading || this.#covers({ id, wakeAtMs }))) {
       this.#times.set(id, wakeAtMs);
       this.#alarm.setBy(wakeAtMs);
