@@ -24,7 +24,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const { key } = call;
   const isDuplicate = key !== undefined && (call.isDuplicate || keys.has(key));
   const change: Change | ActorError = isDuplicate ? {} : changeFor(context, callee, call);
-  call.hasFailed = change instanceof ActorError;
+  // A duplicate is answered even after a failed event, but must not let the events behind it pass that one.
+  call.hasFailed = change instanceof ActorError || call.after?.hasFailed === true;
   if (change instanceof ActorError)
     return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
   const record = change.record === undefined ? stepper.head : change.record;

@@ -163,6 +163,19 @@ describe("a shard", () => {
     expect((await rig.run(shard.get("a")))?.context).toEqual({ total: 1 });
   });
 
+  it("lets no event of a list pass a failed one behind a duplicate", async () => {
+    const rig = new Rig();
+    const shard = await rig.host(account().kind);
+    await rig.run(shard.create("a", 0));
+    const events = [1, -5, 1, 9].map((n) => ({ event: add(n), key: `k${n}` }));
+    const results = await rig.run(Promise.allSettled(shard.sendAll("a", events)));
+    expect(results.slice(2)).toMatchObject([
+      { value: { isDuplicate: true } },
+      { reason: { code: "ACTOR_UNAVAILABLE" } },
+    ]);
+    expect((await rig.run(shard.get("a")))?.context).toEqual({ total: 1 });
+  });
+
   it("answers although its observer throws", async () => {
     const rig = new Rig();
     using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
