@@ -6,6 +6,8 @@
  * AK1. A shard is claimed only while no other listed host reports a claim of it.
  * AK2. A host that was fenced claims again only by a list that it asked for afterwards.
  * AK3. A shard is released only to an eligible host. The last host keeps its shards until it stops.
+ * AK4. A claim in a database is confirmed once per lease. Another host may claim a shard and give it up unseen, and an
+ *      idle owner would then never learn of the timers and messages that the other host stored.
  */
 import {
   type HostEntry,
@@ -64,6 +66,7 @@ export class ShardKeeper {
   #isStopped = false;
   #isReviewDue = false;
   #forgetRetry: (() => void) | null = null;
+  #forgetConfirmation: (() => void) | null = null;
 
   constructor(port: ShardKeeperPort) {
     this.#port = port;
@@ -80,6 +83,8 @@ export class ShardKeeper {
       },
       failed: (error) => port.failed(error),
     });
+    // A claim in memory or on a log reports its own end.
+    if (port.store.isCentral && !port.store.isVolatile) this.#confirmLater();
   }
 
   /** The host that a caller should try for a shard that is not open here. */
@@ -130,6 +135,7 @@ export class ShardKeeper {
   async stop(signal: AbortSignal | undefined): Promise<void> {
     this.#isLeaving = this.#isStopped = true;
     this.#forgetRetry?.();
+    this.#forgetConfirmation?.();
     const slots = [...this.slots.values()];
     const abort = (): void => slots.forEach((slot) => slot.abort("its host has stopped"));
     signal?.addEventListener("abort", abort, { once: true });
@@ -163,6 +169,14 @@ export class ShardKeeper {
     return this.#placement.some((path, shard) =>
       path === this.#path ? !this.slots.get(shard)?.open : this.#owners[shard]?.host.path !== path,
     );
+  }
+
+  #confirmLater(): void {
+    const { runtime, leaseMs } = this.#port;
+    this.#forgetConfirmation = runtime.core.wait(() => {
+      for (const slot of this.slots.values()) slot.open?.shard.confirm(); // AK4
+      if (!runtime.core.isOver) this.#confirmLater();
+    }, leaseMs);
   }
 
   #reviewSoon(): void {

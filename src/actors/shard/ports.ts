@@ -34,6 +34,8 @@ export interface Shard {
   receive(batch: MessageBatch): Promise<number>;
   /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
   subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
+  /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
+  confirm(): void;
   stats(): ShardStats;
   /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
   close(): Promise<void>;

@@ -114,6 +114,10 @@ class OwnedShard implements Shard {
     return this.#feed.subscribe(id, listener);
   }
 
+  confirm(): void {
+    if (this.#closed === null) void this.#committer.barrier();
+  }
+
   stats(): ShardStats {
     let invocations = 0;
     for (const resident of this.#residents.values()) invocations += resident.invocations;

@@ -116,6 +116,23 @@ describe("a second host", () => {
   });
 });
 
+describe("an idle host on a database", () => {
+  it("claims a shard again that another host has claimed and left unseen", async () => {
+    const cluster = new Cluster();
+    const store = await cluster.state.open("list");
+    // As on PostgreSQL, the owner is not told that its claim has ended.
+    const claim = async (shard: number) =>
+      Object.assign(await store.claim(shard), { ended: new Promise<void>(() => {}) });
+    const state = { ...cluster.state, open: async () => ({ ...store, isVolatile: false, claim }) };
+    await cluster.host("a", [listKind], { state, leaseMs: 1_000 });
+    await cluster.world.run(61_000);
+    const unseen = await store.claim(0);
+    await cluster.settle(unseen.ended, 2_000);
+    await cluster.world.run(100);
+    expect(cluster.shares("a")).toEqual([SHARDS]);
+  });
+});
+
 describe("a frozen host", () => {
   it("delays only its own shards, and loses them without harm", async () => {
     const { cluster, lists } = await started(["a", "b"]);
