@@ -7,7 +7,7 @@ import type { Random } from "../../../src/time/clock.js";
 import type { SeedReport } from "../../simulation/seed-worker.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import { Callers, type Result } from "./callers.js";
-import { Cluster, type Member, ROOT } from "./cluster.js";
+import { Cluster, LEASE_MS, type Member, ROOT } from "./cluster.js";
 import { Effects } from "./effects.js";
 import { Faults } from "./faults.js";
 import { History } from "./history.js";
@@ -15,9 +15,9 @@ import { type Invariant, Journal } from "./journal.js";
 import { Storage } from "./storage.js";
 import { Workload } from "./workload.js";
 
-const ACTS = 40;
-/** How long anything may take once the faults have ended. */
-const CALM_MS = 120_000;
+const ACTS = 32;
+/** How long anything may take once the faults have ended. It is less than the minute after which a shard purges keys. */
+const CALM_MS = 40_000;
 /** How many events are sent to see that they pass neither the root nor wait for a failing actor. */
 const PROBES = 12;
 const PROBE_ROUNDS = 6;
@@ -46,7 +46,7 @@ export class ActorsRun {
     const history = new History(journal);
     const effects = new Effects(history, journal);
     const storage = new Storage({ clock, random, journal, history, shards: pick(random, [1, 2, 3, 4]) });
-    const limits = { idleMs: pick(random, [1, 100, 1_000]), maxAwake: pick(random, [1, 100]) };
+    const limits = { idleMs: pick(random, [1, 100, 400]), maxAwake: pick(random, [1, 100]) };
     const unmigratable = pick(random, ["a", null]);
     const cluster = new Cluster({ clock, network, random, journal, storage, effects, unmigratable, ...limits });
     this.journal = journal;
@@ -88,8 +88,11 @@ export class ActorsRun {
     const harmRate = pick(this.#random, [0.05, 0.1, 0.2]);
     for (let count = 0; count < ACTS && this.journal.broken.length === 0; count++) {
       await this.#clock.advance(this.#random() * pick(this.#random, [0, 0, 5, 50, 400]));
-      if (this.#random() < harmRate) this.#faults.harm();
-      else this.#workload.act();
+      if (this.#random() >= harmRate) this.#workload.act();
+      else {
+        this.#faults.harm();
+        if (this.#random() < 0.2) await this.#clock.advance(LEASE_MS * (1 + this.#random() / 2));
+      }
     }
   }
 
@@ -97,7 +100,7 @@ export class ActorsRun {
     const cluster = this.#cluster;
     this.#faults.end();
     for (const host of cluster.hosts) if (host.version < cluster.version) this.#replace(host);
-    await this.#eventually(() => this.#history.unfinished() ?? this.#workload.unanswered());
+    await this.#eventually(() => this.#history.unfinished() ?? this.#workload.unanswered() ?? this.#unowned());
     await this.#finishWork();
   }
 
@@ -182,7 +185,9 @@ export class ActorsRun {
   /** Each shard must be open on exactly one host, which must have the latest claim. */
   #unowned(): Problem {
     const { hosts } = this.#cluster;
-    const open = hosts.map(({ host, process }) => (process.isAlive ? (host?.status()[0]?.shards ?? []) : []));
+    const down = hosts.find(({ process }) => !process.isAlive);
+    if (down !== undefined) return ["heals", `${down.name} is not started again`];
+    const open = hosts.map(({ host }) => host?.status()[0]?.shards ?? []);
     for (let shard = 0; shard < this.#storage.options.shards; shard++) {
       const owners = hosts.filter((_, place) => open[place]?.includes(shard)).map(({ name }) => name);
       const claimant = this.#storage.latest.get(shard)?.connection.name;

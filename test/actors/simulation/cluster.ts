@@ -36,7 +36,7 @@ export interface Member extends Caller {
   host: ActorHost | null;
 }
 
-const LEASE_MS = 1_500;
+export const LEASE_MS = 1_000;
 /** How far the wall clock of a host may be off. */
 const SKEW_MS = 200;
 /** When a process is stopped that its successor has not displaced. */

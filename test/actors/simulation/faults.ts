@@ -2,7 +2,7 @@
 import type { SimulatedClock, SimulatedNetwork } from "../../../src/testing/index.js";
 import type { Random } from "../../../src/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
-import { type Cluster, type Member, ROOT } from "./cluster.js";
+import { type Cluster, LEASE_MS, type Member, ROOT } from "./cluster.js";
 import type { Journal } from "./journal.js";
 import type { Storage } from "./storage.js";
 
@@ -58,7 +58,10 @@ export class Faults {
     network.heal();
     network.setFaults({});
     storage.faultRate = 0;
-    for (const { role, process } of cluster.members.values()) if (!process.isAlive) cluster.start(role);
+    // Hosts that are down may stay so for a while, so that the others have to do without them.
+    for (const { role, process } of cluster.members.values()) {
+      if (!process.isAlive && !role.startsWith("h")) cluster.start(role);
+    }
   }
 
   readonly #harms: Readonly<Record<string, Harm>> = {
@@ -81,6 +84,14 @@ export class Faults {
 
   readonly #deploys: Readonly<Record<string, Harm>> = {
     stop: ({ process, node }) => process.clock.defer(() => void node?.stop()),
+    "isolate, then kill the others": (member) => {
+      const { cluster } = this.#options;
+      member.process.disconnect();
+      return () => {
+        for (const other of cluster.hosts) if (other !== member) cluster.kill(other, 2 * LEASE_MS);
+        member.process.reconnect();
+      };
+    },
     replace: ({ role }) => this.#deploy(role),
     "kill and replace": ({ role, process }) => {
       process.kill();

@@ -9,11 +9,11 @@ const LOGIC = "src/statechart/durable-logic.ts";
 const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
   ["no-fence", "a former owner can still commit", "src/actors/state/memory.ts", "void previous?.release();", ""],
   [
-    "unknown-is-committed",
-    "a commit with an unknown outcome counts as stored",
+    "failed-is-committed",
+    "a commit that failed counts as stored",
     COMMITTER,
     'if (outcome.status === "committed") {',
-    'if (outcome.status === "committed" || outcome.status === "unknown") {',
+    'if (outcome.status === "committed" || outcome.status === "failed") {',
   ],
   [
     "unfenced-read",
@@ -47,8 +47,8 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "false-not-started",
     "a call that timed out in flight is reported as not started",
     CALLS,
-    "(pending.isInFlight || pending.mayHaveBegun)",
-    "pending.mayHaveBegun",
+    "(isInFlight || mayHaveBegun)",
+    "mayHaveBegun",
   ],
   [
     "action-before-commit",
@@ -121,6 +121,13 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     CALLS,
     'result.error.code === "ACTOR_UNAVAILABLE"',
     "false",
+  ],
+  [
+    "stale-claim-kept",
+    "an idle owner never asks whether its claim still holds",
+    "src/actors/cluster/shard-keeper.ts",
+    "slot.open?.shard.confirm();",
+    ";",
   ],
   [
     "never-sleeps",

@@ -101,7 +101,7 @@ export class Workload {
   }
 
   #details(id: string, type: CallType): Pick<RecorderEvent, "ms" | "other"> {
-    if (type === "arm" || type === "remind" || type === "work") return { ms: this.#pick([0, 10, 100, 600, 2_000]) };
+    if (type === "arm" || type === "remind" || type === "work") return { ms: this.#pick([0, 10, 100, 500, 1_200]) };
     if (type === "tell" || type === "fail") return { other: this.#pick(this.ids) };
     if (type !== "forget") return {};
     return { other: this.#sends.findLast((send) => send.id === id && send.event.type === "remind")?.event.op ?? "" };
