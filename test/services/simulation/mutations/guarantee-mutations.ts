@@ -125,6 +125,11 @@ export const GUARANTEE_MUTATIONS: readonly Mutation[] = [
         find: "return `${names.namespace}.${names.tree}.up.${path}.*`;",
         replace: 'return `${names.namespace}.${names.tree.split("-")[0]}.up.${path}.*`;',
       },
+      {
+        file: "src/protocol/subjects.ts",
+        find: "return `${names.namespace}.${names.tree}.down.${path}`;",
+        replace: 'return `${names.namespace}.${names.tree.split("-")[0]}.down.${path}`;',
+      },
     ],
   },
   {
