@@ -29,8 +29,11 @@ const USERS = {
   gateway: clientPermissions({ tree: TREE, root: "shop", name: "gateway", directTo }),
 };
 
-/** Moves all actors from one host to another under load. Each process has only the permissions that it needs. */
-async function handOver(server: NatsServer, stateOver: (transport: Transport) => ActorState): Promise<void> {
+/** Moves all actors from one host to another under load. Returns what the server has denied. */
+async function handOver(
+  server: NatsServer,
+  stateOver: (transport: Transport) => ActorState,
+): Promise<readonly Error[]> {
   await using stack = new Stack();
   const denied: Error[] = [];
   const connect = async (user: string) => {
@@ -80,7 +83,7 @@ async function handOver(server: NatsServer, stateOver: (transport: Transport) =>
   await lists.send("x0", { type: "close" });
   await closing;
   expect(await lists.count()).toMatchObject({ byState: { open: IDS.length - 1, closing: 1 } });
-  expect(denied).toEqual([]);
+  return denied;
 }
 
 /** Undoes in reverse order. Node.js 20 has no AsyncDisposableStack. */
@@ -92,13 +95,15 @@ class Stack extends Array<() => Promise<void>> {
 
 it("hosts hand their actors over on JetStream", async () => {
   await using server = await startNatsServer({ jetstream: true, config: authorization(USERS) });
-  await handOver(server, (transport) => logActors(jetStreamLog(transport), { shards: SHARDS }));
+  expect(await handOver(server, (transport) => logActors(jetStreamLog(transport), { shards: SHARDS }))).toEqual([]);
 });
 
 it("hosts hand their actors over on PostgreSQL", async () => {
   await using server = await startNatsServer({ config: authorization(USERS) });
   await using postgres = await startPostgres(await findPostgres());
-  await handOver(server, () => postgresActors({ connectionString: postgres.connectionString, shards: SHARDS }));
+  expect(
+    await handOver(server, () => postgresActors({ connectionString: postgres.connectionString, shards: SHARDS })),
+  ).toEqual([]);
 });
 
 it("an old root is named in the error, and an old node in between does no harm", async () => {

@@ -78,8 +78,7 @@ class ActorsOfNode implements Actors {
     known("options", record("options", options), ["queueMax"]);
     if (typeof kind === "string") assertKindName("kind", kind);
     const client = this.#clientOf(typeof kind === "string" ? kind : checkKind("kind", kind));
-    const handle: ActorsOf = new KindHandle(client, positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX));
-    return handle as unknown as ActorsOf<Machine>;
+    return new KindHandle(client, positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX));
   }
 
   async kinds(options: WaitOptions = {}): Promise<readonly KindInfo[]> {

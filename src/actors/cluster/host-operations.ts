@@ -81,7 +81,7 @@ export class HostOperations implements LocalHost {
   }
 
   #apply(operation: ActorOperation, { id, items }: ActorRequest): Promise<Reply<readonly ItemResult[]>> {
-    if (!isStorableName(id) || !Array.isArray(items as unknown) || !items.every(isItem)) throw malformed(operation);
+    if (!isStorableName(id) || !isList(items) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
     // Each item is an event, an input or an option.
     const calls = items.map(({ data, key }) => {
@@ -162,7 +162,7 @@ export class HostOperations implements LocalHost {
     return { owner: this.#keeper.ownerOf(shard), why: this.#keeper.whyNot(shard) };
   }
 
-  async #atMost(limitMs: number, event: Promise<void>): Promise<void> {
+  async #atMost(limitMs: number, event: Promise<unknown>): Promise<void> {
     const over = new AbortController();
     await Promise.race([event, sleep(this.#clock, limitMs, over.signal)]);
     over.abort();
@@ -191,8 +191,16 @@ function isItem(item: RequestItem | null): boolean {
   return ArrayBuffer.isView(item?.data) && (item.key === null || isStorableName(item.key));
 }
 
+function isWatcher(each: unknown): boolean {
+  return Array.isArray(each) && isUint(each[0]) && isStorableName(each[1]);
+}
+
+/** Unlike `Array.isArray`, it leaves the type of the items alone. */
+function isList(value: unknown): boolean {
+  return Array.isArray(value);
+}
+
 function isWatchPoll({ shard, session, round, received, watchers }: WatchPoll): boolean {
-  const isWatcher = (each: unknown): boolean => Array.isArray(each) && isUint(each[0]) && isStorableName(each[1]);
   const hasWatchers = watchers === null || (Array.isArray(watchers) && watchers.every(isWatcher));
   return [shard, round, received].every(isUint) && isStorableName(session) && hasWatchers;
 }
@@ -200,7 +208,7 @@ function isWatchPoll({ shard, session, round, received, watchers }: WatchPoll): 
 function isBatch(batch: MessageBatch | null): boolean {
   return (
     isStorableName(batch?.source) &&
-    Array.isArray(batch.messages as unknown) &&
+    isList(batch.messages) &&
     batch.messages.every((each) => isUint(each?.sequence) && isStorableName(each.id) && ArrayBuffer.isView(each.data))
   );
 }

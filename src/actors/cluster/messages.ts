@@ -3,11 +3,11 @@ import type { ActorErrorDetails } from "../../errors.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
-export const ACTOR_OPERATIONS = ["create", "send", "get", "explain", "resume", "delete"] as const;
+const ACTOR_OPERATIONS = ["create", "send", "get", "explain", "resume", "delete"] as const;
 export type ActorOperation = (typeof ACTOR_OPERATIONS)[number];
 
 /** The operations that read many shards. They take a `Query`, and answer with a `QueryAnswer`. */
-export const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
+const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
 export type QueryOperation = (typeof QUERY_OPERATIONS)[number];
 
 export const HOST_OPERATIONS = [...ACTOR_OPERATIONS, ...QUERY_OPERATIONS, "watch", "deliver", "describe"] as const;

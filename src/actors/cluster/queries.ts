@@ -38,7 +38,8 @@ interface Tallies {
 
 export const QUERIES: Readonly<Record<QueryOperation, (store: KindStore, query: Query) => Promise<unknown>>> = {
   list: async (store, query) => (await store.list(query)).map(toListed),
-  count: async (store, { limit: _, ...filter }): Promise<Tallies> => {
+  count: async (store, query): Promise<Tallies> => {
+    const { limit: _, ...filter } = query;
     const { total, byStatus, byState, byVersion } = await store.count(filter);
     return { total, byStatus: [...byStatus], byState: [...byState], byVersion: [...byVersion] };
   },

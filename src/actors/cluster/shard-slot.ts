@@ -20,7 +20,7 @@ export interface OpenShard {
 
 export class ShardSlot {
   /** Resolves when the shard is open, or will never be. */
-  readonly claimed: Promise<void>;
+  readonly claimed: Promise<unknown>;
   readonly ended: Promise<ShardEnd>;
   /** Null until the claim is granted. */
   token: number | null = null;
@@ -30,7 +30,7 @@ export class ShardSlot {
 
   constructor(number: number, port: ShardSlotPort) {
     const opening = this.#claim(number, port);
-    this.claimed = opening.then(() => {});
+    this.claimed = opening;
     this.ended = opening.then(async (end) => {
       if (end !== null) return end;
       const { shard, watches } = this.#open as OpenShard;

@@ -49,7 +49,7 @@ export function directoryOf(root: HostDirectoryPort): HostDirectory {
   return directory;
 }
 
-export class HostDirectory {
+class HostDirectory {
   /** Tells the root's own host of changes, whether or not the root takes calls. */
   onChanged: (kind: string) => void = () => {};
   readonly #port: HostDirectoryPort;

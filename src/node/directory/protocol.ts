@@ -8,13 +8,12 @@ import { contract, operation } from "../options/contract.js";
 export const LIST_KINDS = "ft.actor.kinds";
 
 /**
+ * The name of an operation contains the kind, so that `authorize` can decide by it. The root answers these:
+ *
  * - `hosts` takes nothing, and returns a `KindListing`.
  * - `register` takes a `HostReport`, and returns a `Registration`.
  * - `leave` takes the host's boot id.
  */
-export type DirectoryOperation = "hosts" | "register" | "leave";
-
-/** The name of an operation contains the kind, so that `authorize` can decide by it. */
 export function actorOperation(kind: string, name: string): string {
   return `ft.actor.${kind}.${name}`;
 }

@@ -1,5 +1,5 @@
 /** A tree of simulated processes whose members host actors on one shared state. */
-import { type AnyStateMachine, assign, setup } from "xstate";
+import { assign, setup } from "xstate";
 import {
   type ActorHost,
   type ActorHostOptions,
@@ -85,7 +85,7 @@ export class Cluster {
   /** Starts a node that hosts the kinds on the shared state. */
   async host(
     name: string,
-    kinds: readonly ActorKind<AnyStateMachine>[] = [listKind],
+    kinds: readonly ActorKind[] = [listKind],
     options: ActorHostOptions = { state: this.state },
   ): Promise<Node> {
     const node = this.node(name);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type HostEntry, ownersOf, rejectionOf } from "../../../machines/actors/hosts.js";
 import { floorsToReport, placeShards, shardOf } from "../../../machines/actors/placement.js";
