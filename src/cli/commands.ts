@@ -58,6 +58,14 @@ const OPERATING: Commands = {
     summary: "lists, pauses, resumes and triggers schedules",
     load: async () => (await import("./terminal/schedule.js")).schedule,
   },
+  machine: {
+    summary: "lists and explains the nodes that run your machines, and sends them events",
+    load: async () => (await import("./terminal/machine.js")).machine,
+  },
+  actor: {
+    summary: "lists, explains and resumes durable actors, and sends them events",
+    load: async () => (await import("./terminal/actor.js")).actor,
+  },
   serve: {
     summary: "runs a root with all services, from a file or environment variables",
     load: async () => (await import("./serve/command.js")).serve,
@@ -96,6 +104,10 @@ const DEMOS: Commands = {
   tasks: {
     summary: "tasks that are all done once while workers are killed",
     load: async () => (await import("./demos/tasks/command.js")).tasksDemo,
+  },
+  actors: {
+    summary: "durable orders that keep every event and timer while hosts are killed",
+    load: async () => (await import("./demos/actors/command.js")).actorsDemo,
   },
   consensus: {
     summary: "Raft: an election, replication, a crash and a barrier",

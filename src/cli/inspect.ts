@@ -10,12 +10,14 @@ const HELP = `Shows a tree, or the subtree at PATH, in Stately's inspector, whos
 Payloads come only from nodes with the option revealPayloads.
 ${PAGE_HELP}
   --actors-max N       nodes that are shown, those nearest to the top first. Default: 200
+  --actor KIND[/ID]    shows this durable actor, or ten of this kind. May be repeated. Default: ten of each kind
   --heartbeats         shows beats, reports and acknowledgements, too
   --inspector-url URL  default: https://stately.ai/inspect`;
 
 const OPTIONS = {
   ...PAGE_OPTIONS,
   "actors-max": { type: "string", default: "200" },
+  actor: { type: "string", multiple: true },
   heartbeats: { type: "boolean" },
   "inspector-url": { type: "string" },
 } as const;
@@ -27,7 +29,7 @@ export async function inspect(args: readonly string[]): Promise<number> {
   const options = {
     ...page.address,
     ...page.access,
-    ...present({ heartbeats: flags.heartbeats, inspectorUrl: flags["inspector-url"] }),
+    ...present({ durableActors: flags.actor, heartbeats: flags.heartbeats, inspectorUrl: flags["inspector-url"] }),
     actorsMax: wholeNumber("actors-max", flags["actors-max"], USAGE),
   };
   return visit({ flags, usage: USAGE, path: words[0] }, (here) =>

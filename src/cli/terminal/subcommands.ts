@@ -86,8 +86,13 @@ export async function printList<Row>(
     rows.push(...page.items);
     ({ hasMore } = page);
   }
+  printRows({ json }, rows, columns);
+  if (hasMore && json !== true) console.error(`fractal-tree: these are the first ${limit}; raise --limit for more`);
+}
+
+/** Prints a table, or one JSON array. */
+export function printRows<Row>({ json }: Output, rows: readonly Row[], columns: Columns<Row>): void {
   if (json === true) return console.log(toJson(rows));
   const cells = rows.map((row) => Object.values(columns).map((cell) => printable(String(cell(row) ?? "")) || "-"));
   console.log(formatTable([Object.keys(columns), ...cells]));
-  if (hasMore) console.error(`fractal-tree: these are the first ${limit}; raise --limit for more`);
 }

@@ -1,0 +1,108 @@
+/** `fractal-tree actor` */
+import type { Read } from "../../observe/model.js";
+import { parseArguments } from "../usage.js";
+import { read, timeOf } from "./list-page.js";
+import { contextLines, countText, eventData, historyLines } from "./machine-text.js";
+import { type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
+import { printLines, toJson } from "./text.js";
+import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
+
+const USAGE =
+  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID | dead-letters KIND";
+const HELP = `Lists and controls durable actors.
+
+  kinds                the kinds, with their hosts and the number of actors in each state
+  list KIND            the actors that match the filter, sorted by id
+  explain KIND ID      the actor's state, context, timers and recent events, and why it is paused
+  send KIND ID TYPE    sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
+  resume KIND ID       continues a paused actor
+  dead-letters KIND    the messages between actors that were given up, newest first; at most 200
+
+  --state STATE        filter: such as unpaid or paid.packing
+  --status STATUS      filter: active, paused or done
+  --limit N            how many to list. Default: 50
+  --discard            drops the timer or message that paused the actor
+  --reason TEXT        recorded with resume`;
+const TEXT = { type: "string" } as const;
+const OPTIONS = {
+  ...VISIT_OPTIONS,
+  state: TEXT,
+  status: TEXT,
+  limit: TEXT,
+  reason: TEXT,
+  discard: { type: "boolean" },
+} as const;
+const VERBS = {
+  kinds: { words: [], flags: [] },
+  list: { words: ["KIND"], flags: ["state", "status", "limit"] },
+  explain: { words: ["KIND", "ID"], flags: [] },
+  send: { words: ["KIND", "ID", "TYPE", "[INPUT]"], flags: [] },
+  resume: { words: ["KIND", "ID"], flags: ["discard", "reason"] },
+  "dead-letters": { words: ["KIND"], flags: ["limit"] },
+};
+
+const KIND_COLUMNS: Columns<Read<"actorKinds">[number]> = {
+  KIND: ({ kind }) => kind,
+  HOSTS: ({ hosts }) => hosts.length,
+  ACTORS: ({ counts }) => counts?.total,
+  PAUSED: ({ counts }) => counts?.byStatus.paused,
+  DONE: ({ counts }) => counts?.byStatus.done,
+  "STATES OR PROBLEM": ({ counts, problem }) => (counts === null ? problem : countText(counts.byState)),
+};
+
+const ACTOR_COLUMNS: Columns<Read<"actors">["items"][number]> = {
+  ACTOR: ({ id }) => id,
+  STATUS: ({ status }) => status,
+  STATE: ({ state }) => state,
+  VERSION: ({ version }) => version,
+  UPDATED: ({ updatedAtMs }) => timeOf({ atMs: updatedAtMs }),
+};
+
+const DEAD_LETTER_COLUMNS: Columns<Read<"actorDeadLetters">[number]> = {
+  AT: timeOf,
+  FROM: ({ from }) => `${from.kind}/${from.id}`,
+  TO: ({ to }) => `${to.kind}/${to.id}`,
+  EVENT: ({ type }) => type,
+  REASON: ({ reason }) => reason,
+};
+
+export async function actor(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 5 });
+  if (flags.help === true) return printHelp(USAGE, HELP);
+  const verb = verbOf(VERBS, { flags, words }, USAGE);
+  const [, kind = "", id = "", type = "", input] = words;
+  const { state, status, discard, reason } = flags;
+  const limit = limitOf(flags, USAGE);
+  const data = await eventData(input, USAGE);
+  return visit({ flags, usage: USAGE }, async (here) => {
+    if (verb === "kinds") return printRows(flags, await read(here, "actorKinds", {}), KIND_COLUMNS);
+    if (verb === "list") return printList({ ...flags, limit }, pagesOf(here, { kind, state, status }), ACTOR_COLUMNS);
+    if (verb === "send") return printAction(here, flags, "actor.send", { kind, id, type, data });
+    if (verb === "resume") return printAction(here, flags, "actor.resume", { kind, id, discard, reason });
+    if (verb === "dead-letters")
+      return printRows(flags, await read(here, "actorDeadLetters", { kind, limit }), DEAD_LETTER_COLUMNS);
+    const { chart: _, ...found } = await read(here, "actor", { kind, id });
+    printLines(flags.json === true ? [toJson(found)] : explanationOf(found));
+  });
+}
+
+/** Actors are paged by the last id. Each call of the returned function reads the next page. */
+function pagesOf(here: Visit, filter: { kind: string; state: string | undefined; status: string | undefined }) {
+  let after: string | undefined;
+  return async (range: { readonly offset: number; readonly limit: number }) => {
+    const { items, next } = await read(here, "actors", { ...filter, after, limit: range.limit });
+    after = next ?? undefined;
+    return { ...range, items, hasMore: next !== null, total: null };
+  };
+}
+
+function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
+  const { kind, id, status, state, summary, host, shard, revision } = found;
+  return [
+    `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
+    summary,
+    ...contextLines(found.context),
+    ...found.invocations.map(({ src, retry }) => `invokes: ${src}${retry ? `, failed ${retry.failures} times` : ""}`),
+    ...historyLines(found),
+  ];
+}

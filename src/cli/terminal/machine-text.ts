@@ -1,0 +1,37 @@
+/** The input and output that `fractal-tree machine` and `fractal-tree actor` share. */
+import { buffer } from "node:stream/consumers";
+import type { Payload } from "../../observe/payloads.js";
+import { parseJsonInput } from "../json-input.js";
+import { timeOf } from "./list-page.js";
+import { toJson } from "./text.js";
+
+interface History {
+  readonly handled: readonly string[];
+  readonly timers: readonly { readonly event: string; readonly dueAtMs: number }[];
+  readonly events: readonly { readonly atMs: number; readonly event: string; readonly state: string }[];
+}
+
+/** Parses an event's fields from an argument, or from stdin if it is `-`. @throws UsageError */
+export async function eventData(input: string | undefined, usage: string): Promise<unknown> {
+  if (input === undefined) return {};
+  return parseJsonInput(input === "-" ? await buffer(process.stdin) : input, usage);
+}
+
+export function countText(byState: Readonly<Record<string, number>>): string {
+  const states = Object.keys(byState).toSorted();
+  return states.map((state) => `${state} ${byState[state]}`).join(", ");
+}
+
+export function contextLines(context: Payload | null): readonly string[] {
+  if (context === null || context.kind === "withheld") return [];
+  return [`context: ${context.kind === "shown" ? toJson(context.value) : `${context.text}…`}`];
+}
+
+export function historyLines({ handled, timers, events }: History): readonly string[] {
+  return [
+    `handles: ${handled.join(", ") || "no event"}`,
+    ...timers.map(({ event, dueAtMs }) => `timer: ${event}, due at ${timeOf({ atMs: dueAtMs })}`),
+    "recent events, newest first:",
+    ...events.map((step) => `  ${timeOf(step)}  ${step.event} -> ${step.state}`),
+  ];
+}

@@ -1,0 +1,58 @@
+/** `fractal-tree machine` */
+import type { Read } from "../../observe/model.js";
+import { parseArguments } from "../usage.js";
+import { read, timeOf } from "./list-page.js";
+import { contextLines, eventData, historyLines } from "./machine-text.js";
+import { type Columns, limitOf, printAction, printList, verbOf } from "./subcommands.js";
+import { printLines, toJson } from "./text.js";
+import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
+
+const USAGE = "usage: fractal-tree machine list [PREFIX] | explain PATH | send PATH TYPE [INPUT]";
+const HELP = `Lists and controls the nodes that run a machine of your own.
+
+  list [PREFIX]        the nodes with their machine's state, sorted by path; the first 200 that match
+  explain PATH         the machine's state, timers and recent events. Its context needs revealPayloads at the node
+  send PATH TYPE       sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
+
+  --limit N            how many to list. Default: 50`;
+const OPTIONS = { ...VISIT_OPTIONS, limit: { type: "string" } } as const;
+const VERBS = {
+  list: { words: ["[PREFIX]"], flags: ["limit"] },
+  explain: { words: ["PATH"], flags: [] },
+  send: { words: ["PATH", "TYPE", "[INPUT]"], flags: [] },
+};
+
+const COLUMNS: Columns<Read<"machines">["items"][number]> = {
+  NODE: ({ path }) => path,
+  MACHINE: ({ machine }) => machine,
+  STATUS: ({ status }) => status,
+  STATE: ({ state }) => state,
+  "LAST EVENT": ({ steppedAtMs }) => (steppedAtMs === null ? null : timeOf({ atMs: steppedAtMs })),
+  PROBLEM: ({ problem }) => problem,
+};
+
+export async function machine(args: readonly string[]): Promise<number> {
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 4 });
+  if (flags.help === true) return printHelp(USAGE, HELP);
+  const verb = verbOf(VERBS, { flags, words }, USAGE);
+  const [, path = "", type = "", input] = words;
+  const output = { ...flags, limit: limitOf(flags, USAGE) };
+  const data = await eventData(input, USAGE);
+  return visit({ flags, usage: USAGE, path: verb === "list" ? undefined : path }, async (here) => {
+    if (verb === "list")
+      return printList(output, (range) => read(here, "machines", { prefix: path, ...range }), COLUMNS);
+    if (verb === "send") return printAction(here, flags, "machine.send", { path, type, data });
+    const { chart: _, ...found } = await read(here, "machine", { path });
+    printLines(flags.json === true ? [toJson(found)] : explanationOf(found));
+  });
+}
+
+function explanationOf(found: Omit<Read<"machine">, "chart">): readonly string[] {
+  const { path, status, state, problem } = found;
+  return [
+    `${path} is ${status}${state === "" ? "" : ` in the state ${state}`}`,
+    ...(problem === "" ? [] : [problem]),
+    ...contextLines(found.context),
+    ...historyLines(found),
+  ];
+}
