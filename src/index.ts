@@ -191,7 +191,14 @@ export type {
   Transport,
 } from "./transport/transport.js";
 export type { Telemetry } from "./node/node.js";
-export type { Activity, ActivityEnd, ActivityKind, FallbackReason, Measurement } from "./node/options/activity.js";
+export type {
+  Activity,
+  ActivityEnd,
+  ActivityKind,
+  FallbackReason,
+  Measurement,
+  Sample,
+} from "./node/options/activity.js";
 export type { RouteRefusal } from "./protocol/direct.js";
 export type { Client, ClientOptions } from "./node/client.js";
 export type { ClientView } from "./node/clients/client-desk.js";

@@ -77,6 +77,8 @@ const SHAPES: Readonly<Record<ActivityKind, Shape>> = {
 
 /** The package's own calls: each carries requests of many traces, or of none. */
 const OWN_CALL = /^ft[-.]/;
+/** An event for a node's machine: one user's call, with its own headers. */
+const MACHINE_CALL = "ft-machine@";
 const HARMLESS: ReadonlySet<string> = new Set(["completed", "skipped", "released", "cancelled"]);
 
 class Traces implements Telemetry {
@@ -143,7 +145,7 @@ function isCall(kind: ActivityKind): boolean {
 }
 
 function isOwn({ kind, name }: Activity): boolean {
-  return isCall(kind) && OWN_CALL.test(name);
+  return isCall(kind) && OWN_CALL.test(name) && !name.startsWith(MACHINE_CALL);
 }
 
 function attributesOf(activity: Activity): Attributes {

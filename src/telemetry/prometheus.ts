@@ -40,7 +40,8 @@ export function prometheusMetrics(options: MetricsOptions = {}): PrometheusMetri
     const gauges = (await recorder.gauges()).map(({ metric, labels, value }) => new Tally(metric, labels, [], value));
     return toText([...tallies, ...gauges]);
   };
-  return { begin: recorder.begin, attach: recorder.attach, text, handler: (_, response) => answer(response, text()) };
+  const { begin, sample, attach } = recorder;
+  return { begin, sample, attach, text, handler: (_, response) => answer(response, text()) };
 }
 
 function answer(response: MetricsResponse, text: Promise<string>): void {

@@ -1,7 +1,7 @@
 /** Turns what nodes do into series with bounded labels. Prometheus and OpenTelemetry differ only in where the values go. */
 import { InvalidOptionError } from "../errors.js";
 import type { Node, Telemetry } from "../node/node.js";
-import type { Activity, ActivityKind, Measurement } from "../node/options/activity.js";
+import type { Activity, ActivityKind, Measurement, Sample } from "../node/options/activity.js";
 import { known, list, positiveInteger, record } from "../option-checks.js";
 import { type MetricName, METRICS } from "./catalogue.js";
 import { readGauges } from "./gauges.js";
@@ -39,6 +39,14 @@ const TIMED: { readonly [Kind in ActivityKind]?: { readonly duration: MetricName
   task: { duration: "task.duration", wait: "task.wait" },
   step: { duration: "step.duration" },
   lock: { duration: "lock.wait" },
+};
+
+const SAMPLED: Readonly<Record<Sample["kind"], MetricName>> = {
+  machineStep: "machine.steps",
+  actorStep: "actor.steps",
+  actorEvent: "actor.events",
+  actorCommit: "actor.commit.duration",
+  actorTimer: "actor.timer.delay",
 };
 
 /** @throws InvalidOptionError */
@@ -79,6 +87,12 @@ export class Recorder implements Telemetry {
         if (route !== undefined) this.#series.of("routed_calls", [node, route, fallback]).record(1);
       },
     };
+  };
+
+  readonly sample = ({ kind, name, path, detail, value }: Sample): void => {
+    const [metric, node] = [SAMPLED[kind], this.#labelOf(path)];
+    if (METRICS[metric].type === "counter") this.#series.of(metric, [node, name, detail]).record(value);
+    else this.#series.of(metric, [node, name]).record(value / 1_000);
   };
 
   readonly attach = (node: Node): void => {

@@ -8,7 +8,7 @@ import { locks, stores, tasks } from "../../src/services.js";
 import { METRIC_NAMES, openTelemetryName, prometheusName } from "../../src/telemetry/catalogue.js";
 import { workflows } from "../../src/workflows.js";
 import { gate } from "../node/kit.js";
-import { measuredTree } from "./kit.js";
+import { measuredTree, openDoors } from "./kit.js";
 
 /** Does some of everything that is measured. */
 async function busyTree(telemetry: Telemetry) {
@@ -24,6 +24,7 @@ async function busyTree(telemetry: Telemetry) {
   await world.settle(Promise.all(['a"b\\', "nobody's"].map((type) => tasks(shop).create({ type }))));
   await world.settle(workflows(a, { executors: { one: () => 1 } }).run([{ id: "one" }]));
   await callWithExpiredTicket(tree, telemetry);
+  await openDoors(tree);
   let child: Node | undefined;
   await world.settle(
     a.startChild({
@@ -66,6 +67,11 @@ test("Prometheus: every metric of the catalogue is there, with what has happened
     `call_duration_seconds_bucket${call},le="+Inf"} 1`,
     `call_duration_seconds_sum${call}} 0.25`,
     'task_duration_seconds_count{node="shop.a",name="a\\"b\\\\",status="completed"} 1',
+    'machine_steps_total{node="shop.door",name="door",status="active"} 3',
+    'call_duration_seconds_count{node="shop",name="actor.door.send",status="completed"} 1',
+    'actor_steps_total{node="shop.a",name="door",source="caller"} 1',
+    'actor_steps_total{node="shop.a",name="door",source="timer"} 1',
+    'actor_timer_delay_seconds_count{node="shop.a",name="door"} 1',
     'restarts_total{node="shop.a"} 1',
     'child_deaths_total{node="shop"} 1',
     'nodes{node="shop.a.*",state="SYNCHRONIZED"} 1',
@@ -73,6 +79,7 @@ test("Prometheus: every metric of the catalogue is there, with what has happened
     'host_up{node="shop"} 1',
   ])
     expect(text).toContain(`\nfractal_tree_${line}\n`);
+  expect(text).not.toContain("front");
 });
 
 test("ids in names make no more series than seriesMax, and nothing goes uncounted", async () => {

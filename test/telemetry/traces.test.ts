@@ -13,7 +13,7 @@ import { openTelemetryTraces } from "../../src/opentelemetry.js";
 import { locks, tasks } from "../../src/services.js";
 import { serveSteps, workflows, workSteps } from "../../src/workflows.js";
 import { startNatsServer } from "../support/nats-server.js";
-import { measuredTree } from "./kit.js";
+import { measuredTree, openDoors } from "./kit.js";
 
 const exporter = new InMemorySpanExporter();
 
@@ -53,6 +53,16 @@ test("a trace goes on from node to node, through the user's own spans", async ()
   const { world, shop } = await measuredTree(openTelemetryTraces(), { commands });
   await world.settle(within("GET", () => shop.command("a", "order")));
   expect(ways()).toEqual(["GET > call order > handle order > check > call stock > handle stock > query"]);
+});
+
+test("events for a machine node and calls to a durable actor are in their caller's trace", async () => {
+  const tree = await measuredTree(openTelemetryTraces());
+  await within("GET", () => openDoors(tree));
+  expect(ways()).toEqual([
+    "GET > call actor.door.create",
+    "GET > call actor.door.send",
+    "GET > call ft-machine@1.send > handle ft-machine@1.send",
+  ]);
 });
 
 test("without a context manager it goes on through the handler's context", async () => {

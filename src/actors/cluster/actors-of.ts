@@ -20,6 +20,7 @@ import type {
 } from "./api.js";
 import { type Goal, statesOf, untilState, watchActor } from "./following.js";
 import type { ActorOperation } from "./messages.js";
+import type { ActorCall } from "./pending-call.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
 import type { Router } from "./router.js";
 import { untilAnswered, withinWait } from "./waits.js";
@@ -134,12 +135,21 @@ export class KindHandle implements ActorsOf {
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     const key = idempotencyKey ?? this.#client.newKey();
-    return this.#client.calls.call({ operation, id, key, data }, options, this.#queueMax) as Promise<Value>;
+    return this.#call({ operation, id, key, data }, options) as Promise<Value>;
   }
 
   #read<Value>(operation: ActorOperation, id: string, options: ActorCallOptions): Promise<Value> {
-    const call = { operation, id, key: null, data: NOTHING };
-    return this.#client.calls.call(call, options, this.#queueMax) as Promise<Value>;
+    return this.#call({ operation, id, key: null, data: NOTHING }, options) as Promise<Value>;
+  }
+
+  /** Telemetry sees one call with all its attempts. Its headers are not sent, because one request carries many calls. */
+  #call(call: ActorCall, options: ActorCallOptions): Promise<unknown> {
+    const { calls } = this.#client;
+    const { telemetry } = calls.core.options;
+    if (telemetry === null) return calls.call(call, options, this.#queueMax);
+    const [name, about] = [`actor.${this.kind}.${call.operation}`, `${this.kind}/${call.id}`];
+    const activity = { kind: "call", name, path: calls.core.path, about, meta: null } as const;
+    return telemetry.around(activity, () => calls.call(call, options, this.#queueMax));
   }
 
   /** Encodes at the time of the call, so the caller may change its object afterwards. */

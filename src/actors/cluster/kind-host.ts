@@ -13,6 +13,7 @@ import { startShard } from "../shard/shard.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { inBackground } from "./directory-client.js";
 import { HostOperations } from "./host-operations.js";
+import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "./messages.js";
 import type { Router } from "./router.js";
 import { ShardKeeper } from "./shard-keeper.js";
@@ -129,7 +130,7 @@ export class KindHost {
       messages,
       node,
       observer: {
-        ...observer,
+        ...measuredObserver(core, kind.name, observer),
         incident: (text) => this.#incident(text),
         tooNew: (version) => this.keeper.needsVersion(claim.shard, version),
       },

@@ -76,7 +76,9 @@ export class MachineHost {
 
   #stepped(step: PlainStep): void {
     const { status } = step.view;
+    const { options, path } = this.#runtime.core;
     this.#history.add(step);
+    options.telemetry?.sample({ kind: "machineStep", name: this.#spec.machine.id, path, detail: status, value: 1 });
     if (status === "active") return this.#runtime.progressed();
     if (status === "error") this.#logCrash(step);
     // The node's own machine may be in the middle of a transition.

@@ -82,7 +82,29 @@ export interface Measurement {
   end?(end: ActivityEnd, durationMs: number): void;
 }
 
+/** One measurement of a user's machine. It never contains an actor's id or an event's data. */
+export interface Sample {
+  /**
+   * - `machineStep`: a node's machine has started, processed an event or ended. `detail` is its status afterwards.
+   * - `actorStep`: a step of a durable actor was committed. `detail` is its source, such as `caller` or `timer`.
+   * - `actorEvent`: something else has happened to a durable actor, such as an `activation`, a `retry` or a `pause`.
+   * - `actorCommit`: a group of steps was stored. `value` is how long that took.
+   * - `actorTimer`: a durable timer has fired. `value` is how late it was.
+   */
+  readonly kind: "machineStep" | "actorStep" | "actorEvent" | "actorCommit" | "actorTimer";
+  /** The `id` of a node's machine, or the kind of a durable actor. */
+  readonly name: string;
+  /** The node or client at which it happens. */
+  readonly path: string;
+  /** One of a few fixed words; empty for a duration. */
+  readonly detail: string;
+  /** 1 for something that is counted; otherwise milliseconds. */
+  readonly value: number;
+}
+
 export interface ActivityListener {
+  /** Receives the measurements of machine nodes and durable actors. */
+  sample?(sample: Sample): void;
   /** Work begins. Return nothing to hear no more of it. */
   begin?(activity: Activity): Measurement | undefined;
 }

@@ -10,7 +10,7 @@ import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Clock } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
-import type { Activity, ActivityEnd, ActivityListener, Measurement } from "./activity.js";
+import type { Activity, ActivityEnd, ActivityListener, Measurement, Sample } from "./activity.js";
 
 type Listener = ActivityListener & { attach?(node: object): void };
 
@@ -30,7 +30,9 @@ export function resolveTelemetry(given: unknown, clock: Clock): Instruments | nu
 }
 
 function checkListener(given: unknown): Listener {
-  const methods = [propertyOf(given, "begin"), propertyOf(given, "attach")].filter((each) => each !== undefined);
+  const methods = ["begin", "attach", "sample"]
+    .map((name) => propertyOf(given, name))
+    .filter((each) => each !== undefined);
   if (methods.length > 0 && methods.every((each) => typeof each === "function")) return given as Listener;
   throw new InvalidOptionError("telemetry", given, "an object with the method begin or attach, or an array of such");
 }
@@ -54,6 +56,10 @@ export class Instruments {
   attach(node: object): void {
     this.lendTo(node);
     for (const listener of this.listeners) callUser(() => listener.attach?.(node), null, this.complain);
+  }
+
+  sample(sample: Sample): void {
+    for (const listener of this.listeners) callUser(() => listener.sample?.(sample), null, this.complain); // TM1
   }
 
   /** Undefined if nobody wants to hear of it. */
