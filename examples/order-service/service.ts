@@ -1,11 +1,13 @@
 // An order back end; docs/guides/order-service.md builds it step by step. `npm run example:orders` needs no server.
 import Fastify, { type FastifyError } from "fastify";
 import { createClient, createNode, memoryLog, memoryTransport, operation, stopOnSignals } from "fractal-tree";
+import { actorKind, actors, attemptOf, postgresActors } from "fractal-tree/actors";
 import { dashboard } from "fractal-tree/dashboard";
 import { connectNats } from "fractal-tree/nats";
 import { hosting, schedules, task, tasks } from "fractal-tree/services";
 import { payload, postgresState, stepType, workflow, workflows } from "fractal-tree/workflows";
 import { Pool, type PoolClient } from "pg";
+import { createMachine, fromPromise } from "xstate";
 import { z } from "zod";
 
 const { NATS_URL, DATABASE_URL, PROVIDER_URL, PORT = "3000" } = process.env;
@@ -83,6 +85,24 @@ const handlers = {
 await jobs.work(handlers, { slots: 8 });
 await schedules(client).declare("nightly-report", { cron: "30 2 * * *", timeZone: "Europe/Berlin", task: report });
 
+// A durable actor for each order follows the carrier's scans, and reports a parcel that has not moved for two days.
+const alert = fromPromise(({ self, signal }) => {
+  const { id, idempotencyKey } = attemptOf(self);
+  return provider("/emails", idempotencyKey, { to: "owner@example.org", text: `Parcel ${id} is stalled` }, signal);
+});
+const tracking = createMachine({
+  initial: "moving",
+  on: { scanned: ".moving", delivered: ".delivered" },
+  states: {
+    moving: { after: { [2 * DAY]: "stalled" } },
+    stalled: { invoke: { src: alert } },
+    delivered: { type: "final" },
+  },
+});
+const delivery = actorKind("delivery", tracking);
+await actors(client).host([delivery], pool && { state: postgresActors({ pool }) });
+const deliveries = actors(client).of(delivery);
+
 // HTTP. The order's row and its run commit together, and a repeated request changes nothing.
 await pool?.query("create table if not exists orders (id text primary key, email text, cents integer)");
 async function place({ id, email: to, cents }: z.infer<typeof Order>, sql: PoolClient): Promise<void> {
@@ -112,7 +132,15 @@ app.delete<ById>("/orders/:id", async ({ params }, reply) => {
   if (run.steps.coolOff.status === "completed") return reply.code(409).send({ message: "too late to cancel" });
   return flows.cancel(params.id, { by: "customer", expectedVersion: run.version });
 });
-const STATUS: Record<string, number> = { WORKFLOW_NOT_FOUND: 404, WORKFLOW_REFUSED: 409 };
+const Scan = z.object({ id: z.string().min(1).max(64), type: z.enum(["scanned", "delivered"]) });
+app.post<ById>("/orders/:id/scans", async ({ params, body }, reply) => {
+  const { data: scan, error } = Scan.safeParse(body);
+  if (!scan) return reply.code(400).send(error.issues);
+  await orders.get(params.id); // rejects an unknown order
+  await deliveries.create(params.id);
+  return deliveries.send(params.id, { type: scan.type }, { idempotencyKey: scan.id });
+});
+const STATUS: Record<string, number> = { WORKFLOW_NOT_FOUND: 404, WORKFLOW_REFUSED: 409, ACTOR_DONE: 409 };
 app.setErrorHandler((e: FastifyError, _, reply) => reply.code(STATUS[e.code] ?? e.statusCode ?? 500).send(e));
 const board = dashboard(client, { allowActions: true, payloads: true });
 app.all("/ops", board.fastify).addHook("preClose", async () => board.close());

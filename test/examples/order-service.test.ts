@@ -89,8 +89,8 @@ function sorted(values: readonly unknown[]): string[] {
   return values.map((value) => JSON.stringify(value)).toSorted();
 }
 
-test("has fewer than 130 lines", () => {
-  expect(SOURCE.trimEnd().split("\n").length).toBeLessThan(130);
+test("has fewer than 160 lines", () => {
+  expect(SOURCE.trimEnd().split("\n").length).toBeLessThan(160);
 });
 
 test("runs without any server", async () => {
@@ -105,6 +105,19 @@ test("runs without any server", async () => {
   await expect.poll(service.output).toMatch(/\/charges .*cents: 500.*\/refunds .*cents: 500/s);
   expect((await service.send("GET", "/ops")).status).toBe(200);
   expect(await stop(service, "SIGTERM")).toBe(0);
+});
+
+test("tracks a parcel, and reports it when it stalls", async () => {
+  const service = await startService(await release("stalling", ['[2 * DAY]: "stalled"', '50: "stalled"']));
+  const scan = (id: string, type: string) => service.send("POST", "/orders/a/scans", { id, type });
+  expect((await scan("1", "scanned")).status).toBe(404);
+  await service.send("POST", "/orders", { id: "a", email: "a@example.org", cents: 500 });
+  expect((await scan("1", "lost")).status).toBe(400);
+  expect(await (await scan("1", "scanned")).json()).toMatchObject({ value: "moving", isDuplicate: false });
+  await expect.poll(service.output).toContain("Parcel a is stalled");
+  expect(await (await scan("1", "scanned")).json()).toMatchObject({ isDuplicate: true });
+  expect(await (await scan("2", "delivered")).json()).toMatchObject({ value: "delivered" });
+  expect((await scan("3", "scanned")).status).toBe(409);
 });
 
 test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENCE_MS }, async () => {
@@ -148,11 +161,16 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
     service = await startService(v1, env);
   };
 
+  const scan = async (id: string): Promise<unknown> =>
+    (await service.send("POST", "/orders/before-approve/scans", { id, type: "scanned" })).json();
+
   await place("before");
+  expect(await scan("depot")).toMatchObject({ value: "moving", isDuplicate: false });
   await roll(v2);
   await place("deployed", "v2@example.org");
   await decide("before");
   await roll(v1);
+  expect(await scan("depot")).toMatchObject({ value: "moving", isDuplicate: true });
   await place("rolled-back");
   await decide("deployed");
   await crashAt("/charges", () => place("crashed"));
