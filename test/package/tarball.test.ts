@@ -162,7 +162,7 @@ describe("the tarball", () => {
   it("runs the README's example in a folder that npm init -y made", async () => {
     await writeFile(join(project, "shop.mts"), await inPage("README.md", /## Example\n[\s\S]*?```ts\n([\s\S]*?)```/));
     const { stdout } = await inProject(tool("tsx"), "shop.mts");
-    expect(stdout).toBe("{ reserved: 2 }\n");
+    expect(stdout).toBe("paid\n");
   });
 
   it("runs as one bundle, with the banner that the setup guide gives", async () => {
