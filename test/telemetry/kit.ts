@@ -33,4 +33,5 @@ export async function openDoors({ world, shop, a }: Awaited<ReturnType<typeof me
   await world.settle(actors(shop).of(door).create("front"));
   await world.settle(actors(shop).of(door).send("front", { type: "open" }));
   await world.run(1_000);
+  await world.settle(actors(shop).of(door).delete("front"));
 }

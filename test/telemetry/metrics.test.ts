@@ -71,6 +71,7 @@ test("Prometheus: every metric of the catalogue is there, with what has happened
     'call_duration_seconds_count{node="shop",name="actor.door.send",status="completed"} 1',
     'actor_steps_total{node="shop.a",name="door",source="caller"} 1',
     'actor_steps_total{node="shop.a",name="door",source="timer"} 1',
+    'actor_events_total{node="shop.a",name="door",event="deletion"} 1',
     'actor_timer_delay_seconds_count{node="shop.a",name="door"} 1',
     'restarts_total{node="shop.a"} 1',
     'child_deaths_total{node="shop"} 1',

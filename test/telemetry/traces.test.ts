@@ -60,6 +60,7 @@ test("events for a machine node and calls to a durable actor are in their caller
   await within("GET", () => openDoors(tree));
   expect(ways()).toEqual([
     "GET > call actor.door.create",
+    "GET > call actor.door.delete",
     "GET > call actor.door.send",
     "GET > call ft-machine@1.send > handle ft-machine@1.send",
   ]);
