@@ -128,7 +128,7 @@ export class ShardKeeper {
     for (const slot of this.slots.values()) slot.open?.watches.answerPolls();
     this.#review();
     this.membership.renew();
-    await Promise.all(Array.from(this.slots.values(), (slot) => slot.isClosing && slot.ended));
+    await Promise.all([...this.slots.values()].filter((slot) => slot.isClosing).map((slot) => slot.ended));
   }
 
   /** Releases all shards and leaves the directory. Once the signal aborts, uncommitted work is dropped. */
@@ -264,6 +264,8 @@ export class ShardKeeper {
     const pauseMs = isRepeated ? Math.min(2 * before.pauseMs, PAUSE_MAX_MS) : PAUSE_MIN_MS;
     this.#setbacks.set(shard, { end, atMs, pauseMs });
     const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
-    core.log[isRepeated ? "debug" : "warn"](fields, `shard ${shard} of ${kind} has stopped: ${end.reason}`);
+    const text = `shard ${shard} of ${kind} has stopped: ${end.reason}`;
+    if (isRepeated) core.log.debug(fields, text);
+    else core.log.warn(fields, text);
   }
 }

@@ -112,7 +112,8 @@ describe("a second host", () => {
     const { cluster, lists } = await started(["a"]);
     cluster.world.kill("a");
     await cluster.host("a");
-    await cluster.settle(lists.send("x1", { type: "add", n: 1 }), 5_000);
+    const { context } = await cluster.settle(lists.send("x1", { type: "add", n: 1 }), 5_000);
+    expect(context.seen).toEqual([1]);
   });
 });
 
