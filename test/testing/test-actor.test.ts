@@ -131,6 +131,8 @@ describe("actorPaths", () => {
     [{ invocations: {} }, /invocations\.charge must be a list of what this invocation may do/],
     [{ invocations: { charge: ["r-1"] } }, /invocations\.charge must be/],
     [{ events: [{ type: "xstate.init" }] }, /reserved for XState/],
+    [{ events: [{ type: "pya" }] }, /no state handles "pya"/],
+    [{ events: () => [{ type: "pya" }] }, /no state handles "pya"/],
     [{ faults: ["flood"] }, /faults must be/],
     [{ seed: -1 }, /seed must be/],
     [{ maxState: 1 }, /maxState/],

@@ -8,6 +8,7 @@ import type { ActorView } from "../../actors/kind/views.js";
 import { validateEvent } from "../../actors/shard/checks.js";
 import { InvalidOptionError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
+import { describeMachine } from "../../statechart/describe.js";
 import type { Model } from "../../statechart/model/graph.js";
 import { PlainRun } from "../../statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../statechart/view.js";
@@ -147,8 +148,17 @@ export class ActorModel implements Model<Visit, Step> {
       const problem = eventProblem(event);
       if (problem !== null)
         throw new InvalidOptionError("events", event, "events that callers may send", `but ${problem}`);
+      this.#assertHandled(event);
       return handled.some((type) => handles(type, event.type));
     });
+  }
+
+  /** A sample with a misspelled type would never be sent, and the test would pass without it. */
+  #assertHandled(event: AnyEventObject): void {
+    const { transitions, events } = describeMachine(this.kind.machine);
+    if (transitions.some((transition) => handles(transition.event, event.type))) return;
+    const rule = `samples of the events that the machine handles (${events.join(", ")})`;
+    throw new InvalidOptionError("events", event, rule, `but no state handles ${JSON.stringify(event.type)}`);
   }
 
   /** The model cannot wait for an asynchronous schema, and then takes the event as it is. */
