@@ -382,6 +382,24 @@ describe("bad input", () => {
     expect(plant.whichChildren().map(({ generation }) => generation)).toEqual([1, 1, 1]);
   });
 
+  it("waits until a function accepts a view, and rejects if the machine ends first", async () => {
+    const { handle } = await pumpAt();
+    const fast = handle.until(({ context }) => context.rpm > 100);
+    const never = handle.until(() => false).catch((error: unknown) => error);
+    await handle.send({ type: "start", rpm: 900 });
+    expect((await fast).context.rpm).toBe(900);
+    await handle.send({ type: "retire" });
+    expect(await never).toMatchObject({ code: "MACHINE_NOT_RUNNING" });
+  });
+
+  it.each([
+    [{ children: [{ id: "a", machine: pump, inptu: 1 }] }, /id, machine, input, machineOptions, restart.*mean input/],
+    [{ supervision: { template: { machine: pump, machineOption: {} } } }, /mean machineOptions/],
+    [{ children: [{ id: "a", machin: pump }] }, /mean machine/],
+  ])("names the options for machines after an unknown one (%#)", (options, message) => {
+    expect(() => createNode({ path: "plant", transport: memoryTransport(), ...(options as Options) })).toThrow(message);
+  });
+
   it("rejects a node without a machine, an unknown node and an unknown state", async () => {
     const { plant, handle } = await pumpAt();
     await expect(machineAt(plant, "plant").get()).rejects.toMatchObject({ code: "MACHINE_NOT_FOUND" });

@@ -1,7 +1,8 @@
 /** Turns children that are declared with a `machine` into ordinary children with a starter. */
 import { InvalidOptionError } from "../../errors.js";
+import { known } from "../../option-checks.js";
 import { inProcess, type StartableNode } from "../../supervision/in-process.js";
-import type { ChildTemplate } from "../options/child-options.js";
+import { type ChildTemplate, TEMPLATE_OPTIONS } from "../options/child-options.js";
 import type { NodeOptions } from "../options/options.js";
 import type { NodeExtension } from "../node.js";
 import type { InnerStarter, NodeRuntime } from "../runtime.js";
@@ -11,6 +12,8 @@ import { type MachineChildSpec, type MachineNodeOptions, type MachineTemplate, r
 export type AllNodeOptions = Omit<NodeOptions, "children" | "supervision"> & NodeExtension & MachineNodeOptions;
 
 type CreateNode = (options: AllNodeOptions) => StartableNode;
+
+const MACHINE_OPTIONS = ["machine", "input", "machineOptions", ...TEMPLATE_OPTIONS.filter((name) => name !== "start")];
 
 export function hasMachine(spec: unknown): spec is MachineTemplate {
   return typeof spec === "object" && spec !== null && "machine" in spec;
@@ -46,6 +49,7 @@ export function withStarter(
     if (name in rest)
       throw new InvalidOptionError(`${option}.${name}`, name, "absent where machine is given", "but it is set");
   }
+  known(option, spec, "id" in spec ? ["id", ...MACHINE_OPTIONS] : MACHINE_OPTIONS);
   const start: InnerStarter = {
     start: () => Promise.reject(new InvalidOptionError("start", option, "called only by the child's parent")),
     within: (parent, link) =>

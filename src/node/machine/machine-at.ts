@@ -32,8 +32,12 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
   /**
    * Resolves with the first view that is in the state, now or later, also after a restart. Rejects with
    * `MACHINE_NOT_RUNNING` if the machine ends for good in another state, and with `WaitTimeoutError` after `timeoutMs`.
+   * A function in place of the state is given each view that `watch` would yield, until it returns true.
    */
-  until(state: StateOf<Machine>, options?: WaitOptions): Promise<MachineView<Machine>>;
+  until(
+    state: StateOf<Machine> | ((view: MachineView<Machine>) => boolean),
+    options?: WaitOptions,
+  ): Promise<MachineView<Machine>>;
   /**
    * Yields the current view and then each change, also across restarts. Ends when the machine has ended for good, when the signal
    * aborts, or when the caller's own node stops.
@@ -104,6 +108,7 @@ async function get(endpoint: Endpoint, path: string, options: WaitOptions): Prom
 }
 
 async function until(endpoint: Endpoint, path: string, state: unknown, options: WaitOptions): Promise<MachineView> {
+  if (typeof state === "function") return await untilAccepted(endpoint, path, state as ViewTest, options);
   if (!isStateValue(state))
     throw new InvalidOptionError("state", state, 'a state such as "idle" or { paid: "shipped" }');
   const states = wantedStates(state);
@@ -112,8 +117,29 @@ async function until(endpoint: Endpoint, path: string, state: unknown, options: 
   const active = activeStates(view.value);
   const isAlive = view.status === "active" || view.status === "done";
   if (isAlive && states.every((each) => active.includes(each))) return view;
+  throw endedIn(path, view);
+}
+
+type ViewTest = (view: MachineView) => boolean;
+
+async function untilAccepted(
+  endpoint: Endpoint,
+  path: string,
+  accepts: ViewTest,
+  options: WaitOptions,
+): Promise<MachineView> {
+  using follower = new Follower(endpoint, path, options, "the awaited state");
+  for (;;) {
+    for (const view of await follower.next({})) {
+      if (accepts(view)) return view;
+      if (view.status === "done" || follower.isGone) throw endedIn(path, view);
+    }
+  }
+}
+
+function endedIn(path: string, view: MachineView): MachineError {
   const problem = `it has ended with the status "${view.status}" in the state ${JSON.stringify(view.value)}`;
-  throw new MachineError("MACHINE_NOT_RUNNING", path, problem);
+  return new MachineError("MACHINE_NOT_RUNNING", path, problem);
 }
 
 /** Fetches views whether or not the consumer keeps up, because the node forgets them when it ends. */

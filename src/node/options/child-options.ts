@@ -144,7 +144,7 @@ export interface ResolvedSupervision extends SupervisorOptions {
 }
 
 const CHILD_OPTIONS = ["id", "critical", "remote"];
-const TEMPLATE_OPTIONS = [
+export const TEMPLATE_OPTIONS = [
   "start",
   "restart",
   "shutdown",
@@ -190,7 +190,7 @@ function assertRemote(option: string, spec: RemoteChildSpec): void {
   for (const name of isOurs) {
     if (name in spec) throw new InvalidOptionError(`${option}.start`, undefined, `given where ${name} is`);
   }
-  known(option, spec, [...CHILD_OPTIONS, "start"]);
+  known(option, spec, [...CHILD_OPTIONS, "start", "machine"]);
   if (spec.remote !== undefined) flag(`${option}.remote`, spec.remote);
   if ((spec.remote as boolean | undefined) === false) {
     throw new InvalidOptionError(`${option}.start`, undefined, "given where remote is false");
