@@ -65,13 +65,19 @@ export function activate(around: Surroundings, record: ActorRecord): Activation 
     const stored = decodeSnapshot(record.snapshot);
     const decoded = isOlder ? migrate(kind, stored, record.version) : stored;
     const misfit = misfitOf(kind.machine, decoded.root);
-    if (misfit !== null) return { actor: null, reason: `the snapshot does not fit the machine: ${misfit}` };
+    if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
     const actor = newActor(around, record.id, record.incarnation);
     const effects = actor.restore(decoded);
     return { actor, effects, migrated: isOlder ? steppedBy(around, actor.save()) : null };
   } catch (thrown) {
     return { actor: null, reason: `the snapshot cannot be restored: ${textOf(thrown)}` };
   }
+}
+
+function misfitReason({ settings, version }: ActorKind, misfit: string, isOlder: boolean): string {
+  const reason = `the snapshot does not fit the machine: ${misfit}`;
+  if (isOlder || settings.migrate === undefined) return reason;
+  return `${reason}; migrate did not run, because the machine's version is unchanged (${version || "none"})`;
 }
 
 function migrate({ settings }: ActorKind, stored: DecodedSnapshot, from: string): DecodedSnapshot {

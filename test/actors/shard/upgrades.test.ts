@@ -48,6 +48,11 @@ describe("a snapshot that does not fit", () => {
     ["an added invocation", withUnpaid({ ...UNPAID, invoke: [UNPAID.invoke, { id: "x", src: idle }] }), "invokes x"],
     ["new child states", withUnpaid({ ...UNPAID, initial: "a", states: { a: {} } }), "exactly one active child"],
     ["a callback that became a machine", withUnpaid(UNPAID, { watcher: createMachine({}) }), "in the child watch"],
+    [
+      "a migration without a new version",
+      order({ ...RENAMED, version: undefined }, { migrate: (snapshot) => snapshot }),
+      "migrate did not run, because the machine's version is unchanged",
+    ],
     ["a migration that throws", order({ version: "2" }, { migrate: () => JSON.parse("{") }), "migrate failed"],
     [
       "an async migration",
