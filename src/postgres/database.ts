@@ -76,6 +76,12 @@ export class Database {
     if (!this.#isOpen && (await missingMigrations(session, this.schema, this.#ledger)) > 0) await this.open();
   }
 
+  /** Whether any migration has been applied to the schema. It applies none. */
+  async hasTables(): Promise<boolean> {
+    const missing = await this.#limited((session) => missingMigrations(session, this.schema, this.#ledger));
+    return missing < this.#ledger.migrations.length;
+  }
+
   migrate(): Promise<void> {
     return this.#limited((session) => migrate(session, this.schema, this.#ledger));
   }

@@ -50,6 +50,12 @@ const SERIALIZABLE = "-c default_transaction_isolation=serializable";
 
 describe("postgresActors", () => {
   conformsToActorState(() => postgresActors({ connectionString }));
+
+  it.each([true, false])("creates no schema when it is asked for a kind (autoMigrate: %s)", async (autoMigrate) => {
+    await using state = postgresActors({ connectionString, schema: "misspelt", autoMigrate });
+    expect(await state.has("order")).toBe(false);
+    expect((await admin.query("select from pg_namespace where nspname = 'misspelt'")).rowCount).toBe(0);
+  });
 });
 
 describe("postgresActors with the application's pool, isolation level, type parsers and search path", () => {

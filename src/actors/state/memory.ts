@@ -35,6 +35,7 @@ export function memoryActors({ shards = 1 }: MemoryActorsOptions = {}): ActorSta
       kinds.set(kind, store);
       return store;
     },
+    has: async (kind) => kinds.has(kind),
     close,
     [Symbol.asyncDispose]: close,
   };

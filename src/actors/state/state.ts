@@ -17,6 +17,8 @@ export interface ActorState extends AsyncDisposable {
   readonly engine: "memory" | "log" | "postgres";
   /** Opens a kind, and records it if it is new. Actor hosts call this. */
   open(kind: string, options?: OpenKindOptions): Promise<KindStore>;
+  /** Whether the kind has ever been opened here. It records nothing, and creates no table. */
+  has(kind: string, options?: Omit<OpenKindOptions, "shards" | "random">): Promise<boolean>;
   /** Releases all claims and closes the connections that the state opened. Call it after its nodes have stopped. */
   close(): Promise<void>;
 }

@@ -40,6 +40,15 @@ export function conformsToActorState(stateOf: StateOf): void {
     await expect(first.claim(0, { signal: AbortSignal.abort(new Error("no")) })).rejects.toThrow("no");
   });
 
+  it("has a kind once it has been opened, and does not record one that it is asked for", async () => {
+    const name = `kind-${++kinds}`;
+    const state = stateOf(1);
+    onTestFinished(() => state.close());
+    expect([await state.has(name), await state.has(name)]).toEqual([false, false]);
+    await open(0, name, 1);
+    expect([await state.has(name), await state.has(`${name}b`)]).toEqual([true, false]);
+  });
+
   it("hands everything that was committed to the next owner, with a higher token", async () => {
     const { shard, elsewhere } = await stage();
     const full = actor("a", {

@@ -5,6 +5,7 @@ import { TermOverError } from "../../../errors.js";
 import { replayLog } from "../../../log/backup/image.js";
 import type { Decided } from "../../../log/decisions.js";
 import { elect, type ElectOptions } from "../../../log/elect.js";
+import type { Log } from "../../../log/log.js";
 import { assertUsable, headerChanges } from "./format.js";
 import { catalogLog, shardLogs } from "./names.js";
 
@@ -40,6 +41,14 @@ export async function recordKind(
       if (!(error instanceof TermOverError)) throw error;
     }
   }
+}
+
+/** Reads the catalog without leading it. @throws LogTooNewError */
+export async function isRecorded(log: Log, prefix: string, kind: string, deadline: Deadline): Promise<boolean> {
+  const name = catalogLog(prefix);
+  const { tables } = (await replayLog(log, name, { deadline })).replica;
+  assertUsable(name, tables, 0);
+  return tables.get(KINDS, kind) !== undefined;
 }
 
 /** Returns the names of the shards' logs of all kinds in a catalog. @throws LogTooNewError */

@@ -10,7 +10,7 @@ import { realClock } from "../../../time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions } from "../state.js";
 import { tableKind } from "../tables/table-kind.js";
-import { recordKind } from "./catalog.js";
+import { isRecorded, recordKind } from "./catalog.js";
 import { type Candidacy, LogShards } from "./log-shards.js";
 import { type ActorLogOptions, catalogLog, DEFAULT_PREFIX, DEFAULT_SHARDS } from "./names.js";
 
@@ -72,6 +72,13 @@ class LogActors implements ActorState {
       { kind, shards, identity, isVolatile, isCentral: false, valueBytesMax },
       new LogShards({ log, prefix, kind, shards, readTimeoutMs, clock, random, candidacies, closed }),
     );
+  }
+
+  async has(kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> {
+    const { prefix } = this.#options;
+    const what = `the read of the log ${catalogLog(prefix)}`;
+    using deadline = deadlineOf(wait, { clock, signal: this.#closed.signal, what });
+    return await isRecorded(this.#log, prefix, kind, deadline);
   }
 
   async close(): Promise<void> {

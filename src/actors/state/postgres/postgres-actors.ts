@@ -60,21 +60,33 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
     return new PostgresKind({ ...row, sql, kind, lanes, clock, claims });
   };
+  const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
+    withDeadline(
+      wait,
+      { clock, what: `the lookup of the kind ${kind} in PostgreSQL` },
+      async () => (await database.hasTables()) && (await readKind(sql, kind)) !== undefined,
+    );
   const close = async (): Promise<void> => {
     for (const claim of claims) void claim.release();
     await database.close();
   };
-  return { engine: "postgres", open, migrate: () => database.migrate(), close, [Symbol.asyncDispose]: close };
+  return { engine: "postgres", open, has, migrate: () => database.migrate(), close, [Symbol.asyncDispose]: close };
+}
+
+const KIND_JSON = "json_build_object('shards', shards, 'identity', identity)::text as json";
+
+async function readKind(sql: Statements, kind: string): Promise<KindRow | undefined> {
+  const [row] = await sql.rows<KindRow>(`select ${KIND_JSON} from ${sql.schema}.actor_kinds where kind = $1`, [kind]);
+  return row;
 }
 
 /** Reads first, so that a user who may only read can open a kind that exists (AST4). */
 async function recordKind(sql: Statements, kind: string, { shards, identity }: KindRow): Promise<KindRow> {
-  const json = "json_build_object('shards', shards, 'identity', identity)::text as json";
-  const [recorded] = await sql.rows<KindRow>(`select ${json} from ${sql.schema}.actor_kinds where kind = $1`, [kind]);
+  const recorded = await readKind(sql, kind);
   if (recorded !== undefined) return recorded;
   const [row] = await sql.rows<KindRow>(
     `insert into ${sql.schema}.actor_kinds (kind, shards, identity) values ($1, $2, $3)
-     on conflict (kind) do update set kind = excluded.kind returning ${json}`,
+     on conflict (kind) do update set kind = excluded.kind returning ${KIND_JSON}`,
     [kind, shards, identity],
   );
   return row as KindRow;
