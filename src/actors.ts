@@ -48,6 +48,7 @@ export type {
   PendingTimer,
   RecentEvent,
   StepSource,
+  UndeliveredMessages,
 } from "./actors/kind/views.js";
 export type { ShardLimits, ShardObserver, ShardStats, StepReport } from "./actors/shard/ports.js";
 export type { LogActorsOptions } from "./actors/state/log/log-actors.js";

@@ -1,4 +1,5 @@
 /** `actors(node).of(kind)`: checks the arguments of each call, and passes it on. */
+import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
@@ -31,6 +32,8 @@ export interface KindClient {
   readonly router: Router;
   readonly calls: ActorCalls;
   readonly watches: Watches;
+  /** Only in a handle that was made from a kind, and not from its name. */
+  readonly machine?: AnyStateMachine;
   /** Returns an idempotency key that no other call has. */
   newKey(): string;
 }

@@ -3,14 +3,15 @@ import type { AnyStateMachine } from "xstate";
 import { ownersOf } from "../../../machines/actors/hosts.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
-import { NodeEndedError } from "../../errors.js";
+import { InvalidOptionError, NodeEndedError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { type KindListing, LIST_KINDS } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
-import { known, positiveInteger, record, withMethods } from "../../option-checks.js";
+import { known, list, positiveInteger, record, withMethods } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
+import type { DryRunReport } from "../kind/views.js";
 import { dryRun } from "../shard/dry-run.js";
 import { ActorCalls } from "./actor-calls.js";
 import { type KindClient, KindHandle } from "./actors-of.js";
@@ -78,7 +79,9 @@ class ActorsOfNode implements Actors {
     known("options", record("options", options), ["queueMax"]);
     if (typeof kind === "string") assertKindName("kind", kind);
     const client = this.#clientOf(typeof kind === "string" ? kind : checkKind("kind", kind));
-    return new KindHandle(client, positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX));
+    const queueMax = positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX);
+    const withMachine = typeof kind === "string" ? client : { ...client, machine: kind.machine };
+    return new KindHandle(withMachine, queueMax);
   }
 
   async kinds(options: WaitOptions = {}): Promise<readonly KindInfo[]> {
@@ -101,16 +104,22 @@ class ActorsOfNode implements Actors {
 
   async check(kinds: readonly ActorKind[], options: ActorCheckOptions): Promise<ActorCheck> {
     checkKinds(kinds);
-    known("options", record("options", options), ["state", "maxProblems", "timeoutMs", "signal"]);
-    const { state, maxProblems = 100, ...wait } = options;
-    withMethods("state", state, ["open"]);
+    known("options", record("options", options), ["state", "newKinds", "maxProblems", "timeoutMs", "signal"]);
+    const { state, newKinds = [], maxProblems = 100, ...wait } = options;
+    withMethods("state", state, ["open", "has"]);
+    if (!list("newKinds", newKinds).every((name) => kinds.some((kind) => kind.name === name))) {
+      throw new InvalidOptionError("newKinds", newKinds, "a list of names of the kinds that are checked");
+    }
     positiveInteger("maxProblems", maxProblems);
     const { clock, random } = this.#runtime.core.options;
     return await withDeadline(wait, { clock, what: "the check of the stored actors" }, async ({ signal }) => {
       const reports = [];
       for (const kind of kinds) {
-        const store = await state.open(kind.name, { clock, random, signal });
-        reports.push({ kind: kind.name, ...(await dryRun(kind, store, { signal, maxProblems })) });
+        const isStored = await state.has(kind.name, { clock, signal });
+        const report = isStored
+          ? await dryRun(kind, await state.open(kind.name, { clock, random, signal }), { signal, maxProblems })
+          : notStored(kind.name, newKinds.includes(kind.name));
+        reports.push({ kind: kind.name, isStored, ...report });
       }
       return { ok: reports.every(({ ok }) => ok), kinds: reports };
     });
@@ -126,6 +135,14 @@ class ActorsOfNode implements Actors {
     }
     return client;
   }
+}
+
+/** A check of the wrong storage finds no actor that fails, and must not pass for that reason. */
+function notStored(kind: string, isNew: boolean): DryRunReport {
+  const advice =
+    "check its name and the state's database, schema, folder or prefix; for a first deploy, list it in newKinds";
+  const problems = isNew ? [] : [{ id: "", version: "", reason: `the kind ${kind} is not stored here; ${advice}` }];
+  return { ok: isNew, checked: 0, migrated: 0, failed: 0, problems };
 }
 
 function toKindInfo({ kind, hosts }: KindListing): KindInfo {

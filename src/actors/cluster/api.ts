@@ -61,14 +61,17 @@ export interface KindHostInfo {
 
 export interface ActorCheckOptions extends WaitOptions {
   readonly state: ActorState;
+  /** The names of kinds that are deployed for the first time. Any other kind that the state lacks fails the check. @default none */
+  readonly newKinds?: readonly string[];
   /** How many failed actors each report lists. @default 100 */
   readonly maxProblems?: number;
 }
 
 export interface ActorCheck {
-  /** True if every actor of every kind would run. */
+  /** True if every actor of every kind would run, and every kind is stored or among `newKinds`. */
   readonly ok: boolean;
-  readonly kinds: readonly (DryRunReport & { readonly kind: string })[];
+  /** For a kind that is neither stored nor new, `problems` has one entry, whose `id` is empty. */
+  readonly kinds: readonly (DryRunReport & { readonly kind: string; readonly isStored: boolean })[];
 }
 
 export interface ActorCallOptions {
@@ -131,7 +134,8 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   /**
    * Waits until an actor is in a state, or until a function accepts it. By default there is no time limit.
    *
-   * @throws WaitTimeoutError; ActorError if the actor does not exist, is deleted, or ends in another state
+   * @throws WaitTimeoutError; ActorError if the actor does not exist, is deleted, or ends in another state;
+   * InvalidOptionError if `of` was given a kind whose machine has no such state
    */
   until(
     id: string,

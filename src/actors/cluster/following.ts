@@ -1,8 +1,9 @@
 /** `watch` and `until` of one kind. */
-import type { StateValue } from "xstate";
+import type { AnyStateMachine, StateValue } from "xstate";
 import type { Deadline, WaitOptions } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError, WaitTimeoutError } from "../../errors.js";
 import { EventStream } from "../../event-stream.js";
+import { describeMachine } from "../../statechart/describe.js";
 import { activeStates, isStateValue, wantedStates } from "../../statechart/view.js";
 import type { ActorChange, ActorView } from "../kind/views.js";
 import type { Router } from "./router.js";
@@ -13,6 +14,8 @@ export interface Followed {
   readonly router: Router;
   readonly watches: Watches;
   readonly id: string;
+  /** Absent if the caller knows only the kind's name. */
+  readonly machine?: AnyStateMachine;
 }
 
 export type Goal = StateValue | ((view: ActorView) => boolean);
@@ -72,7 +75,7 @@ export function watchActor(followed: Followed, options: WaitOptions): AsyncItera
 export async function untilState(followed: Followed, goal: Goal, options: WaitOptions): Promise<ActorView> {
   const { router, id } = followed;
   const { kind } = router;
-  const isReached = testOf(goal);
+  const isReached = testOf(goal, followed.machine);
   const wanted = typeof goal === "function" ? "the awaited state" : `the state ${JSON.stringify(goal)}`;
   const seen: { last?: ActorView } = {};
   const timedOut = (timeoutMs: number): Error => {
@@ -95,13 +98,22 @@ export function statesOf(state: unknown): readonly string[] {
   throw new InvalidOptionError("state", state, 'a state value, such as "paid" or { paid: "shipped" }');
 }
 
-function testOf(goal: Goal): (view: ActorView) => boolean {
+function testOf(goal: Goal, machine: AnyStateMachine | undefined): (view: ActorView) => boolean {
   if (typeof goal === "function") return goal;
   const wanted = statesOf(goal);
+  if (machine !== undefined) assertStates(machine, goal, wanted);
   return ({ value }) => {
     const active = activeStates(value as StateValue);
     return wanted.every((path) => active.includes(path));
   };
+}
+
+/** A wait for a misspelled state would never end. */
+function assertStates(machine: AnyStateMachine, goal: StateValue, wanted: readonly string[]): void {
+  const states = describeMachine(machine).states.filter(({ parent, type }) => parent !== null && type !== "history");
+  const paths = states.map(({ path }) => path);
+  if (wanted.every((path) => paths.includes(path))) return;
+  throw new InvalidOptionError("state", goal, `one of the machine's states (${paths.join(", ")})`);
 }
 
 function notFound(kind: string, id: string, isDeleted: boolean): ActorError {

@@ -81,6 +81,14 @@ export interface ActorPause {
   readonly error: StoredError | null;
 }
 
+/** An actor's messages to one kind whose delivery has failed, and is being repeated. */
+export interface UndeliveredMessages {
+  readonly kind: string;
+  readonly count: number;
+  /** Why a delivery failed last. */
+  readonly reason: string;
+}
+
 /** What an actor waits for, and what has happened to it lately. */
 export interface ActorExplanation<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
   /** One sentence for people. */
@@ -91,6 +99,8 @@ export interface ActorExplanation<Machine extends AnyStateMachine = AnyStateMach
   readonly invocations: readonly PendingInvocation[];
   /** Messages from other actors that have arrived and are not yet applied. */
   readonly parkedMessages: number;
+  /** Messages that this actor has sent, and that cannot be delivered at present. */
+  readonly undelivered: readonly UndeliveredMessages[];
   /** The oldest first. */
   readonly recentEvents: readonly RecentEvent[];
 }

@@ -6,7 +6,8 @@
  * OB2. A message leaves the storage only after it is confirmed or has become a dead letter.
  */
 import { sleep } from "../../async/sleep.js";
-import { textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import type { UndeliveredMessages } from "../kind/views.js";
 import type { QueueTrim, StoredMessage } from "../state/state.js";
 import { shortened } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
@@ -32,6 +33,8 @@ interface Queue {
   /** Messages whose shard is not known yet. */
   unrouted: Numbered[];
   readonly lanes: Map<number, Numbered[]>;
+  /** Those of `unrouted` and the lanes whose last attempt has failed, with the reason. */
+  readonly failing: Map<readonly Numbered[], string>;
   isLoading: boolean;
   isRouting: boolean;
   last: number;
@@ -74,6 +77,17 @@ export class Outbox {
     return this.#queues.get(kind)?.pending.size ?? 0;
   }
 
+  /** The messages of one sender that wait behind a failed attempt. */
+  undeliveredOf(id: string): readonly UndeliveredMessages[] {
+    return [...this.#queues.values()].flatMap(({ kind, failing }) => {
+      const reasons = [...failing].flatMap(([list, reason]) =>
+        list.filter(({ data }) => decodeMessage(data)?.from.id === id).map(() => reason),
+      );
+      const [reason] = reasons;
+      return reason === undefined ? [] : [{ kind, count: reasons.length, reason: shortened(reason) }];
+    });
+  }
+
   /** Numbers the messages of a commit, and sets the counters that go with them. */
   number(messages: readonly EncodedMessage[], counters: Map<string, number>): readonly Numbered[] {
     const numbered = messages.map((message) => ({ ...message, sequence: ++this.#sent }));
@@ -106,7 +120,16 @@ export class Outbox {
     let queue = this.#queues.get(kind);
     if (queue === undefined) {
       const flags = { isLoading: false, isRouting: false };
-      queue = { kind, pending: new Set(), unrouted: [], lanes: new Map(), ...flags, last: 0, trimmed: 0 };
+      queue = {
+        kind,
+        pending: new Set(),
+        unrouted: [],
+        lanes: new Map(),
+        failing: new Map(),
+        ...flags,
+        last: 0,
+        trimmed: 0,
+      };
       this.#queues.set(kind, queue);
     }
     return queue;
@@ -185,22 +208,26 @@ export class Outbox {
       try {
         await attempt();
         failures = 0;
+        queue.failing.delete(list);
       } catch (thrown) {
         if (signal.aborted) return;
-        this.#failed(queue, list, ++failures, textOf(thrown));
+        this.#failed(queue, list, ++failures, thrown);
         await sleep(clock, Math.min(RETRY_DELAY_MAX_MS, 50 * 2 ** failures) * (1 - random() / 4), signal);
       }
     }
+    queue.failing.delete(list);
     onEmpty();
   }
 
-  #failed(queue: Queue, list: Numbered[], failures: number, reason: string): void {
+  #failed(queue: Queue, list: Numbered[], failures: number, thrown: unknown): void {
     const { kind, clock, logger, observer } = this.#context;
-    if (failures === FAILURES_BEFORE_INCIDENT) {
-      const text = shortened(`messages from ${kind.name} to ${queue.kind} cannot be delivered: ${reason}`);
-      logger.warn({ event: "actor.undelivered", kind: kind.name, to: queue.kind }, text);
-      observer.incident?.(text);
-    }
+    const reason = textOf(thrown);
+    queue.failing.set(list, reason);
+    const text = shortened(`messages from ${kind.name} to ${queue.kind} cannot be delivered: ${reason}`);
+    const isIncident = failures === FAILURES_BEFORE_INCIDENT;
+    const isLogged = codeOf(thrown) === "ACTOR_KIND_UNKNOWN" ? isFirstWarning(this.#context, queue.kind) : isIncident;
+    if (isLogged) logger.warn({ event: "actor.undelivered", kind: kind.name, to: queue.kind }, text);
+    if (isIncident) observer.incident?.(text);
     const { deliveryTimeoutMs } = kind.settings;
     const kept = list.findIndex(({ sentAtMs }) => clock.wallNow() < sentAtMs + deliveryTimeoutMs);
     for (const message of list.splice(0, kept === -1 ? list.length : kept)) {
@@ -215,6 +242,17 @@ export class Outbox {
     };
     this.#port.add({ owner: undefined, deadLetters: [{ id, data, reason, key: `out-${sequence}` }], done });
   }
+}
+
+/** By node, so that its shards warn of an unknown kind once, and not once each. */
+const warnedOf = new WeakMap<object, Set<string>>();
+
+function isFirstWarning(context: ShardContext, to: string): boolean {
+  const { node = context, kind } = context;
+  const pairs = warnedOf.get(node) ?? new Set<string>();
+  if (pairs.has(`${kind.name}/${to}`)) return false;
+  warnedOf.set(node, pairs.add(`${kind.name}/${to}`));
+  return true;
 }
 
 function firstBatch(lane: readonly Numbered[]): readonly Numbered[] {

@@ -21,6 +21,7 @@ import { Receiver } from "./receiver.js";
 import type { Resident, ResidentPort } from "./resident.js";
 import { Residents } from "./residents.js";
 import { type Call, type Input, isCall } from "./steps.js";
+import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 
 /** Starts to run the actors of a claimed shard: it wakes those that are due, and delivers their stored messages. */
@@ -93,8 +94,9 @@ class OwnedShard implements Shard {
     return this.#call("get", id, undefined, undefined);
   }
 
-  explain(id: string): Promise<ActorExplanation> {
-    return this.#call("explain", id, undefined, undefined);
+  async explain(id: string): Promise<ActorExplanation> {
+    const explanation = await this.#call<ActorExplanation>("explain", id, undefined, undefined);
+    return withUndelivered(explanation, this.#outbox.undeliveredOf(id));
   }
 
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string): Promise<ActorView> {

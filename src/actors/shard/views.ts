@@ -2,7 +2,7 @@
 import type { StateValue } from "xstate";
 import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
-import type { ActorExplanation, ActorRetry, ActorView } from "../kind/views.js";
+import type { ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
 export function viewOf(record: ActorRecord): ActorView {
@@ -53,9 +53,21 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
       retry: retry(serial),
     })),
     parkedMessages: record.parked.length,
+    undelivered: [],
     recentEvents: record.recent.map(([type, source, atMs, value]) => ({ type, source, atMs, value })),
   };
   return { ...viewOf(record), ...structuredClone(details) };
+}
+
+/** Adds what only the shard's outbox knows. */
+export function withUndelivered(
+  explanation: ActorExplanation,
+  undelivered: readonly UndeliveredMessages[],
+): ActorExplanation {
+  if (undelivered.length === 0) return explanation;
+  const kinds = undelivered.map(({ kind }) => kind).join(", ");
+  const summary = `${explanation.summary.replace(/\.$/, "")}; its messages to ${kinds} are undelivered.`;
+  return { ...explanation, summary, undelivered };
 }
 
 function summaryOf(record: ActorRecord): string {

@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createMachine, fromPromise, setup } from "xstate";
-import { actorKind, actors, logActors } from "../../../src/actors.js";
+import { actorKind, actors, logActors, sendToActor } from "../../../src/actors.js";
 import { createNode, memoryLog, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
 import { SimulatedClock } from "../../../src/testing/index.js";
 import { Cluster, listKind, listMachine, range } from "./kit.js";
@@ -342,7 +342,62 @@ describe("a paused actor", () => {
   });
 });
 
+describe("names with a typing error", () => {
+  it("reject until at once if the machine is known", async () => {
+    const { cluster, lists } = await oneHost();
+    await cluster.settle(lists.create("x"));
+    for (const state of ["closd", "open.wide", { open: "wide" }, ""]) {
+      await expect(cluster.settle(lists.until("x", state as never))).rejects.toMatchObject({
+        code: "INVALID_OPTION",
+        message: expect.stringContaining("open, closing, closed"),
+      });
+    }
+  });
+
+  it("in sendToActor are logged once, and explained until the kind has a host", async () => {
+    const warnings: unknown[] = [];
+    const ignore = (): void => {};
+    const warn = (fields: { event?: string }): unknown => fields.event === "actor.undelivered" && warnings.push(fields);
+    const cluster = new Cluster();
+    const node = cluster.node("a", { logger: { debug: ignore, info: ignore, warn, error: ignore } });
+    const actions = sendToActor("list", "x", { type: "add", n: 1 });
+    const sender = actorKind("sender", createMachine({ on: { post: { actions } } }));
+    await cluster.settle(node.until("SYNCHRONIZED"));
+    await cluster.settle(actors(node).host([sender], { state: cluster.state }));
+    const senders = actors(node).of(sender);
+    for (const id of ["a", "b", "c", "d", "quiet"]) await cluster.settle(senders.create(id));
+    for (const id of ["a", "a", "b", "c", "d"]) await cluster.settle(senders.send(id, { type: "post" }));
+    await cluster.world.run(5_000);
+    expect(warnings).toMatchObject([{ kind: "sender", to: "list" }]);
+    expect(await cluster.settle(senders.explain("a"))).toMatchObject({
+      summary: expect.stringContaining("to list are undelivered"),
+      undelivered: [{ kind: "list", count: 2, reason: expect.stringContaining("no node of this tree hosts") }],
+    });
+    expect((await cluster.settle(senders.explain("quiet"))).undelivered).toEqual([]);
+    await cluster.world.run(100_000);
+    expect(warnings).toHaveLength(1);
+    await cluster.host("b");
+    await cluster.world.run(40_000);
+    expect((await cluster.settle(senders.explain("a"))).undelivered).toEqual([]);
+  });
+});
+
 describe("check", () => {
+  it("fails for a kind that the state lacks unless it is new, and does not record it", async () => {
+    const cluster = new Cluster({ state: ({ clock }) => logActors(memoryLog({ clock })) });
+    const { state } = cluster;
+    const checker = actors(cluster.client());
+    expect(await cluster.settle(checker.check([listKind], { state, newKinds: ["list"] }))).toMatchObject({
+      ok: true,
+      kinds: [{ isStored: false, problems: [] }],
+    });
+    expect(await cluster.settle(checker.check([listKind], { state }))).toMatchObject({
+      ok: false,
+      kinds: [{ isStored: false, problems: [{ reason: expect.stringContaining("list is not stored here") }] }],
+    });
+    await expect(checker.check([listKind], { state, newKinds: ["lst"] })).rejects.toThrow("newKinds must be");
+  });
+
   it("finds the actors that a new machine would pause, without a host", async () => {
     const cluster = new Cluster({ state: ({ clock }) => logActors(memoryLog({ clock }), { shards: 2 }) });
     const node = await cluster.host("a");
