@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
+  type AnyActorRef,
   type AnyStateMachine,
   assign,
   createMachine,
@@ -161,7 +162,7 @@ describe("testActor", () => {
         resting: { after: { 1: { actions: sendParent({ type: "rested" }) } } },
       },
     });
-    const machine = setup({ actors: { child } }).createMachine({
+    const machine = createMachine({
       context: ({ spawn }) => ({ helper: spawn("child") }),
       initial: "on",
       states: {
@@ -171,7 +172,12 @@ describe("testActor", () => {
           states: {
             first: {
               invoke: { id: "socket", src: fromCallback(unreachable) },
-              on: { ping: { target: "second", actions: sendTo(({ context }) => context["helper"], { type: "go" }) } },
+              on: {
+                ping: {
+                  target: "second",
+                  actions: sendTo(({ context }) => context["helper"] as AnyActorRef, { type: "go" }),
+                },
+              },
             },
             second: {},
             last: { type: "history" },
@@ -181,7 +187,10 @@ describe("testActor", () => {
       },
     });
     const invocations = { socket: [{ event: { type: "ping" } }], fetching: () => [{ output: undefined }] };
-    const [path, ...others] = actorPaths(actorKind("family", machine), { events: [], invocations });
+    const [path, ...others] = actorPaths(actorKind("family", machine.provide({ actors: { child } })), {
+      events: [],
+      invocations,
+    });
     expect(others).toEqual([]);
     expect(path?.description).toBe("create → socket sends ping → fetching resolves → wait 1 ms → wait 2 s");
     await expect(path?.run()).resolves.toBeUndefined();

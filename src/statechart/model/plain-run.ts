@@ -116,19 +116,22 @@ export class PlainRun {
 
 /** In a durable actor, an action that throws does not fail its machine. `sendToActor` is such an action here. */
 function withLenientActions(logic: AnyActorLogic): AnyActorLogic {
-  const lenient = (scope: AnyActorScope): AnyActorScope => ({
+  const overrides: Partial<AnyActorLogic> = {
+    getInitialSnapshot: (scope, input) => logic.getInitialSnapshot(lenient(scope), input),
+    transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope)),
+  };
+  return Object.assign(Object.create(logic) as AnyActorLogic, overrides);
+}
+
+function lenient(scope: AnyActorScope): AnyActorScope {
+  return {
     ...scope,
     id: scope.self.id,
     actionExecutor: (action) => {
       const exec = (): void => callUser(() => action.exec?.(action.info, action.params), undefined, ignore);
       scope.actionExecutor(action.type.startsWith("xstate.") ? action : { ...action, exec });
     },
-  });
-  const overrides: Partial<AnyActorLogic> = {
-    getInitialSnapshot: (scope, input) => logic.getInitialSnapshot(lenient(scope), input),
-    transition: (snapshot, event, scope) => logic.transition(snapshot, event, lenient(scope)),
   };
-  return Object.assign(Object.create(logic) as AnyActorLogic, overrides);
 }
 
 type StateNode = AnyStateMachine["root"];

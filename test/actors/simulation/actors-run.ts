@@ -131,7 +131,7 @@ export class ActorsRun {
           sendAtMs = this.#clock.now() + 20 + this.#random() * 20;
           void this.#expectHarmless(this.#workload.add(this.#client), "during a rolling deploy");
         }
-        const isReplaced = !old.process.isAlive && next.node?.state === "SYNCHRONIZED";
+        const isReplaced = !old.process.isAlive && cluster.members.get(next.role)?.node?.state === "SYNCHRONIZED";
         return isReplaced ? null : ["heals", `${next.name} does not replace ${old.name}`];
       });
     }

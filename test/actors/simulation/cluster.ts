@@ -98,7 +98,7 @@ export class Cluster {
   }
 
   #root(here: Here): Node {
-    const { publish } = here.transport;
+    const publish = here.transport.publish.bind(here.transport);
     here.transport.publish = (...args): void => {
       this.rootMessages++;
       publish(...args);

@@ -2,7 +2,7 @@
  * The machine of the simulated actors. It writes each event that it applies into its context, so a stored snapshot is
  * also the actor's history. Version 2 renames a state that has a timer, and version 3 only corrects the migration.
  */
-import { type AnyStateMachine, assign, cancel, emit, enqueueActions, fromPromise, raise, setup } from "xstate";
+import { type AnyStateMachine, assign, cancel, enqueueActions, fromPromise, raise, setup } from "xstate";
 import { type ActorKind, actorKind, sendToActor, type StoredSnapshot } from "../../../src/actors.js";
 
 export const KIND = "recorder";
@@ -73,10 +73,11 @@ export function recorderMachine(environment: Environment, version: number): AnyS
     delays: { alarm: ({ event }) => event.ms ?? 0 },
     actions: {
       // The effects come first, so that a step that fails has some to discard.
-      record: enqueueActions(({ enqueue, event: trigger }, given: RecorderEvent | undefined) => {
-        const event = given ?? trigger;
+      record: enqueueActions(({ enqueue, event: trigger }, given: unknown) => {
+        const event = (given ?? trigger) as RecorderEvent;
+        const applied = { type: "applied", event };
         enqueue(() => environment.acted("action", event));
-        enqueue(emit({ type: "applied", event }));
+        enqueue.emit(applied);
         enqueue.assign({ log: ({ context }) => [...context.log, { ...event, atMs: environment.nowMs() }] });
         enqueue.assign(() => (environment.applying(event), {}));
       }),
@@ -142,7 +143,13 @@ export function recorderMachine(environment: Environment, version: number): AnyS
                   input: ({ event }) => event,
                   onDone: {
                     target: "idle",
-                    actions: { type: "record", params: ({ event }) => ({ type: "result", op: event.output }) },
+                    actions: {
+                      type: "record",
+                      params: ({ event }: { readonly event: { readonly output: string } }) => ({
+                        type: "result",
+                        op: event.output,
+                      }),
+                    },
                   },
                 },
               },
