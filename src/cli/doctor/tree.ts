@@ -5,6 +5,7 @@ import { codeOf, textOf } from "../../mishaps.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { realClock } from "../../time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
+import { checkActors } from "./actors.js";
 import { type Finding, judged } from "./finding.js";
 import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
@@ -27,6 +28,7 @@ export async function checkTree(
     judged("tree", found, [unwell.length > 0, "warn", cure]),
     ...routes,
     ...(await checkServices(client, timeoutMs)),
+    ...(await checkActors(client, timeoutMs)),
   ];
 }
 
