@@ -29,6 +29,10 @@ interface Launch {
   readonly pauseMs?: number;
 }
 
+async function untilEqual(read: () => Promise<unknown>, expected: string): Promise<void> {
+  await expect.poll(read).toBe(expected);
+}
+
 export class DirectStage {
   /** What the server has denied. */
   readonly errors: Error[] = [];
@@ -67,7 +71,7 @@ export class DirectStage {
       await Promise.allSettled(calls);
       return this.routeOf(caller);
     };
-    await expect.poll(call).toBe(route);
+    await untilEqual(call, route);
     return (await Promise.all(calls)).at(-1) ?? "";
   }
 

@@ -49,7 +49,7 @@ async function setUp() {
     return answers.flatMap((answer) => (answer.kind === "ready.session" ? [answer.session] : []))[0] ?? null;
   };
   /** Presents a ticket in a session, and makes a call that claims to come from the admin. Returns the answer. */
-  const call = async (session: string | null, given: Ticket, name = given.name) => {
+  const callWith = async (session: string | null, given: Ticket, name = given.name) => {
     const origin = { caller: admin.path, correlationId: "c", hops: 0 };
     const rest = { target: "", deadlineMs: 1_000, idempotent: false, minSyncVersion: 0, meta: null, urgent: false };
     const run = {
@@ -64,7 +64,7 @@ async function setUp() {
     await send([{ kind: "command.ticket", seq: 1, ...given }, run], session ?? "guessed");
     return answers.findLast(({ kind }) => kind !== "ack.frame");
   };
-  return { world, member, gateway, admin, callers, rejected, ticket, connect, call };
+  return { world, member, gateway, admin, callers, rejected, ticket, connect, callWith };
 }
 
 type Stage = Awaited<ReturnType<typeof setUp>>;
@@ -94,16 +94,16 @@ const BAD_TICKETS: Readonly<Record<string, readonly [reason: string, make: (stag
 };
 
 it("a valid ticket starts the handler, whose caller is the one that the subject names", async () => {
-  const { ticket, connect, call, callers, gateway, rejected } = await setUp();
+  const { ticket, connect, callWith, callers, gateway, rejected } = await setUp();
   const valid = await ticket();
-  expect(await call(await connect(valid), valid)).toMatchObject({ kind: "complete.command" });
+  expect(await callWith(await connect(valid), valid)).toMatchObject({ kind: "complete.command" });
   expect({ callers, rejected }).toEqual({ callers: [gateway.path], rejected: [] });
 });
 
 it("a ticket for one operation starts no other one", async () => {
-  const { ticket, connect, call, callers, rejected } = await setUp();
+  const { ticket, connect, callWith, callers, rejected } = await setUp();
   const valid = await ticket();
-  expect(await call(await connect(valid), valid, "refund")).toMatchObject({ kind: "error.command" });
+  expect(await callWith(await connect(valid), valid, "refund")).toMatchObject({ kind: "error.command" });
   expect({ callers, rejected }).toEqual({ callers: [], rejected: ["missing"] });
 });
 
@@ -112,7 +112,7 @@ describe.each(Object.entries(BAD_TICKETS))("a ticket %s", (_, [reason, make]) =>
     const stage = await setUp();
     const bad = await make(stage);
     expect(await stage.connect(bad)).toBeNull();
-    expect(await stage.call(null, bad)).toMatchObject({ kind: "error.session" });
+    expect(await stage.callWith(null, bad)).toMatchObject({ kind: "error.session" });
     expect(stage).toMatchObject({ callers: [], rejected: [reason] });
     expect(stage.member.status.dropped).toMatchObject({ [`${reason} ticket`]: 1 });
   });
@@ -120,7 +120,7 @@ describe.each(Object.entries(BAD_TICKETS))("a ticket %s", (_, [reason, make]) =>
   it("starts no handler in a session that a valid ticket opened", async () => {
     const stage = await setUp();
     const session = await stage.connect(await stage.ticket());
-    expect(await stage.call(session, await make(stage))).toMatchObject({ kind: "error.command" });
+    expect(await stage.callWith(session, await make(stage))).toMatchObject({ kind: "error.command" });
     expect(stage.callers).toEqual([]);
     expect(stage.member.status.dropped).toMatchObject({ [`${reason} ticket`]: 1 });
   });

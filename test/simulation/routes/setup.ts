@@ -85,7 +85,7 @@ export function wayOf({ pool, api }: Setup, caller: CallerName): readonly Hop[] 
 
 export function mayGoDirect(setup: Setup, caller: CallerName): boolean {
   const kinds = wayOf(setup, caller).map((hop) => setup.hops[hop].kind);
-  return setup.scenario !== "plain" && !kinds.includes("strict") && !kinds.includes("old");
+  return setup.scenario !== "plain" && kinds.every((kind) => kind === "open" || kind === "cached");
 }
 
 /** How long this caller's tickets last, milliseconds. */

@@ -42,7 +42,10 @@ export class Wire {
       if (this.#observe(subject, payload)) {
         const copy = new Uint8Array(payload);
         this.#repeats.push(() => transport.publish(subject, copy));
-        if (this.#now() - lostAtMs > LOSS_GAP_MS && this.losesFrame()) return void (lostAtMs = this.#now());
+        if (this.#now() - lostAtMs > LOSS_GAP_MS && this.losesFrame()) {
+          lostAtMs = this.#now();
+          return;
+        }
       }
       transport.publish(subject, payload, options);
     };
