@@ -24,7 +24,7 @@ const VERBS = {
 
 const COLUMNS: Columns<Read<"machines">["items"][number]> = {
   NODE: ({ path }) => path,
-  MACHINE: ({ machine }) => machine,
+  MACHINE: (row) => row.machine,
   STATUS: ({ status }) => status,
   STATE: ({ state }) => state,
   "LAST EVENT": ({ steppedAtMs }) => (steppedAtMs === null ? null : timeOf({ atMs: steppedAtMs })),
