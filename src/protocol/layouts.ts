@@ -135,7 +135,13 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
     ...provenance,
   ]),
   "command.cancel": down(Type.COMMAND, 1, [["commandId", "id"]]),
-  "command.reply": down(Type.COMMAND, 2, [["requestId", "id"], ...failure, ["output", "bin"], ...failureDetails, direct]),
+  "command.reply": down(Type.COMMAND, 2, [
+    ["requestId", "id"],
+    ...failure,
+    ["output", "bin"],
+    ...failureDetails,
+    direct,
+  ]),
   "command.ticket": down(Type.COMMAND, 3, ticket),
   "sync.full": down(Type.SYNC, 0, [
     ["version", "uint"],
@@ -218,11 +224,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
   ]),
   "ready.subtree": up(Type.READY, 1, [["state", "uint"]]),
   "ready.session": up(Type.READY, 2, [...connecting, ["session", "id"], ["window", "uint"]]),
-  "complete.command": up(Type.COMPLETE, 0, [
-    ["commandId", "id"],
-    ["output", "bin"],
-    direct,
-  ]),
+  "complete.command": up(Type.COMPLETE, 0, [["commandId", "id"], ["output", "bin"], direct]),
   "complete.shutdown": up(Type.COMPLETE, 1),
 };
 

@@ -57,7 +57,11 @@ type RouteName = Pick<RouteRefusal, "target" | "caller" | "name">;
 
 /** Notes that a route cannot pass `peer`. An older release also drops the offer, so its callers never ask. */
 export function refuseOldRelease(core: NodeCore, route: RouteName, peer: string): Outcome {
-  return refuse(core, { ...route, reason: "oldRelease", message: `${peer} runs a release without direct routes: update it` });
+  return refuse(core, {
+    ...route,
+    reason: "oldRelease",
+    message: `${peer} runs a release without direct routes: update it`,
+  });
 }
 
 function refuseUncached(core: NodeCore, route: RouteName): Outcome {
