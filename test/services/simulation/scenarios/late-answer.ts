@@ -19,7 +19,7 @@ export async function lateAnswer(seed: number): Promise<Scenario> {
   const deliver = delayInput();
   await world.run(0.4 * LEASE_MS);
   world.network.cut([second.host.name], [first.host.name]);
-  await world.run(world.between(0.45, 0.55) * LEASE_MS);
+  await world.run(world.between(0.22, 0.25) * LEASE_MS);
   deliver();
 
   await world.settle("the second acquisition", locks(root).acquire("stock"));
