@@ -213,7 +213,7 @@ export class RunWriter {
 
   async #untilCertain(commit: Commit): Promise<CommitOutcome> {
     const { state, signal } = this.#port;
-    const { version, writer, atMs } = commit.change;
+    const { version } = commit.change;
     for (let isFirst = true; ; isFirst = false) {
       signal.throwIfAborted();
       try {
@@ -222,7 +222,7 @@ export class RunWriter {
         const [found] = await state.changes(this.#id, { from: version, to: version }); // WK3
         if (found === undefined) return outcome;
         // A user's write may have failed of what the winner wrote.
-        if (found.writer !== writer || found.atMs !== atMs) return { type: "conflict" };
+        if (fingerprint(found) !== fingerprint(commit.change)) return { type: "conflict" };
         this.#wanted = Infinity; // for its cursor
         return { type: "committed", cursor: null };
       } catch (error) {
@@ -284,6 +284,12 @@ export class RunWriter {
     this.#operations.delete(operation);
     operation.caller?.reject(error);
   }
+}
+
+/** Writer and time are not enough: one process may decide a version twice within a millisecond, as two starts of one id do. */
+function fingerprint({ writer, atMs, status, steps, events }: RunChange): string {
+  const stepStates = steps.map((step) => `${step.id} ${step.status} ${step.token ?? ""}`).toSorted();
+  return JSON.stringify([writer, atMs, status, events.length, stepStates]);
 }
 
 function hasWrites({ writes }: Operation): boolean {
