@@ -2,12 +2,12 @@
 import { propertyOf } from "../mishaps.js";
 
 /** Deeper values are left as they are. The payload codec then rejects a cycle by its path. */
-const DEPTH_MAX = 16;
+const NESTING_MAX = 16;
 
 /** Returns a copy in which each reference to an actor is `{ id }`. Other values are unchanged. */
 export function withoutActorRefs(value: unknown, ancestors: readonly unknown[] = []): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (ancestors.length >= DEPTH_MAX || ancestors.includes(value)) return value;
+  if (ancestors.length >= NESTING_MAX || ancestors.includes(value)) return value;
   if (isActorRef(value)) return { id: propertyOf(value, "id") };
   const inner = [...ancestors, value];
   if (Array.isArray(value)) return value.map((each) => withoutActorRefs(each, inner));

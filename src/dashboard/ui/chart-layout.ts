@@ -41,7 +41,7 @@ const TEXT_CHAR = 6.7;
 const LINE = 15;
 const HEAD = 34;
 const PADDING = 12;
-const TEXT_LENGTH_MAX = 48;
+const LABEL_LENGTH_MAX = 48;
 
 /** `badgeWidth` is room beside each name, for a count. */
 export function chartLaidOut(chart: MachineChart, badgeWidth: number): StateBox {
@@ -131,7 +131,7 @@ function linesOf({ type, entry, exit, invokes }: StateDescription): string[] {
 }
 
 function cut(text: string): string {
-  return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX - 1)}…` : text;
+  return text.length > LABEL_LENGTH_MAX ? `${text.slice(0, LABEL_LENGTH_MAX - 1)}…` : text;
 }
 
 /** Sets `x` and `y` of the boxes. The prefix of the ids protects a state named `constructor` in dagre's plain objects. */
