@@ -48,8 +48,8 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "unanswered-is-lost",
     "a commit without an answer is decided again",
     WRITER,
-    "found.writer !== writer ||",
-    "true ||",
+    "fingerprint(found) !== fingerprint(commit.change)",
+    "true",
   ],
   [
     "void-writes",

@@ -112,7 +112,7 @@ export const GUARANTEE_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "trees-share-subjects",
-    bug: "the subjects of two trees with similar names collide",
+    bug: "the subjects and ids of two trees with similar names collide",
     withinSeeds: 20,
     edits: [
       {
@@ -129,6 +129,11 @@ export const GUARANTEE_MUTATIONS: readonly Mutation[] = [
         file: "src/protocol/subjects.ts",
         find: "return `${names.namespace}.${names.tree}.down.${path}`;",
         replace: 'return `${names.namespace}.${names.tree.split("-")[0]}.down.${path}`;',
+      },
+      {
+        file: "src/node/options/resolve-options.ts",
+        find: "options.treeId ?? transport.tree,",
+        replace: 'options.treeId ?? transport.tree.replace(/-.*/, ""),',
       },
     ],
   },
