@@ -26,7 +26,7 @@ export interface MachineRow {
 }
 
 /** The list asks each node, so it covers only the first ones that match. */
-const LIMIT_MAX = 200;
+const NODES_ASKED_MAX = 200;
 const BEGINNING = { boot: "", after: 0 };
 
 /** The parameters of an event: its type, and an object with its other fields. */
@@ -36,7 +36,7 @@ export const MACHINE_READINGS = {
   /** Sorted by path. `counts` has the number of nodes in each state, for each machine id. */
   machines: reading({ prefix: param.optional(param.text, ""), ...WINDOW }, async (source, { prefix, ...range }) => {
     const paths = (await machinePaths(source)).filter((path) => path.startsWith(prefix));
-    const rows = await Promise.all(paths.slice(0, LIMIT_MAX).map((path) => rowOf(source, path)));
+    const rows = await Promise.all(paths.slice(0, NODES_ASKED_MAX).map((path) => rowOf(source, path)));
     return { ...windowOf(rows, range), matching: paths.length, counts: countsOf(rows) };
   }),
 

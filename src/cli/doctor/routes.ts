@@ -13,7 +13,7 @@ export interface RoutesCheck {
 }
 
 /** Nodes that are asked for their details. */
-const LIMIT_MAX = 200;
+const NODES_ASKED_MAX = 200;
 const NAMED_MAX = 10;
 /** A node keeps its refusals and log events after their cause is gone, so older ones are not reported. */
 const RECENT_MS = 10 * 60_000;
@@ -30,7 +30,9 @@ export async function checkRoutes(check: RoutesCheck): Promise<readonly Finding[
 async function detailsOf({ client, rows, timeoutMs }: RoutesCheck): Promise<readonly NodeDetail[]> {
   const asked = rows.filter(({ link }) => link === "alive").toSorted((one, other) => other.nodes - one.nodes);
   const answers = await Promise.allSettled(
-    asked.slice(0, LIMIT_MAX).map(({ path }) => client.call(path, nodeOperations.detail, undefined, { timeoutMs })),
+    asked
+      .slice(0, NODES_ASKED_MAX)
+      .map(({ path }) => client.call(path, nodeOperations.detail, undefined, { timeoutMs })),
   );
   return answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
 }
