@@ -45,7 +45,7 @@ export interface DeliveryRow {
   readonly work: DeliveryWork;
 }
 
-export const NEW_STATE: StateRow = {
+const NEW_STATE: StateRow = {
   format: FORMAT,
   nextMs: null,
   isPaused: false,

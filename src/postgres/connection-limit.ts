@@ -3,7 +3,7 @@ import { propertyOf } from "../mishaps.js";
 import type { SqlPool } from "./session.js";
 
 /** The default of `pg`, also assumed for a pool that does not reveal its size. */
-export const POOL_SIZE = 10;
+const POOL_SIZE = 10;
 
 interface Waiter {
   readonly resolve: () => void;

@@ -60,7 +60,7 @@ function credentialsOf(userInfo: string): Server["credentials"] {
 }
 
 /** Text that is not valid percent-encoding, such as "100%", is taken as it is. */
-export function decoded(text: string): string {
+function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -88,7 +88,7 @@ export function describeBackup({ log, createdAtMs, position, rows, bytes }: Back
   return `the log ${log} as of ${new Date(createdAtMs).toISOString()} (${content}; ${describePosition(position)})`;
 }
 
-export function describePosition({ index, token }: LogPosition): string {
+function describePosition({ index, token }: LogPosition): string {
   return `record ${formatCount(index)}, revisions up to ${token}`;
 }
 
