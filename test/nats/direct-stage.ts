@@ -97,7 +97,7 @@ export class DirectStage {
       void this.warnings.push(`${path} ${event} ${reason}`);
     const begin = ({ kind, name, path }: Record<string, string>) => ({
       end: ({ route, fallback }: ActivityEnd): void => {
-        if (kind === "call" && (name === "who" || name?.endsWith(".send")))
+        if (kind === "call" && (name === "who" || name === "ft.actor.lamp.send"))
           this.#routes.set(path ?? "", [route, fallback].filter(Boolean).join(" "));
       },
     });

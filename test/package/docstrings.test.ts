@@ -24,7 +24,7 @@ import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, varia
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog } from "fractal-tree";
-import { actorKind, actors, logActors, postgresActors } from "fractal-tree/actors";
+import { actorKind, actorLogNames, actors, logActors, postgresActors } from "fractal-tree/actors";
 import { SkippingClock } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
