@@ -24,7 +24,9 @@ test("the reference has every export, and the search every option that createNod
     .then(() => "", String);
   const options = /the options (.*), got/.exec(refusal)?.[1]?.split(", ") ?? [];
   expect(options.length).toBeGreaterThan(30);
-  expect(options.filter((name) => !new RegExp(`#Node(Options|Extension)\\.${name}"`).test(sections))).toEqual([]);
+  expect(
+    options.filter((name) => !new RegExp(`#(NodeOptions|NodeExtension|MachineNodeOptions)\\.${name}"`).test(sections)),
+  ).toEqual([]);
 });
 
 test("the search works in a browser, from files and without a network", async () => {
