@@ -113,8 +113,7 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
   const found = run.steps.byId.get(id);
   if (found === undefined) return `it has no step ${id}`;
   if (found.mapping !== null) return `step ${id} ends with its elements: update these`;
-  // Each undo step waits only for the one before it, so settling one early would let two run at once.
-  if (found.undone !== null && found.verdict === "wait")
+  if (found.undone !== null && !hasEnded(found.record) && followsUnsettledUndo(run, found))
     return `step ${id} waits for an earlier undo step; settle that one first`;
   if (hasEnded(found.record)) {
     if (found.record.status !== "failed") return `step ${id} is ${found.record.status}`;
@@ -130,6 +129,12 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
   run.move(step, `step.${status}`, { result, error, by, reason });
   run.note({ type: "step.updated", step: id, by, reason });
   return null;
+}
+
+/** Each undo step waits only for the one before it, so settling one early would let the next overtake a running or failed one. */
+function followsUnsettledUndo({ steps: { undos } }: Run, step: Step): boolean {
+  const earlier = undos.slice(0, undos.indexOf(step));
+  return earlier.some(({ record: { status } }) => status !== "completed" && status !== "skipped");
 }
 
 function reopen(run: Run, failed: Step): Refusal {

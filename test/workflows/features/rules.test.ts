@@ -131,6 +131,24 @@ describe("a cancellation", () => {
     expect(statuses(await ended(id))).toMatchObject({ "b[undo]": "skipped", "a[undo]": "completed" });
   });
 
+  // While the run is paused, a failure does not spread to the later undo steps.
+  it("lets no undo step be settled behind one that failed in a paused run", async () => {
+    const { flows, world } = await orchestrated();
+    let refuse = (): void => {};
+    flows.register("refund", () => new Promise<void>((resolve) => (refuse = resolve)).then(() => fail()));
+    flows.register("refuse", () => fail());
+    const refund = { type: "refund", retry: { maxAttempts: 1 } };
+    const id = await flows.start(
+      sequential(work("a", { undo: "work" }), work("b", { undo: refund }), { id: "c", type: "refuse" }),
+    );
+    await world.run(5_000);
+    await flows.pause(id);
+    refuse();
+    await world.run(1_000);
+    expect(statuses(await flows.get(id))).toMatchObject({ "b[undo]": "failed", "a[undo]": "pending" });
+    await expect(flows.updateStep(id, "a[undo]", { status: "completed" })).rejects.toThrow("an earlier undo step");
+  });
+
   it("does not undo the attempt that it aborted, nor clean up after a run that never started", async () => {
     const { flows, world, begun, ended } = await orchestrated();
     const id = await flows.start([work("pay", { undo: "work" })]);
