@@ -70,14 +70,19 @@ const CAUSE_FRACTION = 0.3;
 /** Who was ready and is judged by its silence. */
 const VERDICT_ON = new Set(["alive", "suspect"]);
 
+const SHUTDOWN_OVERDUE = "the node's time to end is over";
+
 /** Nobody is taken for dead without a cause. */
 function checkDeaths(history: History, parent: Incarnation): readonly Violation[] {
   let state = "DISCONNECTED";
+  /** Children that the parent killed because its own shutdown deadline passed. That is no verdict of its detector. */
+  const overdue = new Set<string>();
   return parent.records.flatMap((death) => {
     if (death.type === "state") ({ state } = death);
+    if (death.type === "decided" && death.reason === SHUTDOWN_OVERDUE) overdue.add(death.id);
     const isVerdict = death.type === "link" && death.state === "dead" && VERDICT_ON.has(death.from);
     // A parent that fails lets everybody go.
-    if (!isVerdict || state === "FAILED" || hasCause(history, parent, death)) return [];
+    if (!isVerdict || state === "FAILED" || overdue.has(death.id) || hasCause(history, parent, death)) return [];
     return [{ rule: "nobody is taken for dead without a cause", what: `${parent.path}.${death.id}`, lines: [death] }];
   });
 }

@@ -358,6 +358,13 @@ describe("the tree", () => {
     expect(broken([...GOOD, dead, cut])).toEqual([]);
     const killed: Line = [40_000, DRIVER, { type: "fault", what: "server killed", target: "1", forMs: 9_000 }];
     expect(broken([...GOOD, dead, killed])).toEqual([RULE]);
+    const decision = { decision: "killed", exit: null, generation: 1, attempt: 0, delayMs: null } as const;
+    const overdue: Line = [
+      49_999,
+      MIDDLE,
+      { type: "decided", id: "l0", reason: "the node's time to end is over", ...decision },
+    ];
+    expect(broken([...GOOD, overdue, dead])).not.toContain(RULE);
   });
 
   it("has documents that never go back", () => {
