@@ -130,12 +130,25 @@ export class ServicesRun implements Stage {
   async #conclude(): Promise<void> {
     const [leaf] = this.#leaves.values();
     if (leaf === undefined || this.#broken !== null) return;
-    let isDone = false;
+    let [isDone, hasEnded] = [false, false];
     const all = Promise.all(this.#users.map((users) => users.conclude(leaf)));
-    all.catch((error: unknown) => this.breaks(`at the end: ${String(error)}`)).finally(() => (isDone = true));
+    const failed = (error: unknown): void => {
+      if (codeOf(error) !== "NODE_ENDED") this.breaks(`at the end: ${String(error)}`);
+      else hasEnded = true;
+    };
+    void all.catch(failed).finally(() => (isDone = true));
     await this.#watch(RECOVERY_MS, () => isDone);
+    if (hasEnded) return this.#concludeWithSuccessor(leaf);
     if (!isDone) this.breaks("the last questions were not answered");
     this.#truth.checkFrom(this.#server.first);
+  }
+
+  /** The leaf that asks the last questions may just have joined a deposed root, and is then fenced and replaced. */
+  async #concludeWithSuccessor(ended: Leaf): Promise<void> {
+    const isReplaced = (): boolean => this.#leaves.get(ended.node.path) !== ended;
+    await this.#watch(RECOVERY_MS, isReplaced);
+    if (isReplaced()) await this.#conclude();
+    else this.breaks(`at the end: ${ended.name} has ended`);
   }
 
   async #watch(ms: number, isOver = (): boolean => false): Promise<void> {
