@@ -255,8 +255,16 @@ export const TOPICS: readonly Topic[] = [
           "A child acquires and releases locks over NATS. JetStream has one replica on files and does not sync each write.",
         figures: [
           ["Latency to acquire and release a lock, p50", "lock on JetStream, 1 in flight, p50"],
-          ["Separate locks, 128 in flight", "lock on JetStream, 128 in flight, rate"],
-          ["One lock, 8 competing clients", "lock on JetStream, 8 contend, rate"],
+          [
+            "Separate locks, 128 in flight",
+            "lock on JetStream, 128 in flight, rate",
+            { etcd: "etcd's lock recipe, 128 in flight, rate" },
+          ],
+          [
+            "One lock, 8 competing clients",
+            "lock on JetStream, 8 contend, rate",
+            { "JetStream KV": "compare-and-set on JetStream KV, 8 contend, rate" },
+          ],
         ],
       },
       {
@@ -265,7 +273,7 @@ export const TOPICS: readonly Topic[] = [
           "Three Raft members store values of 256 bytes, and each commit waits for two disks. For failover, the leader's process is killed.",
         figures: [
           ["Latency of a change, p50", "Raft decisions, 1 in flight, p50"],
-          ["Changes, 128 in flight", "Raft decisions, 128 in flight, rate"],
+          ["Changes, 128 in flight", "Raft decisions, 128 in flight, rate", { etcd: "etcd, 128 in flight, rate" }],
           ["From a kill to the next commit, p50", "Raft, kill to first commit, p50"],
         ],
       },
