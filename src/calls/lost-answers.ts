@@ -37,7 +37,7 @@ export class LostAnswers {
     }
   }
 
-  /** Keeps the outcome of a call whose session ended while it was under way. */
+  /** Keeps the outcome of a call whose session ended while it was in flight. */
   note(peer: string, id: string, outcome: Outcome, target = ""): void {
     (this.#memory ??= new RelayMemory(Infinity, this.#bytesMax)).note(`${peer}/${id}`, outcome, "", target);
   }

@@ -1,4 +1,4 @@
-/** Builds what callers see from a record. Each view is decoded anew, and shares nothing with the running machine. */
+/** Builds what callers see from a record. Each view is a fresh copy, and shares nothing with the running machine. */
 import type { StateValue } from "xstate";
 import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";

@@ -265,7 +265,7 @@ export class Executor implements AlarmPort {
     return outcome !== undefined || entry !== undefined;
   }
 
-  /** As `rejoin`, but whoever already waits for the call is answered too. */
+  /** As `rejoin`, but a caller that already waits for the call is answered too. */
   join(id: string, call: Call, sink: CallSink): boolean {
     const earlier = this.#calls.get(id)?.sink;
     if (earlier === undefined && call.arrivesOnce === true) {

@@ -8,7 +8,7 @@ import { callable, known, list, positiveInteger, record } from "../../option-che
 import type { InvocationOutcome } from "../../statechart/model/stand-ins.js";
 import type { MachineView } from "../../statechart/view.js";
 
-/** A kind, or a function that builds it anew for each simulated process, as a restarted program does. */
+/** A kind, or a function that builds it again for each simulated process, as a restarted program does. */
 export type ActorUnderTest<Machine extends AnyStateMachine = AnyStateMachine> =
   | ActorKind<Machine>
   | (() => ActorKind<Machine>);

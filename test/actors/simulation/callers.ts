@@ -95,7 +95,7 @@ export class Callers {
     });
   }
 
-  /** Call it when nothing is under way any more. */
+  /** Call it when nothing is in flight any more. */
   checkRejected(): void {
     for (const [name, possible] of this.#possible) {
       if (possible > 0 || !this.#history.places.has(name)) continue;
