@@ -25,3 +25,17 @@ export function interruptible(): Interruption {
   };
   return { signal: controller.signal, exitCode: () => exitCode, end };
 }
+
+/** Resolves to the exit code of `run`, or to that of the signal if `run` throws after an interruption. */
+export async function runInterruptibly(run: (signal: AbortSignal) => Promise<number>): Promise<number> {
+  const { signal, exitCode, end } = interruptible();
+  try {
+    return await run(signal);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    console.error("fractal-tree: interrupted");
+    return exitCode();
+  } finally {
+    end();
+  }
+}

@@ -1,6 +1,6 @@
 /** `fractal-tree actors`: its arguments, its output and its exit code. */
 import { formatCount, formatSeconds } from "../../format.js";
-import { interruptible } from "../../interruption.js";
+import { runInterruptibly } from "../../interruption.js";
 import { parseOptions } from "../../usage.js";
 import { Story } from "../agreement/story.js";
 import { inMemory, onProcesses } from "./cluster.js";
@@ -33,18 +33,11 @@ export async function actorsDemo(args: readonly string[]): Promise<number> {
     return 0;
   }
   const story = new Story((text) => (given.json ? process.stderr : process.stdout).write(text));
-  const { signal, exitCode, end } = interruptible();
-  try {
+  return runInterruptibly(async (signal) => {
     const result = await (given.processes ? onProcesses : inMemory)((cluster) => playActors(cluster, story, signal));
     console.log(given.json ? JSON.stringify(result) : toText(result));
     return result.ok ? 0 : 1;
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return exitCode();
-  } finally {
-    end();
-  }
+  });
 }
 
 function toText(result: ActorsResult): string {

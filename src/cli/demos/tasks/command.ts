@@ -3,7 +3,7 @@ import { Story } from "../agreement/story.js";
 import { boardLimits } from "../../environment.js";
 import { folderOf } from "../folder.js";
 import { formatCount, formatSeconds } from "../../format.js";
-import { interruptible } from "../../interruption.js";
+import { runInterruptibly } from "../../interruption.js";
 import { parseOptions } from "../../usage.js";
 import { onProcesses, onThreads } from "./ground.js";
 import { playTasks, type TasksResult } from "./play.js";
@@ -41,19 +41,12 @@ export async function tasksDemo(args: readonly string[]): Promise<number> {
   }
   const [folder, limits] = [folderOf(given.dir, USAGE), boardLimits(USAGE)];
   const story = new Story((text) => (given.json ? process.stderr : process.stdout).write(text));
-  const { signal, exitCode, end } = interruptible();
-  try {
+  return runInterruptibly(async (signal) => {
     const on = given.processes ? onProcesses : onThreads;
     const result = await on(folder, (ground) => playTasks(ground, { folder, limits, story, signal }));
     console.log(given.json ? JSON.stringify(result) : toText(result));
     return result.ok ? 0 : 1;
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return exitCode();
-  } finally {
-    end();
-  }
+  });
 }
 
 function toText(result: TasksResult): string {

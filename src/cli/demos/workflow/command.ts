@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { Story } from "../agreement/story.js";
 import { folderOf } from "../folder.js";
 import { formatSeconds } from "../../format.js";
-import { interruptible } from "../../interruption.js";
+import { runInterruptibly } from "../../interruption.js";
 import { parseOptions } from "../../usage.js";
 import { play } from "./play.js";
 
@@ -43,18 +43,11 @@ export async function workflow(args: readonly string[]): Promise<number> {
     schema: `demo_${randomBytes(4).toString("hex")}`,
   };
   const story = new Story((text) => (json ? process.stderr : process.stdout).write(text));
-  const { signal, exitCode, end } = interruptible();
-  try {
+  return runInterruptibly(async (signal) => {
     const result = await play({ setting, story, signal });
     console.log(json ? JSON.stringify(result) : toText(result));
     return result.ok ? 0 : 1;
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    console.error("fractal-tree: interrupted");
-    return exitCode();
-  } finally {
-    end();
-  }
+  });
 }
 
 function toText({
