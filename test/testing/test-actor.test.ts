@@ -12,7 +12,7 @@ import {
   setup,
 } from "xstate";
 import { z } from "zod";
-import { type ActorKind, actorKind, sendToActor } from "../../src/actors.js";
+import { type ActorKind, actorKind, type ActorRetryOptions, sendToActor } from "../../src/actors.js";
 import {
   actorPaths,
   ActorTestError,
@@ -235,10 +235,18 @@ describe("testActor", () => {
     expect((await failureOf(kind)).reason).toMatch(/context\.callback/);
   });
 
-  it("fails a path on which an invocation's error is not handled, or the machine loops", async () => {
-    const unhandled = kindOf({ invoke: { id: "job", src: fromPromise(unreachable) } });
-    const cause = new Error("no route");
-    expect(await failureOf(unhandled, { invocations: { job: [{ error: cause }] } })).toMatchObject({ cause });
+  it("rejects a child that is spawned from inline logic, without running that logic", async () => {
+    let runs = 0;
+    const kind = kindOf({ context: ({ spawn }) => ({ job: spawn(fromPromise(async () => runs++)) }) });
+    expect((await failureOf(kind)).reason).toMatch(/inline/);
+    expect(runs).toBe(0);
+  });
+
+  it("fails a path on which an onError throws, or the machine loops", async () => {
+    const onError = { actions: assign(unreachable) };
+    const throwing = kindOf({ invoke: { id: "job", src: fromPromise(unreachable), onError } });
+    const invocations = { job: [{ error: new Error("no route") }] };
+    expect((await failureOf(throwing, { invocations })).reason).toMatch(/fails on plain XState: the real invocation/);
     const looping = kindOf({
       initial: "a",
       states: { a: { on: { go: "b" } }, b: { after: { 0: "c" } }, c: { after: { 0: "b" } } },
@@ -252,5 +260,84 @@ describe("testActor", () => {
     expect((await failureOf(throwing)).reason).toMatch(/an action failed.*no mail server/);
     const check: ActorTestOptions["check"] = ({ value }) => expect(value).not.toBe("expired");
     expect((await failureOf(order, { ...ORDER_OPTIONS, check, faults: [] })).path.at(-1)).toBe("wait 100 ms");
+  });
+});
+
+describe("an invocation without onError", () => {
+  const error = "down";
+  const FAILS = "charge fails with 'down' (no onError)";
+  const charge = { id: "charge", src: fromPromise(unreachable), onDone: "paid" };
+
+  function paymentOf(charging: object, retry: ActorRetryOptions = { maxAttempts: 3 }): ActorKind {
+    const states = { charging, paid: {}, expired: {} };
+    return actorKind("payment", createMachine({ initial: "charging", states }) as AnyStateMachine, { retry });
+  }
+
+  /** Runs every path, and returns their descriptions. */
+  async function runAll(kind: ActorKind, options: ActorTestOptions): Promise<readonly string[]> {
+    const paths = actorPaths(kind, options);
+    for (const { run } of paths) await run();
+    return paths.map(({ description }) => description.replace("create → ", ""));
+  }
+
+  it("is retried with backoff, pauses the actor, and succeeds after resume", async () => {
+    const pauses: unknown[] = [];
+    const paths = await runAll(paymentOf({ invoke: charge }), {
+      invocations: { charge: [{ output: undefined }, { error }] },
+      check: ({ pause, createdAtMs }) => pause && pauses.push([pause.reason, pause.atMs - createdAtMs]),
+    });
+    expect(paths).toEqual([
+      "charge resolves",
+      `${FAILS} → wait 1 s → charge resolves`,
+      `${FAILS} → wait 1 s → ${FAILS} → wait 2 s → charge resolves`,
+      `${FAILS} → wait 1 s → ${FAILS} → wait 2 s → ${FAILS} → resume → charge resolves`,
+    ]);
+    expect(pauses).toEqual([["the invocation charge failed 3 times: down", 3_000]]);
+  });
+
+  it("is given up when a timer or an event leaves its state during the backoff", async () => {
+    const kind = paymentOf({ invoke: charge, after: { 1_500: "expired" }, on: { cancel: "expired" } });
+    const paths = await runAll(kind, { invocations: { charge: [{ error }] } });
+    expect(paths).toContain(`${FAILS} → send cancel`);
+    expect(paths).toContain(`${FAILS} → wait 1 s → ${FAILS} → wait 500 ms`);
+  });
+
+  it("takes its outcomes by attempt, and obeys retryAfterMs and isFinal", async () => {
+    const outcomes = (_: never, attempt: number) => [
+      { error: attempt < 2 ? { retryAfterMs: DAY } : { isFinal: true } },
+    ];
+    const [path] = await runAll(paymentOf({ invoke: charge }, {}), { invocations: { charge: outcomes } });
+    expect(path).toMatch(/^charge fails[^→]*→ wait 1 d → charge fails[^→]*→ resume$/);
+  });
+
+  it("is retried in a child machine, unless the parent has onError", async () => {
+    const src = createMachine({ invoke: { id: "charge", src: fromPromise(unreachable) } });
+    const options = { invocations: { charge: [{ error }] } };
+    expect(await runAll(paymentOf({ invoke: { src } }, { maxAttempts: 2 }), options)).toEqual([
+      `${FAILS} → wait 1 s → ${FAILS} → resume`,
+    ]);
+    expect(await runAll(paymentOf({ invoke: { src, onError: "expired" } }), options)).toEqual([
+      "charge fails with 'down'",
+    ]);
+  });
+
+  it("gets its attempts back when it sends an event a minute after its restart", async () => {
+    const states = { early: { after: { 61_000: "late" } }, late: {} };
+    const kind = paymentOf({ invoke: { id: "charge", src: fromCallback(unreachable) }, initial: "early", states });
+    const ping = { event: { type: "ping" } };
+    const failures = new Set<string>();
+    await runAll(kind, {
+      faults: [],
+      invocations: { charge: (_, attempt) => (attempt === 1 ? [{ error }] : [ping]) },
+      check: ({ recentEvents, value, invocations }) =>
+        recentEvents.at(-1)?.type === "ping" && failures.add(JSON.stringify([value, invocations[0]?.retry?.failures])),
+    });
+    expect([...failures]).toEqual(expect.arrayContaining(['[{"charging":"early"},1]', '[{"charging":"late"},null]']));
+  });
+
+  it("fails the path if check forbids a pause", async () => {
+    const check: ActorTestOptions["check"] = ({ status }) => expect(status).not.toBe("paused");
+    const kind = paymentOf({ invoke: charge }, { maxAttempts: 1 });
+    expect((await failureOf(kind, { invocations: { charge: [{ error }] }, check })).path.at(-1)).toBe(FAILS);
   });
 });

@@ -1,4 +1,4 @@
-/** A machine on plain XState, whose timers fire only when they are told to. It is the model for a durable actor. */
+/** A machine on plain XState, whose timers fire only in `wait`. It is the model for a durable actor. */
 import {
   type AnyActorLogic,
   type AnyActorRef,
@@ -7,11 +7,13 @@ import {
   type AnyMachineSnapshot,
   type AnyStateMachine,
   createActor,
+  fromCallback,
   type InspectionEvent,
   isMachineSnapshot,
   type Snapshot,
 } from "xstate";
 import { callUser } from "../../mishaps.js";
+import { isMachine } from "../describe.js";
 import { TimerTable } from "../durable-timers.js";
 import { type StandIn, StandIns } from "./stand-ins.js";
 
@@ -21,7 +23,7 @@ export interface PlainRunOptions {
   readonly maxMicrosteps: number;
 }
 
-/** The earliest pending timer. */
+/** A pending timer. */
 export interface NextTimer {
   readonly type: string;
   readonly inMs: number;
@@ -110,7 +112,14 @@ export class PlainRun {
     const ref = event.actorRef as AnyActorRef & { logic: AnyActorLogic };
     if (ref.id === ref.sessionId) ref.id = `spawn:${++this.#serial}`;
     ref.system.scheduler = this.#timers;
-    ref.logic = withLenientActions(ref.logic);
+    const isSpawnedInline = typeof ref.src !== "string" && ref.sessionId !== event.rootId;
+    ref.logic = withLenientActions(isSpawnedInline ? this.#withoutEffects(ref.logic) : ref.logic);
+  }
+
+  /** A host rejects a child that is spawned from inline logic, and never starts it. It has no name for a stand-in. */
+  #withoutEffects(logic: AnyActorLogic): AnyActorLogic {
+    if (isMachine(logic)) return this.#standIns.replaceIn(logic);
+    return logic.start === undefined ? logic : fromCallback(ignore);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Replaces the promises, callbacks and observables of a machine with stand-ins that do only what a test tells them. */
+/** Replaces the promises, callbacks and observables of a machine with stand-ins that the test controls. */
 import {
   type AnyActorLogic,
   type AnyActorRef,

@@ -1,6 +1,6 @@
 /**
- * One durable actor in a simulated tree: a root that calls it, and one host at a time. The date stands still between
- * `wait` steps, so that the time that a crash or a move takes fires none of the machine's timers.
+ * One durable actor in a simulated tree: a root that calls it, and one host at a time. Only a `wait` step advances the
+ * date, so no timer of the machine fires during a crash or a move.
  */
 import { actors } from "../../actors/cluster/actors.js";
 import type { ActorsOf } from "../../actors/cluster/api.js";
@@ -13,9 +13,10 @@ import type { Logger } from "../../node/options/options.js";
 import { hosting } from "../../services/host/hosting.js";
 import { StandIns } from "../../statechart/model/stand-ins.js";
 import { type Here, SimulatedWorld } from "../world/simulated-world.js";
-import { ACTOR_ID } from "./model.js";
+import { copyOf } from "./canonical.js";
+import { ACTOR_ID, exactRetryPolicy, type Retry } from "./model-run.js";
 import type { ActorFault, TestSettings } from "./options.js";
-import { actOn, type Step } from "./steps.js";
+import { type InvocationStep, standInFor, type Step } from "./steps.js";
 
 const ROOT = "test";
 /** The limit for one call, start or stop, in virtual time. */
@@ -30,11 +31,13 @@ export class HostedActor {
   readonly #state = memoryActors();
   readonly #actors: ActorsOf;
   #host = "a";
-  /** Those of the present host. */
+  /** The stand-ins of the current host. */
   #standIns = new StandIns();
   #dateMs: number;
-  /** The first error of an action, timer or invocation. */
+  /** The first unexpected error of an action, timer or invocation. */
   #failure: Error | null = null;
+  /** The last step was an unhandled error, so the host is right to retry or to pause. */
+  #isRetryExpected = false;
 
   constructor(settings: TestSettings) {
     this.#settings = settings;
@@ -48,17 +51,19 @@ export class HostedActor {
 
   /** A `wait` only moves the date. Its timers fire in the next `read`. */
   async take(step: Step): Promise<void> {
+    const within = { timeoutMs: WAIT_MS };
+    this.#isRetryExpected = step.type === "invocation" && step.isUnhandled;
     if (step.type === "create") {
       await this.#startHost();
-      await this.#settle(this.#actors.create(ACTOR_ID, step.input, { timeoutMs: WAIT_MS }));
-    } else if (step.type === "send")
-      await this.#settle(this.#actors.send(ACTOR_ID, step.event, { timeoutMs: WAIT_MS }));
+      await this.#settle(this.#actors.create(ACTOR_ID, step.input, within));
+    } else if (step.type === "send") await this.#settle(this.#actors.send(ACTOR_ID, step.event, within));
+    else if (step.type === "resume") await this.#settle(this.#actors.resume(ACTOR_ID, within));
     else if (step.type === "wait") this.#dateMs += step.ms;
-    else if (!actOn(this.#standIns.running, step)) throw new Error(`the invocation ${step.name} is not running`);
+    else this.#act(step);
   }
 
   /** Resolves when a new host has loaded the actor from the storage. */
-  async suffer(fault: ActorFault): Promise<void> {
+  async inject(fault: ActorFault): Promise<void> {
     const old = this.#host;
     if (fault === "crash") this.world.kill(old);
     else this.#host = old === "a" ? "b" : "a";
@@ -73,10 +78,22 @@ export class HostedActor {
     for (let reads = 0; reads < READS_MAX; reads++) {
       const view = await this.#settle(this.#actors.explain(ACTOR_ID, { timeoutMs: WAIT_MS }));
       if (this.#failure !== null) throw this.#failure;
-      if (view.pause !== null) throw new Error(`the actor is paused: ${view.pause.reason}`);
+      if (view.pause !== null && !this.#isRetryExpected) throw new Error(`the actor is paused: ${view.pause.reason}`);
       if (view.timers.every(({ dueAtMs }) => dueAtMs > this.#dateMs)) return view;
     }
-    throw new Error("its timers without delay do not end");
+    throw new Error("the machine has an endless cycle of timers without a delay");
+  }
+
+  /** The retries of the actor's invocations, in the terms of the model. */
+  retriesOf({ invocations }: ActorExplanation): readonly Retry[] {
+    const retries = invocations.flatMap(({ retry }) => retry ?? []);
+    return retries.map(({ failures, retryAtMs }) => ({ failures, inMs: Math.max(0, retryAtMs - this.#dateMs) }));
+  }
+
+  #act(step: InvocationStep): void {
+    const standIn = standInFor(this.#standIns.running, step);
+    if (standIn === undefined) throw new Error(`the invocation ${step.name} is not running`);
+    standIn.act(copyOf(step.outcome));
   }
 
   async #startHost(): Promise<void> {
@@ -85,14 +102,15 @@ export class HostedActor {
     const standIns = (this.#standIns = new StandIns());
     const node = this.world.process(name, (here) => createNode({ path: `${ROOT}.${name}`, ...this.#optionsOf(here) }));
     await this.#settle(node.until("SYNCHRONIZED"));
-    await this.#settle(
-      actors(node).host([{ ...kind, machine: standIns.replaceIn(kind.machine) }], { state: this.#state }),
-    );
+    const settings = { ...kind.settings, retry: exactRetryPolicy(kind) };
+    const hosted = { ...kind, machine: standIns.replaceIn(kind.machine), settings };
+    await this.#settle(actors(node).host([hosted], { state: this.#state }));
   }
 
   #optionsOf(here: Here): Here & { readonly logger: Logger } {
     const note = (fields: object, text?: string): void => {
-      if (!["actor.actionFailed", "actor.retrying"].includes(propertyOf(fields, "event") as string)) return;
+      const event = propertyOf(fields, "event");
+      if (event !== "actor.actionFailed" && (event !== "actor.retrying" || this.#isRetryExpected)) return;
       const cause = propertyOf(fields, "err");
       this.#failure ??= new Error(`${text}: ${textOf(cause)}`, { cause });
     };

@@ -10,13 +10,13 @@ import { InvalidOptionError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { describeMachine } from "../../statechart/describe.js";
 import type { Model } from "../../statechart/model/graph.js";
-import { PlainRun } from "../../statechart/model/plain-run.js";
+import type { PlainRun } from "../../statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../statechart/view.js";
 import { canonical, copyOf } from "./canonical.js";
+import { ModelRun, type Retry, type RunningInvocation } from "./model-run.js";
 import { type ModelState, outcomesOf, type TestSettings } from "./options.js";
-import { actOn, describeStep, identityOf, type Step, toTestError } from "./steps.js";
+import { describeStep, identityOf, type InvocationStep, type Step, toTestError } from "./steps.js";
 
-export const ACTOR_ID = "test";
 /** How often a step is tried that leads back to its own state. */
 const REPEATS = 10;
 
@@ -41,10 +41,14 @@ export function pathTo(last: Visit): readonly Visit[] {
   return path.toReversed();
 }
 
-type Compared = Pick<ActorView, "status" | "value" | "context" | "output">;
+interface Compared extends Pick<ActorView, "status" | "value" | "context" | "output"> {
+  readonly retries: readonly Retry[];
+}
 
-export function describeView({ select }: TestSettings, { status, value, context, output }: Compared): string {
-  return canonical({ status, value, context: select(context), output });
+export function describeView({ select }: TestSettings, view: Compared): string {
+  const { status, value, context, output } = view;
+  const retries = view.retries.toSorted((left, right) => left.inMs - right.inMs || left.failures - right.failures);
+  return canonical({ status, value, context: select(context), output, ...(retries.length > 0 && { retries }) });
 }
 
 export class ActorModel implements Model<Visit, Step> {
@@ -76,42 +80,42 @@ export class ActorModel implements Model<Visit, Step> {
   next(visit: Visit, step: Step): Visit {
     const run = this.#newRun();
     const path = pathTo(visit);
-    for (const each of path) take(run, each.step);
+    for (const each of path) run.take(each.step);
     if (this.#keyOf(run) !== visit.key) {
       const states = `first:  ${visit.expected}\nsecond: ${this.#expected(run)}`;
       const reason = `two runs of the same steps on plain XState differ; ${OUTSIDE_CONTEXT}\n${states}`;
       const steps = path.map((each) => describeStep(each.step));
       throw toTestError({ kind: this.kind.name, seed: this.#settings.seed, path: steps, reason });
     }
-    take(run, step);
+    run.take(step);
+    if (step.type === "invocation" && isUnhandled(step, run.plain))
+      return this.next(visit, { ...step, isUnhandled: true });
     const next = this.#visit(run, visit, step);
     return next.key === visit.key ? (this.#repeat(run, next) ?? next) : next;
   }
 
   /** A step that seems to change nothing may count in a variable. Returns where repeating it leads, if anywhere. */
-  #repeat(run: PlainRun, first: Visit): Visit | null {
+  #repeat(run: ModelRun, first: Visit): Visit | null {
     const description = describeStep(first.step);
     let last = first;
     for (let count = 1; count < REPEATS && last.key === first.key; count++) {
       const step = last.nextSteps.find((each) => describeStep(each) === description);
       if (step === undefined) break;
-      take(run, step);
+      run.take(step);
       last = this.#visit(run, last, step);
     }
     return last.key === first.key ? null : last;
   }
 
-  #newRun(): PlainRun {
-    const { machine, settings } = this.#settings.kind();
-    const input: unknown = copyOf(this.#settings.input);
-    return new PlainRun(machine, { id: ACTOR_ID, input, maxMicrosteps: settings.maxMicrosteps });
+  #newRun(): ModelRun {
+    return new ModelRun(this.#settings.kind(), copyOf(this.#settings.input));
   }
 
-  #visit(run: PlainRun, previous: Visit | null, step: Step): Visit {
-    const { failure } = run;
+  #visit(run: ModelRun, previous: Visit | null, step: Step): Visit {
+    const { failure } = run.plain;
     const visit = { previous, step, failure, key: this.#keyOf(run), expected: this.#expected(run) };
     if (failure !== null) return { ...visit, activeStates: [], nextSteps: [] };
-    const { status, value, context } = run.snapshot;
+    const { status, value, context } = run.plain.snapshot;
     const isEnd = status !== "active" || this.#settings.stopWhen({ value, context });
     return {
       ...visit,
@@ -120,25 +124,32 @@ export class ActorModel implements Model<Visit, Step> {
     };
   }
 
-  #keyOf(run: PlainRun): string {
-    return run.failure === null ? canonical([run.describe(this.#settings.select), run.timers]) : this.#expected(run);
+  #keyOf(run: ModelRun): string {
+    const { plain } = run;
+    if (plain.failure !== null) return this.#expected(run);
+    return canonical([plain.describe(this.#settings.select), plain.timers, run.describeRetries()]);
   }
 
-  #expected({ failure, snapshot }: PlainRun): string {
-    if (failure !== null) return `a failure: ${textOf(failure.thrown)}`;
-    const { status, value, context, output } = snapshot;
-    return describeView(this.#settings, { status: status === "active" ? status : "done", value, context, output });
+  #expected({ plain, isPaused, retries }: ModelRun): string {
+    if (plain.failure !== null) return `a failure: ${textOf(plain.failure.thrown)}`;
+    const { value, context, output } = plain.snapshot;
+    const status = isPaused ? "paused" : plain.snapshot.status === "active" ? "active" : "done";
+    return describeView(this.#settings, { status, value, context, output, retries });
   }
 
-  #stepsFrom(run: PlainRun, state: ModelState): readonly Step[] {
-    const sends = this.#eventsFor(run.handledTypes, state).map((event) => this.#send(event));
-    const invocations = run.invocations.flatMap((standIn) => {
-      const { name, input } = standIn;
-      const step = { type: "invocation", name, identity: identityOf(standIn) } as const;
-      return outcomesOf(this.#settings, name, input).map((outcome) => ({ ...step, outcome }));
-    });
-    const waits = run.timers.slice(0, 1).map(({ inMs }) => ({ type: "wait", ms: inMs }) as const);
-    return [...sends, ...invocations, ...waits];
+  #stepsFrom(run: ModelRun, state: ModelState): readonly Step[] {
+    if (run.isPaused) return [{ type: "resume" }];
+    const sends = this.#eventsFor(run.plain.handledTypes, state).map((event) => this.#send(event));
+    const invocations = run.running.flatMap((invocation) => this.#stepsOfInvocation(invocation));
+    const ms = run.nextWaitMs;
+    return [...sends, ...invocations, ...(ms === null ? [] : [{ type: "wait", ms } as const])];
+  }
+
+  /** An operator fixes the cause before `resume`. Otherwise pauses would repeat for as long as any timer is pending. */
+  #stepsOfInvocation({ standIn, attempt, wasResumed }: RunningInvocation): readonly Step[] {
+    const step = { type: "invocation", name: standIn.name, identity: identityOf(standIn), isUnhandled: false } as const;
+    const outcomes = outcomesOf(this.#settings, standIn, attempt);
+    return outcomes.filter((outcome) => !wasResumed || !("error" in outcome)).map((outcome) => ({ ...step, outcome }));
   }
 
   #eventsFor(handled: readonly string[], state: ModelState): readonly AnyEventObject[] {
@@ -174,8 +185,7 @@ function handles(descriptor: string, type: string): boolean {
   return descriptor === type || (descriptor.endsWith("*") && `${type}.`.startsWith(descriptor.slice(0, -1)));
 }
 
-function take(run: PlainRun, step: Step): void {
-  if (step.type === "send") run.send(copyOf(step.validated));
-  if (step.type === "wait") run.wait(step.ms);
-  if (step.type === "invocation") run.step(() => actOn(run.invocations, step));
+/** Whether the step's error has ended the machine. An `onError` that throws ends it with another error. */
+function isUnhandled({ outcome }: InvocationStep, { failure }: PlainRun): boolean {
+  return failure !== null && "error" in outcome && canonical(failure.thrown) === canonical(outcome.error);
 }

@@ -2,10 +2,10 @@
 import type { AnyEventObject, AnyStateMachine, ContextFrom } from "xstate";
 import { checkKind } from "../../actors/cluster/host.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
-import type { ActorView } from "../../actors/kind/views.js";
+import type { ActorExplanation } from "../../actors/kind/views.js";
 import { InvalidOptionError } from "../../errors.js";
 import { callable, known, list, positiveInteger, record } from "../../option-checks.js";
-import type { InvocationOutcome } from "../../statechart/model/stand-ins.js";
+import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
 import type { MachineView } from "../../statechart/view.js";
 
 /** A kind, or a function that builds it again for each simulated process, as a restarted program does. */
@@ -32,19 +32,20 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly events?: readonly ActorEvent<Machine>[] | ((state: ModelState<Machine>) => readonly ActorEvent<Machine>[]);
   /**
    * What each promise, callback or observable may do, by its name in `actors`. The real logic never runs. Inline logic
-   * has the `id` of its `invoke` as its name, or else the key of its state.
+   * has the `id` of its `invoke` as its name, or else the key of its state. An error that no `onError` handles is
+   * retried, and pauses the actor after the last attempt. The first `attempt` is 1.
    */
   readonly invocations?: Readonly<
-    Record<string, readonly InvocationOutcome[] | ((input: never) => readonly InvocationOutcome[])>
+    Record<string, readonly InvocationOutcome[] | ((input: never, attempt: number) => readonly InvocationOutcome[])>
   >;
-  /** Returns the part of the context that is compared, and that tells states apart. @default the whole context */
+  /** Returns the part of the context that is compared, and that distinguishes states. @default the whole context */
   select?(this: void, context: ContextFrom<Machine>): unknown;
   /** Ends a path at a state. */
   stopWhen?(this: void, state: ModelState<Machine>): boolean;
   /** How many states the model may have. @default 500 */
   readonly maxStates?: number;
-  /** Your own assertions. It receives the hosted actor after each step, and throws to fail the path. */
-  check?(this: void, view: ActorView<Machine>): unknown;
+  /** Your own assertions. It receives the hosted actor after each step, as `explain` returns it, and throws to fail the path. */
+  check?(this: void, view: ActorExplanation<Machine>): unknown;
   /** What happens between any two steps. @default both */
   readonly faults?: readonly ActorFault[];
   /** Determines the order of the faults and the delays of the network. @default 1 */
@@ -88,10 +89,14 @@ export function resolveSettings(given: ActorUnderTest, options: ActorTestOptions
   };
 }
 
-/** Returns what the invocation of this name may do. @throws InvalidOptionError */
-export function outcomesOf({ invocations }: TestSettings, name: string, input: unknown): readonly InvocationOutcome[] {
+/** Returns what the invocation may do in this attempt. @throws InvalidOptionError */
+export function outcomesOf(
+  { invocations }: TestSettings,
+  { name, input }: StandIn,
+  attempt: number,
+): readonly InvocationOutcome[] {
   const given = Object.hasOwn(invocations, name) ? invocations[name] : undefined;
-  const outcomes = typeof given === "function" ? given(input as never) : given;
+  const outcomes = typeof given === "function" ? given(input as never, attempt) : given;
   if (Array.isArray(outcomes) && outcomes.every(isOutcome)) return outcomes;
   const rule = "a list of what this invocation may do: { output }, { error } or { event }; [] if it does nothing";
   throw new InvalidOptionError(`invocations.${name}`, outcomes, rule);

@@ -31,7 +31,7 @@ async function hostedFailure(path: readonly Visit[], settings: TestSettings): Pr
   const taken: string[] = [];
   const compare = async ({ expected }: Visit): ReturnType<HostedActor["read"]> => {
     const view = await actor.read();
-    const actual = describeView(settings, view);
+    const actual = describeView(settings, { ...view, retries: actor.retriesOf(view) });
     if (actual === expected) return view;
     throw new Error(`the hosted actor differs from plain XState\nexpected: ${expected}\nactual:   ${actual}`);
   };
@@ -42,7 +42,7 @@ async function hostedFailure(path: readonly Visit[], settings: TestSettings): Pr
       await settings.check(await compare(visit));
       for (const fault of actor.world.random() < 0.5 ? settings.faults : settings.faults.toReversed()) {
         taken.push(fault);
-        await actor.suffer(fault);
+        await actor.inject(fault);
         await compare(visit);
       }
     }

@@ -1,14 +1,15 @@
-/** The steps of a path, and how they are told to people. */
+/** The steps of a path, and their descriptions. */
 import type { AnyEventObject } from "xstate";
 import { ActorTestError } from "../../errors.js";
 import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
-import { canonical, copyOf } from "./canonical.js";
+import { canonical } from "./canonical.js";
 
 export type Step =
   | { readonly type: "create"; readonly input: unknown }
   /** `validated` is the output of the kind's schema. */
   | { readonly type: "send"; readonly event: AnyEventObject; readonly validated: AnyEventObject }
   | { readonly type: "wait"; readonly ms: number }
+  | { readonly type: "resume" }
   | InvocationStep;
 
 export interface InvocationStep {
@@ -17,6 +18,8 @@ export interface InvocationStep {
   /** As `identityOf` returns it. */
   readonly identity: string;
   readonly outcome: InvocationOutcome;
+  /** The outcome is an error that no `onError` handles, so a retry or a pause follows. */
+  readonly isUnhandled: boolean;
 }
 
 const UNITS = [
@@ -29,13 +32,14 @@ const UNITS = [
 export function describeStep(step: Step): string {
   if (step.type === "create") return step.input === undefined ? "create" : `create ${canonical(step.input)}`;
   if (step.type === "send") return `send ${describeEvent(step.event)}`;
+  if (step.type === "resume") return "resume";
   if (step.type === "wait") {
     const [unit, unitMs] = UNITS.find(([, each]) => step.ms % each === 0) ?? ["ms", 1];
     return `wait ${step.ms / unitMs} ${unit}`;
   }
-  const { name, outcome } = step;
+  const { name, outcome, isUnhandled } = step;
   if ("event" in outcome) return `${name} sends ${describeEvent(outcome.event)}`;
-  if ("error" in outcome) return `${name} fails with ${canonical(outcome.error)}`;
+  if ("error" in outcome) return `${name} fails with ${canonical(outcome.error)}${isUnhandled ? " (no onError)" : ""}`;
   return outcome.output === undefined ? `${name} resolves` : `${name} resolves with ${canonical(outcome.output)}`;
 }
 
@@ -43,18 +47,16 @@ function describeEvent({ type, ...payload }: AnyEventObject): string {
   return Object.keys(payload).length === 0 ? type : `${type} ${canonical(payload)}`;
 }
 
-/** Tells an invocation from the others of its actor, in the model and on any host. */
+/** Identifies an invocation within its actor, in the model and on any host. */
 export function identityOf({ name, id, input }: StandIn): string {
   return canonical([name, id, input]);
 }
 
-/** Returns false if the step's invocation is not among the running ones. */
-export function actOn(running: Iterable<StandIn>, { name, identity, outcome }: InvocationStep): boolean {
+/** Returns the step's invocation, or undefined if it is not among the running ones. */
+export function standInFor(running: Iterable<StandIn>, { name, identity }: InvocationStep): StandIn | undefined {
   const named = [...running].filter((each) => each.name === name);
   // An input that differs from run to run, such as a time, does not hide the only invocation of its name.
-  const standIn = named.length === 1 ? named[0] : named.find((each) => identityOf(each) === identity);
-  standIn?.act(copyOf(outcome));
-  return standIn !== undefined;
+  return named.length === 1 ? named[0] : named.find((each) => identityOf(each) === identity);
 }
 
 export interface Failure {

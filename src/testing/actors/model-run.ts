@@ -1,0 +1,119 @@
+/**
+ * One run of the model: the machine on plain XState, and the retries that a host adds to it. An invocation's error that
+ * no `onError` handles never reaches the machine. The invocation restarts after a backoff, or the actor is paused.
+ */
+import { retryDelayMs, type RetryPolicy } from "../../../machines/workflows/retry.js";
+import type { ActorKind } from "../../actors/kind/actor-kind.js";
+import { retryHintsOf } from "../../protocol/stored-error.js";
+import { PlainRun } from "../../statechart/model/plain-run.js";
+import type { StandIn } from "../../statechart/model/stand-ins.js";
+import { copyOf } from "./canonical.js";
+import { identityOf, type InvocationStep, standInFor, type Step } from "./steps.js";
+
+export const ACTOR_ID = "test";
+/** As on a host: an invocation that sends an event this long after its restart gets its attempts back. */
+const HEALTHY_MS = 60_000;
+
+export interface Retry {
+  readonly failures: number;
+  /** The time until the invocation restarts; 0 once it has. */
+  readonly inMs: number;
+}
+
+export interface RunningInvocation {
+  readonly standIn: StandIn;
+  readonly attempt: number;
+  /** It has paused the actor before. */
+  readonly wasResumed: boolean;
+}
+
+/** The kind's policy without jitter, so that the model knows whether a retry comes before or after a timer. */
+export function exactRetryPolicy({ settings }: ActorKind): RetryPolicy {
+  return { ...settings.retry, jitter: 0 };
+}
+
+export class ModelRun {
+  readonly plain: PlainRun;
+  readonly #policy: RetryPolicy;
+  readonly #failed = new Map<StandIn, { readonly failures: number; readonly retryAtMs: number }>();
+  readonly #resumed = new Set<StandIn>();
+  #pausedBy: StandIn | null = null;
+  #nowMs = 0;
+
+  constructor(kind: ActorKind, input: unknown) {
+    this.plain = new PlainRun(kind.machine, { id: ACTOR_ID, input, maxMicrosteps: kind.settings.maxMicrosteps });
+    this.#policy = exactRetryPolicy(kind);
+  }
+
+  get isPaused(): boolean {
+    return this.#pausedBy !== null;
+  }
+
+  /** The active invocations, without those that wait for a retry. */
+  get running(): readonly RunningInvocation[] {
+    return this.plain.invocations.flatMap((standIn) => {
+      const { failures = 0, inMs = 0 } = this.#retryOf(standIn) ?? {};
+      return inMs > 0 ? [] : [{ standIn, attempt: failures + 1, wasResumed: this.#resumed.has(standIn) }];
+    });
+  }
+
+  /** One for each active invocation that has failed. */
+  get retries(): readonly Retry[] {
+    return this.plain.invocations.flatMap((standIn) => this.#retryOf(standIn) ?? []);
+  }
+
+  /** The time until the earliest timer or retry; null if there is none. */
+  get nextWaitMs(): number | null {
+    const waits = [...this.plain.timers, ...this.retries].map(({ inMs }) => inMs).filter((ms) => ms > 0);
+    return waits.length === 0 ? null : Math.min(...waits);
+  }
+
+  /** All that decides how the retries go on. */
+  describeRetries(): unknown {
+    const invocations = this.plain.invocations.filter((each) => this.#failed.has(each) || this.#resumed.has(each));
+    const describe = (each: StandIn): unknown => [this.#retryOf(each), this.#isHealthy(each), this.#resumed.has(each)];
+    return [this.isPaused, invocations.map((each) => [identityOf(each), describe(each)])];
+  }
+
+  take(step: Step): void {
+    if (step.type === "send") this.plain.send(copyOf(step.validated));
+    else if (step.type === "invocation") this.#act(step);
+    else if (step.type === "resume") this.#resume();
+    else if (step.type === "wait") {
+      this.#nowMs += step.ms;
+      this.plain.wait(step.ms);
+    }
+  }
+
+  #act(step: InvocationStep): void {
+    const running = this.running.map(({ standIn }) => standIn);
+    const standIn = standInFor(running, step);
+    if (standIn === undefined) return;
+    if (step.isUnhandled && "error" in step.outcome) return this.#fail(standIn, step.outcome.error);
+    if (this.#isHealthy(standIn)) this.#failed.delete(standIn);
+    this.plain.step(() => standIn.act(copyOf(step.outcome)));
+  }
+
+  #fail(standIn: StandIn, thrown: unknown): void {
+    const failures = (this.#failed.get(standIn)?.failures ?? 0) + 1;
+    const error = { name: "", message: "", ...retryHintsOf(thrown) };
+    const delayMs = retryDelayMs(this.#policy, { error, failures, random: 0 });
+    this.#failed.set(standIn, { failures, retryAtMs: this.#nowMs + Math.max(1, delayMs ?? 0) });
+    if (delayMs === null) this.#pausedBy = standIn;
+  }
+
+  #resume(): void {
+    if (this.#pausedBy !== null) this.#resumed.add(this.#pausedBy);
+    this.#pausedBy = null;
+    this.#failed.clear();
+  }
+
+  #retryOf(standIn: StandIn): Retry | undefined {
+    const failed = this.#failed.get(standIn);
+    return failed && { failures: failed.failures, inMs: Math.max(0, failed.retryAtMs - this.#nowMs) };
+  }
+
+  #isHealthy(standIn: StandIn): boolean {
+    return (this.#failed.get(standIn)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#nowMs;
+  }
+}
