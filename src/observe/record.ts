@@ -43,6 +43,9 @@ const REFUSALS: ReadonlySet<string> = new Set<ErrorCode>([
   "MACHINE_EVENT_INVALID",
   "MACHINE_NOT_RUNNING",
   "MACHINE_CRASHED",
+  "ACTOR_ENDLESS_LOOP",
+  "ACTOR_NOT_STORABLE",
+  "ACTOR_TOO_LARGE",
 ]);
 
 /** An action that could not be recorded has happened all the same: its effect says both. */

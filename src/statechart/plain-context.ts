@@ -1,18 +1,50 @@
-/** Prepares the context of a running machine for sending. */
+/** Examines the context of a running machine, and prepares it for sending. */
+import { types } from "node:util";
 import { propertyOf } from "../mishaps.js";
+import { isBytes, isDate, isPlainPrototype } from "../realms.js";
 
-/** Deeper values are left as they are. The payload codec then rejects a cycle by its path. */
-const NESTING_MAX = 16;
+/** Deeper values are left to the payload codec, which rejects them by their path. */
+const NESTING_MAX = 128;
 
-/** Returns a copy in which each reference to an actor is `{ id }`. Other values are unchanged. */
-export function withoutActorRefs(value: unknown, ancestors: readonly unknown[] = []): unknown {
-  if (typeof value !== "object" || value === null) return value;
-  if (ancestors.length >= NESTING_MAX || ancestors.includes(value)) return value;
+/** Contexts share most of their parts with their predecessors, so each part is examined once. */
+const knownData = new WeakSet<object>();
+
+/** Returns a copy in which each actor is `{ id }` and each error is `{ name, message, code }`, as durable actors send them. */
+export function asPlainData(value: unknown, copies = new Map<object, unknown>(), depth = 0): unknown {
+  if (typeof value !== "object" || value === null || depth > NESTING_MAX) return value;
+  if (copies.has(value)) return copies.get(value);
+  copies.set(value, value); // A cycle stays a cycle, which the payload codec rejects.
+  const copy = copyOf(value, (part) => asPlainData(part, copies, depth + 1));
+  copies.set(value, copy);
+  return copy;
+}
+
+function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
+  if (Array.isArray(value)) return value.map(copyPart);
   if (isActorRef(value)) return { id: propertyOf(value, "id") };
-  const inner = [...ancestors, value];
-  if (Array.isArray(value)) return value.map((each) => withoutActorRefs(each, inner));
-  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withoutActorRefs(each, inner)]));
+  if (isPlainPrototype(Object.getPrototypeOf(value))) {
+    return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
+  }
+  if (!isError(value)) return value;
+  const code = propertyOf(value, "code");
+  return { name: value.name, message: value.message, ...(typeof code === "string" && { code }) };
+}
+
+/** Whether the value holds a function or an object with state of its own, such as a socket, a `Map` or a class instance. */
+export function holdsLiveObject(value: unknown, depth = 0): boolean {
+  if (typeof value !== "object" || value === null) return typeof value === "function";
+  if (knownData.has(value) || isActorRef(value)) return false;
+  if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value))) {
+    return !(isDate(value) || isBytes(value) || isError(value));
+  }
+  if (depth > NESTING_MAX || Object.values(value).some((part) => holdsLiveObject(part, depth + 1))) return true;
+  knownData.add(value);
+  return false;
+}
+
+/** A DOMException, such as the reason of an aborted signal, is no native error. */
+function isError(value: object): value is Error {
+  return types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]";
 }
 
 function isActorRef(value: object): boolean {

@@ -72,6 +72,7 @@ const SHAPES: Readonly<Record<ActivityKind, Shape>> = {
   task: { kind: SpanKind.CONSUMER, verb: "process", about: "messaging.message.id" },
   runCreation: { kind: SpanKind.PRODUCER, verb: "start", about: "fractal_tree.run" },
   step: { kind: SpanKind.CONSUMER, verb: "step", about: "fractal_tree.step" },
+  machineEvent: { kind: SpanKind.INTERNAL, verb: "event", about: "fractal_tree.machine.event" },
   lock: { kind: SpanKind.INTERNAL, verb: "lock", about: "fractal_tree.locks" },
 };
 
@@ -94,7 +95,8 @@ class Traces implements Telemetry {
 
   begin(activity: Activity): Measurement | undefined {
     const { kind } = activity;
-    return kind === "handler" || kind === "task" || kind === "step" ? this.#arrived(activity) : this.#asked(activity);
+    const hasArrived = kind === "handler" || kind === "task" || kind === "step" || kind === "machineEvent";
+    return hasArrived ? this.#arrived(activity) : this.#asked(activity);
   }
 
   #arrived(activity: Activity): Measurement | undefined {
@@ -176,7 +178,8 @@ function conventionsOf({ kind, name, path, about }: Activity): Attributes {
   };
 }
 
-function finish(span: Span, kind: ActivityKind, { status, code = "", message = "" }: ActivityEnd): void {
+function finish(span: Span, kind: ActivityKind, { status, code = "", message = "", states }: ActivityEnd): void {
+  if (states !== undefined) span.setAttribute("fractal_tree.machine.state", states.join(", "));
   span.setAttribute("fractal_tree.status", status);
   if (isCall(kind)) span.setAttribute("rpc.response.status_code", code === "" ? status : code);
   if (!HARMLESS.has(status)) {

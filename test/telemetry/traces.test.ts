@@ -7,7 +7,8 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type Commands, createNode, pool } from "../../src/index.js";
+import { createMachine } from "xstate";
+import { type Commands, createNode, machineAt, memoryTransport, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { openTelemetryTraces } from "../../src/opentelemetry.js";
 import { locks, tasks } from "../../src/services.js";
@@ -62,7 +63,43 @@ test("events for a machine node and calls to a durable actor are in their caller
     "GET > call actor.door.create",
     "GET > call actor.door.delete",
     "GET > call actor.door.send",
-    "GET > call ft-machine@1.send > handle ft-machine@1.send",
+    "GET > call ft-machine@1.send > handle ft-machine@1.send > event door",
+  ]);
+});
+
+const lampMachine = createMachine({
+  id: "lamp",
+  initial: "off",
+  on: { flicker: ".flickering" },
+  states: {
+    off: { on: { press: { target: "on", actions: query } } },
+    on: { initial: "warming", states: { warming: { after: { 1: "lit" } }, lit: { entry: query } } },
+    flickering: { always: "dark" },
+    dark: { always: "flickering" },
+  },
+});
+
+test("an event for a machine node has its type and the resulting state, and its timers leave the trace", async () => {
+  const telemetry = openTelemetryTraces();
+  await using node = createNode({ path: "lamp", transport: memoryTransport(), machine: lampMachine, telemetry });
+  await node.start();
+  await node.until("SYNCHRONIZED");
+  const lamp = machineAt(node, "lamp");
+  await expect(lamp.send({ type: "flicker" })).rejects.toThrow("microsteps");
+  await within("GET", () => lamp.send({ type: "press" }));
+  await lamp.until({ on: "lit" });
+  const events = exporter.getFinishedSpans().filter(({ name }) => name === "event lamp");
+  expect(events.map(({ attributes }) => attributes)).toMatchObject([
+    {
+      "fractal_tree.machine.event": "flicker",
+      "fractal_tree.machine.state": "off",
+      "error.type": "ACTOR_ENDLESS_LOOP",
+    },
+    { "fractal_tree.machine.event": "press", "fractal_tree.machine.state": "on.warming" },
+  ]);
+  expect(ways().filter((way) => way.endsWith("query"))).toEqual([
+    "GET > call ft-machine@1.send > handle ft-machine@1.send > event lamp > query",
+    "query",
   ]);
 });
 

@@ -13,7 +13,7 @@ import { sendableText } from "../../protocol/fields.js";
 import { encodePayload } from "../../protocol/payload.js";
 import { describeMachine } from "../../statechart/describe.js";
 import type { PendingTimer, PlainStep } from "../../statechart/plain-actor.js";
-import { withoutActorRefs } from "../../statechart/plain-context.js";
+import { asPlainData } from "../../statechart/plain-context.js";
 import { activeStates, type MachineView } from "../../statechart/view.js";
 import type { NodeCore } from "../core/core.js";
 import { fitting, fittingLast } from "../operating/fitting.js";
@@ -39,6 +39,7 @@ const WATCHER_GAP_MS = 1_000;
 const ENVELOPE_BYTES = 128;
 const REVEALED_BYTES_MAX = 16_384;
 const TIMERS_MAX = 100;
+const REMEDY = "select what callers see with machineOptions.publicContext";
 
 const histories = new WeakMap<NodeCore, MachineHistory>();
 
@@ -90,17 +91,21 @@ export class MachineHistory {
     for (const waiter of this.#waiters) waiter(step);
   }
 
-  /** The view as callers get it. `note` is appended to the error. @throws HandlerError MACHINE_VIEW_NOT_SENDABLE */
+  /** The view as callers get it. `note` begins the error's message. @throws HandlerError MACHINE_VIEW_NOT_SENDABLE */
   sendable({ view }: PlainStep, note = ""): MachineView {
-    try {
-      const copy = withoutActorRefs({ ...view, context: this.#publicContext(view) }) as MachineView;
-      const { length } = encodePayload(copy, "view");
-      if (length > this.#roomBytes) throw new PayloadTooLargeError(length, this.#roomBytes);
-      return copy;
-    } catch (error) {
-      const remedy = "select what callers see with machineOptions.publicContext";
-      throw machineFailure("MACHINE_VIEW_NOT_SENDABLE", `${note}its view cannot be sent (${textOf(error)}); ${remedy}`);
-    }
+    const copy = this.#copy(view);
+    if (!(copy instanceof Error)) return copy;
+    throw machineFailure("MACHINE_VIEW_NOT_SENDABLE", `${note}its view cannot be sent (${copy.message}); ${REMEDY}`);
+  }
+
+  /** Returns the error for an event that makes the view unsendable. If it was unsendable before, the event is not the cause. */
+  rejectionOf(type: string, after: MachineView, before: MachineView): HandlerError | null {
+    const problem = this.#copy(after);
+    if (!(problem instanceof Error) || this.#copy(before) instanceof Error) return null;
+    return machineFailure(
+      problem instanceof PayloadTooLargeError ? "ACTOR_TOO_LARGE" : "ACTOR_NOT_STORABLE",
+      `the event ${type} was rejected, because the view after it cannot be sent (${problem.message}); ${REMEDY}`,
+    );
   }
 
   /** Answers with the changes after the cursor, and waits for one if there is none. @throws InvalidOptionError */
@@ -149,6 +154,17 @@ export class MachineHistory {
 
   get #roomBytes(): number {
     return this.#core.maxBodyBytes() - ENVELOPE_BYTES;
+  }
+
+  /** Returns the view as callers get it, or why it cannot be sent. */
+  #copy(view: MachineView): MachineView | Error {
+    try {
+      const copy = asPlainData({ ...view, context: this.#publicContext(view) }) as MachineView;
+      const { length } = encodePayload(copy, "view");
+      return length > this.#roomBytes ? new PayloadTooLargeError(length, this.#roomBytes) : copy;
+    } catch (error) {
+      return error instanceof Error ? error : new Error(textOf(error));
+    }
   }
 
   /** A wait for a misspelled state would never end. */
@@ -243,7 +259,7 @@ function isIn({ value, status }: MachineView, states: readonly string[]): boolea
 /** Returns undefined for a value that is too large or cannot be sent. */
 function ifSmall(read: () => unknown, maxBytes: number): unknown {
   try {
-    const value = withoutActorRefs(read());
+    const value = asPlainData(read());
     return encodePayload(value, "value").length <= maxBytes ? value : undefined;
   } catch {
     return undefined;

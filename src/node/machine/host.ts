@@ -9,8 +9,10 @@
 import type { AnyEventObject } from "xstate";
 import { codeOf, textOf, toError } from "../../mishaps.js";
 import { sendableText } from "../../protocol/fields.js";
+import type { Meta } from "../../protocol/messages.js";
+import { EndlessLoopError } from "../../statechart/loop-bounds.js";
 import { PlainActor, type PlainStep } from "../../statechart/plain-actor.js";
-import { eventProblem, type MachineView } from "../../statechart/view.js";
+import { activeStates, eventProblem, type MachineView } from "../../statechart/view.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import { onDrain } from "../core/background-work.js";
 import { untilTrue } from "../ending/shutdown.js";
@@ -42,7 +44,7 @@ export class MachineHost {
   /** Call this before the node starts. */
   attach(): void {
     const node = this.#node;
-    node.serve(machineContract, { send: (event) => this.#receive(event) });
+    node.serve(machineContract, { send: (event, { meta }) => this.#receive(event, meta) });
     node.on("state.changed", () => this.#followNode());
     node.on("node.ended", () => this.#actor?.stop());
     onDrain(node, async () => {
@@ -60,11 +62,13 @@ export class MachineHost {
 
   #start(): void {
     const { core } = this.#runtime;
-    const { machine, input, maxIterations } = this.#spec;
+    const { machine, input, maxIterations, maxChainedEvents, deferActions } = this.#spec;
     this.#actor = new PlainActor({
       machine,
       input,
       maxIterations,
+      maxChainedEvents,
+      deferActions,
       clock: core.options.clock,
       host: this.#node,
       inspect: core.options.inspect,
@@ -108,21 +112,50 @@ export class MachineHost {
     return untilTrue(core, condition, { deadlineAtMs: () => Infinity, wait: core.wait.bind(core) });
   }
 
-  #receive(event: unknown): MachineView | Promise<MachineView> {
+  #receive(event: unknown, meta: Meta | null): MachineView | Promise<MachineView> {
     assertEvent(event);
     const { events } = this.#spec;
-    if (events === null) return this.#apply(event);
+    if (events === null) return this.#measure(event, meta);
     return Promise.resolve(events["~standard"].validate(event)).then((result) => {
       if (result.issues !== undefined) throw machineFailure("MACHINE_EVENT_INVALID", describeIssues(result.issues));
       assertEvent(result.value);
-      return this.#apply(result.value);
+      return this.#measure(result.value, meta);
     });
+  }
+
+  #measure(event: AnyEventObject, meta: Meta | null): MachineView {
+    const { options, path } = this.#runtime.core;
+    const name = this.#spec.machine.id;
+    const measured = options.telemetry?.begin({ kind: "machineEvent", name, path, about: event.type, meta });
+    if (measured === undefined) return this.#apply(event);
+    try {
+      const view = measured.run(() => this.#apply(event));
+      measured.end({ status: "completed", states: this.#innermostStates() });
+      return view;
+    } catch (thrown) {
+      measured.end({
+        status: "failed",
+        code: codeOf(thrown),
+        message: textOf(thrown),
+        states: this.#innermostStates(),
+      });
+      throw thrown;
+    }
+  }
+
+  #innermostStates(): string[] {
+    const paths = activeStates(this.#history.latest?.view.value ?? {});
+    return paths.filter((path, index) => paths[index + 1]?.startsWith(`${path}.`) !== true);
   }
 
   #apply(event: AnyEventObject): MachineView {
     const before = this.#history.latest?.view.status ?? "not started";
     if (before !== "active") throw machineFailure("MACHINE_NOT_RUNNING", `its status is "${before}"`);
-    this.#actor?.send(event);
+    const rejection = this.#actor?.send(event, (...views) => this.#history.rejectionOf(event.type, ...views));
+    if (rejection instanceof EndlessLoopError) {
+      throw machineFailure(rejection.code, `the event ${event.type} was rejected, because ${rejection.message}`);
+    }
+    if (rejection) throw rejection;
     const step = this.#history.latest as PlainStep;
     if (step.view.status !== "error") return this.#history.sendable(step, "the event was processed, but ");
     throw machineFailure("MACHINE_CRASHED", `it crashed on the event ${event.type}: ${textOf(step.thrown)}`);

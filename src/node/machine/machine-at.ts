@@ -237,6 +237,6 @@ function translated(path: string, error: unknown): unknown {
     return new MachineError("MACHINE_NOT_FOUND", path, "the node was created without a machine", { cause: error });
   }
   const code = propertyOf(error, "handlerCode");
-  if (typeof code !== "string" || !code.startsWith("MACHINE_")) return error;
+  if (typeof code !== "string" || !/^(?:MACHINE|ACTOR)_/.test(code)) return error;
   return new MachineError(code as MachineErrorCode, path, textOf(propertyOf(error, "details")), { cause: error });
 }

@@ -2,7 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyStateMachine, ContextFrom, InputFrom } from "xstate";
 import { InvalidOptionError } from "../../errors.js";
-import { callable, known, positiveInteger, record } from "../../option-checks.js";
+import { callable, flag, known, positiveInteger, record } from "../../option-checks.js";
 import { isMachine } from "../../statechart/describe.js";
 import type { ChildSpec, ChildTemplate, SupervisionOptions } from "../options/child-options.js";
 import { assertSchema } from "../options/commands.js";
@@ -13,8 +13,16 @@ export interface MachineOptions<Machine extends AnyStateMachine = AnyStateMachin
   readonly events?: StandardSchemaV1;
   /** Selects what callers see as `context`. Use it if the context holds values that cannot be sent. @default all of it */
   readonly publicContext?: (context: ContextFrom<Machine>) => unknown;
-  /** The most microsteps for one event, unless a machine sets `options.maxIterations`. More is a crash. @default 10_000 */
+  /** The most microsteps for one event, unless a machine sets `options.maxIterations`. @default 10_000 */
   readonly maxIterations?: number;
+  /** The most events that the machine and its actors may send each other without a pause. More is a crash. @default 100_000 */
+  readonly maxChainedEvents?: number;
+  /**
+   * Whether the actions for a caller's event run after all guards and assigns of the step, so that a rejected event runs
+   * none. With false they run in between, as in XState. @default true, unless the context holds a function or an object
+   * such as a socket
+   */
+  readonly deferActions?: boolean;
   /** How many recent steps the node keeps for watchers and the dashboard. @default 100 */
   readonly historyMax?: number;
 }
@@ -55,6 +63,8 @@ export interface ResolvedMachine {
   readonly events: StandardSchemaV1 | null;
   readonly publicContext: ((context: unknown) => unknown) | null;
   readonly maxIterations: number;
+  readonly maxChainedEvents: number;
+  readonly deferActions: boolean | null;
   readonly historyMax: number;
 }
 
@@ -68,8 +78,16 @@ export function resolveMachine(prefix: string, { machine, input, machineOptions 
   }
   const option = `${prefix}machineOptions`;
   const options = record(option, machineOptions === undefined ? {} : machineOptions);
-  known(option, options, ["events", "publicContext", "maxIterations", "historyMax"]);
-  const { events, publicContext, maxIterations = 10_000, historyMax = 100 } = options;
+  known(option, options, [
+    "events",
+    "publicContext",
+    "maxIterations",
+    "maxChainedEvents",
+    "deferActions",
+    "historyMax",
+  ]);
+  const { events, publicContext, deferActions } = options;
+  const { maxIterations = 10_000, maxChainedEvents = 100_000, historyMax = 100 } = options;
   if (events !== undefined) assertSchema(`${option}.events`, events);
   return {
     machine,
@@ -77,6 +95,8 @@ export function resolveMachine(prefix: string, { machine, input, machineOptions 
     events: events ?? null,
     publicContext: publicContext === undefined ? null : callable(`${option}.publicContext`, publicContext),
     maxIterations: positiveInteger(`${option}.maxIterations`, maxIterations),
+    maxChainedEvents: positiveInteger(`${option}.maxChainedEvents`, maxChainedEvents),
+    deferActions: deferActions === undefined ? null : flag(`${option}.deferActions`, deferActions),
     historyMax: positiveInteger(`${option}.historyMax`, historyMax),
   };
 }

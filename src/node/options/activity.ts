@@ -16,6 +16,8 @@ export type ActivityKind =
   | "runCreation"
   /** One attempt at a step of a workflow, at the orchestrator. */
   | "step"
+  /** A node's machine processes an event from a caller. `name` is the machine's `id`, and `about` is the event's type. */
+  | "machineEvent"
   /** The wait for locks. */
   | "lock";
 
@@ -70,6 +72,8 @@ export interface ActivityEnd {
   readonly route?: "direct" | "tree";
   /** Why `route` is "tree". */
   readonly fallback?: FallbackReason;
+  /** Of an event for a machine: the paths of the innermost active states afterwards, such as `on.priming`. */
+  readonly states?: readonly string[];
 }
 
 /** What a telemetry does about one activity. */

@@ -1,0 +1,95 @@
+/**
+ * Holds back the effects of one step of a running machine. Pass `scope` to the machine's `transition`, and then call
+ * either `release` or `discard`.
+ *
+ * HST1. Released effects run in the order in which XState would have run them.
+ * HST2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
+ */
+import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject } from "xstate";
+import type { SystemIds } from "./system-ids.js";
+
+export const STOP = { type: "xstate.stop" };
+export const STOP_CHILD = "xstate.stopChild";
+
+/** XState's own actions that take effect only after the step in any case. */
+const DEFERRED_ACTIONS: ReadonlySet<string> = new Set(
+  ["raise", "cancel", "sendTo", "spawnChild", "emit"].map((name) => `xstate.${name}`),
+);
+
+export class HeldStep {
+  readonly scope: AnyActorScope;
+  readonly #real: AnyActorScope;
+  readonly #ids: SystemIds;
+  readonly #defersActions: boolean;
+  readonly #effects: (() => void)[] = [];
+  readonly #created = new Set<AnyActorRef>();
+  readonly #stopped: AnyActorRef[] = [];
+  #isHeld = true;
+
+  /** Without `defersActions`, the first of the user's actions releases the step. */
+  constructor(real: AnyActorScope, ids: SystemIds, defersActions: boolean) {
+    this.#real = real;
+    this.#ids = ids;
+    this.#defersActions = defersActions;
+    this.scope = {
+      ...real,
+      defer: (effect) => this.#hold(() => real.defer(effect)),
+      actionExecutor: (action) => this.#execute(action),
+    };
+  }
+
+  /** False once effects have run: the step can no longer be discarded. */
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /** Call this for each actor that is created during the step. */
+  created(actor: AnyActorRef): void {
+    this.#created.add(actor);
+  }
+
+  /** Runs the held effects. Later effects of the step are not held. @throws what an action throws */
+  release(): void {
+    this.#end();
+    for (const effect of this.#effects.splice(0)) effect(); // HST1
+  }
+
+  /** `before` is the snapshot to which the machine returns. */
+  discard(before: AnyMachineSnapshot): void {
+    // HST2. The new actors were never started, but XState has registered their system ids. Only a stop frees those.
+    const named = [...this.#created].filter((actor) => "systemId" in actor && actor.systemId !== undefined);
+    if (named.length > 0) {
+      const children = Object.fromEntries(named.map((actor) => [actor.sessionId, actor]));
+      const actionExecutor: AnyActorScope["actionExecutor"] = ({ exec, info, params }) => exec?.(info, params);
+      const scope = { ...this.#real, actionExecutor, stopChild: () => {} };
+      before.machine.transition({ ...before, children }, STOP, scope);
+    }
+    this.#end();
+  }
+
+  #end(): void {
+    this.#isHeld = false;
+    for (const actor of this.#stopped.splice(0)) this.#ids.keep(actor);
+  }
+
+  #hold(effect: () => void): void {
+    if (this.#isHeld) this.#effects.push(effect);
+    else effect();
+  }
+
+  #execute(action: ExecutableActionObject): void {
+    if (this.#isHeld && action.type === STOP_CHILD) return this.#stopChild(action);
+    const isUsers = action.exec !== undefined && !DEFERRED_ACTIONS.has(action.type);
+    if (isUsers && !this.#defersActions) this.release();
+    this.#hold(() => this.#real.actionExecutor(action));
+  }
+
+  /** Frees the child's system id at once, since the step may give it to a new child. XState defers the stop itself. */
+  #stopChild(action: ExecutableActionObject): void {
+    const child = action.params as AnyActorRef | undefined;
+    if (child !== undefined && !this.#created.has(child)) this.#stopped.push(child);
+    this.#ids.forget(child);
+    action.exec?.(action.info, action.params);
+    this.#hold(() => this.#real.actionExecutor({ ...action, exec: undefined }));
+  }
+}

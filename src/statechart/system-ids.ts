@@ -1,0 +1,43 @@
+/**
+ * Keeps `system.get` right while a step is held. XState frees the `systemId` of a child as soon as it computes the
+ * child's stop, and has no public way to register the child again if that stop never happens.
+ */
+import type { AnyActor, AnyActorRef } from "xstate";
+import { propertyOf } from "../mishaps.js";
+
+export class SystemIds {
+  /** Running actors that XState no longer lists. */
+  readonly #kept = new Map<string, AnyActorRef>();
+
+  constructor(system: AnyActor["system"]) {
+    const { get, getAll } = system;
+    system.get = (id) => this.#running(id as string) ?? (get(id) as unknown);
+    system.getAll = () => ({ ...getAll(), ...Object.fromEntries([...this.#kept].filter(([id]) => this.#running(id))) });
+  }
+
+  /** Lists the actor and its descendants under their ids again. */
+  keep(actor: AnyActorRef | undefined): void {
+    for (const [id, each] of withSystemIds(actor)) if (this.#running(id) === undefined) this.#kept.set(id, each);
+  }
+
+  /** Undoes `keep`. */
+  forget(actor: AnyActorRef | undefined): void {
+    if (this.#kept.size === 0) return;
+    for (const [id, each] of withSystemIds(actor)) if (this.#kept.get(id) === each) this.#kept.delete(id);
+  }
+
+  #running(id: string): AnyActorRef | undefined {
+    const actor = this.#kept.get(id);
+    if (actor === undefined || propertyOf(actor.getSnapshot(), "status") === "active") return actor;
+    this.#kept.delete(id);
+    return undefined;
+  }
+}
+
+function* withSystemIds(actor: AnyActorRef | undefined): Iterable<[string, AnyActorRef]> {
+  if (actor === undefined) return;
+  const id = propertyOf(actor, "systemId");
+  if (typeof id === "string") yield [id, actor];
+  const children = propertyOf(actor.getSnapshot(), "children") ?? {};
+  for (const child of Object.values(children as Record<string, AnyActorRef | undefined>)) yield* withSystemIds(child);
+}
