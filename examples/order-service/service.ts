@@ -1,16 +1,17 @@
 // An order back end; docs/guides/order-service.md builds it step by step. `npm run example:orders` needs no server.
 import Fastify, { type FastifyError } from "fastify";
 import { createClient, createNode, memoryLog, memoryTransport, operation, stopOnSignals } from "fractal-tree";
-import { actorKind, actors, attemptOf, postgresActors } from "fractal-tree/actors";
+import { actors, postgresActors } from "fractal-tree/actors";
 import { dashboard } from "fractal-tree/dashboard";
 import { connectNats } from "fractal-tree/nats";
 import { hosting, schedules, task, tasks } from "fractal-tree/services";
 import { payload, postgresState, stepType, workflow, workflows } from "fractal-tree/workflows";
 import { Pool, type PoolClient } from "pg";
-import { createMachine, fromPromise } from "xstate";
 import { z } from "zod";
+import { delivery, Scan } from "./delivery.js";
+import { provider } from "./provider.js";
 
-const { NATS_URL, DATABASE_URL, PROVIDER_URL, PORT = "3000" } = process.env;
+const { NATS_URL, DATABASE_URL, PORT = "3000" } = process.env;
 const DAY = 86_400_000;
 const app = Fastify({ logger: { level: "warn" } });
 
@@ -20,14 +21,6 @@ if (!NATS_URL) await createNode({ path: "shop", transport, ...hosting(memoryLog(
 const client = createClient({ root: "shop", name: "orders", transport, logger: app.log });
 const pool = DATABASE_URL ? new Pool({ connectionString: DATABASE_URL }) : undefined;
 pool?.on("error", (error) => app.log.warn(error));
-
-/** Calls a payment, mail or shipping provider. A request can be repeated, so it carries an idempotency key. */
-async function provider(path: string, key: string, body: object, signal: AbortSignal): Promise<void> {
-  if (!PROVIDER_URL) return console.log(path, body);
-  const headers = { "content-type": "application/json", "idempotency-key": key };
-  const response = await fetch(PROVIDER_URL + path, { method: "POST", headers, body: JSON.stringify(body), signal });
-  if (!response.ok) throw new Error(`${path} answered ${response.status}`);
-}
 
 // Jobs: an email with retries, a rate-limited partner API, and a report.
 const email = task("email", operation<{ to: string; text: string }, void>(), { retry: { maxAttempts: 8 } });
@@ -72,6 +65,7 @@ const flows = workflows(client, {
 const { version } = await flows.define(order);
 const orders = flows.of(order);
 
+// This process runs the jobs, the nightly schedule and its share of the parcels' actors.
 const handlers = {
   ...email.handler(({ id, input, signal }) => provider("/emails", id, input, signal)),
   ...parcel.handler(({ id, input, signal }) => provider("/parcels", id, input, signal)),
@@ -84,22 +78,6 @@ const handlers = {
 };
 await jobs.work(handlers, { slots: 8 });
 await schedules(client).declare("nightly-report", { cron: "30 2 * * *", timeZone: "Europe/Berlin", task: report });
-
-// A durable actor for each order follows the carrier's scans, and reports a parcel that has not moved for two days.
-const alert = fromPromise(({ self, signal }) => {
-  const { id, idempotencyKey } = attemptOf(self);
-  return provider("/emails", idempotencyKey, { to: "owner@example.org", text: `Parcel ${id} is stalled` }, signal);
-});
-const tracking = createMachine({
-  initial: "moving",
-  on: { scanned: ".moving", delivered: ".delivered" },
-  states: {
-    moving: { after: { [2 * DAY]: "stalled" } },
-    stalled: { invoke: { src: alert } },
-    delivered: { type: "final" },
-  },
-});
-const delivery = actorKind("delivery", tracking);
 await actors(client).host([delivery], pool && { state: postgresActors({ pool }) });
 const deliveries = actors(client).of(delivery);
 
@@ -132,7 +110,6 @@ app.delete<ById>("/orders/:id", async ({ params }, reply) => {
   if (run.steps.coolOff.status === "completed") return reply.code(409).send({ message: "too late to cancel" });
   return flows.cancel(params.id, { by: "customer", expectedVersion: run.version });
 });
-const Scan = z.object({ id: z.string().min(1).max(64), type: z.enum(["scanned", "delivered"]) });
 app.post<ById>("/orders/:id/scans", async ({ params, body }, reply) => {
   const { data: scan, error } = Scan.safeParse(body);
   if (!scan) return reply.code(400).send(error.issues);

@@ -1,7 +1,7 @@
 /** The order service as real processes, through a deploy, a rollback and kill -9. Every effect at a provider is checked. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { transform } from "esbuild";
@@ -13,7 +13,9 @@ import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 
-const SOURCE = await readFile(new URL("../../examples/order-service/service.ts", import.meta.url), "utf8");
+const EXAMPLE = new URL("../../examples/order-service/", import.meta.url);
+const SOURCES = new Map<string, string>();
+for (const file of await readdir(EXAMPLE)) SOURCES.set(file, await readFile(new URL(file, EXAMPLE), "utf8"));
 
 type Edit = readonly [from: string, to: string];
 const SHORT_TIMER: Edit = ['.sleep("coolOff", DAY,', '.sleep("coolOff", 2_000,'];
@@ -22,11 +24,15 @@ const NEW_STEP: Edit = ['input: variable("email")', 'input: "v2@example.org"'];
 
 /** A release is the example's source with some edits. */
 async function release(name: string, ...edits: readonly Edit[]): Promise<string> {
-  for (const [from] of edits) expect(SOURCE).toContain(from);
-  const source = edits.reduce((text, [from, to]) => text.replace(from, to), SOURCE);
-  const file = join(inject("programs"), `order-service-${name}.mjs`);
-  await writeFile(file, (await transform(source, { loader: "ts", target: "node20" })).code);
-  return file;
+  for (const [from] of edits) expect([...SOURCES.values()].join()).toContain(from);
+  const folder = join(inject("programs"), `order-service-${name}`);
+  await mkdir(folder);
+  for (const [file, original] of SOURCES) {
+    const source = edits.reduce((text, [from, to]) => text.replace(from, to), original);
+    const { code } = await transform(source, { loader: "ts", target: "node20" });
+    await writeFile(join(folder, file.replace(/ts$/, "js")), code);
+  }
+  return join(folder, "service.js");
 }
 
 interface Started {
@@ -89,8 +95,8 @@ function sorted(values: readonly unknown[]): string[] {
   return values.map((value) => JSON.stringify(value)).toSorted();
 }
 
-test("has fewer than 160 lines", () => {
-  expect(SOURCE.trimEnd().split("\n").length).toBeLessThan(160);
+test("service.ts has fewer than 130 lines", () => {
+  expect(SOURCES.get("service.ts")?.trimEnd().split("\n").length).toBeLessThan(130);
 });
 
 test("runs without any server", async () => {
