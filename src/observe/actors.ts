@@ -2,7 +2,7 @@
 import { actors } from "../actors/cluster/actors.js";
 import type { ActorsOf, KindInfo } from "../actors/cluster/api.js";
 import type { ActorCount } from "../actors/cluster/queries.js";
-import type { ActorRetry, ActorView } from "../actors/kind/views.js";
+import type { ActorPause, ActorRetry, ActorView } from "../actors/kind/views.js";
 import { WrongStateError } from "../errors.js";
 import { textOf } from "../mishaps.js";
 import { activeStates } from "../statechart/view.js";
@@ -15,6 +15,7 @@ import { reading, serviceAction, type Source } from "./source.js";
 const KIND = { kind: param.text };
 const ACTOR = { ...KIND, id: param.text };
 const STATUSES: readonly ActorView["status"][] = ["active", "paused", "done"];
+const DISCARDABLE: readonly ActorPause["cause"][] = ["timer", "message"];
 
 /** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
 const ACTORS_PER_KEPT_MS = 100;
@@ -28,7 +29,7 @@ export const ACTOR_READINGS = {
 
   /** A kind's chart, hosts and counts. */
   actorKind: reading(KIND, async (source, { kind }) => {
-    const info = await hostedKind(source, kind);
+    const info = hostedKind(await actors(source.endpoint).kinds(source.within), kind);
     const [chart, counts] = await Promise.all([handleOf(source, kind).describe(source.within), countOf(source, kind)]);
     return { kind, hosts: hostsOf(info), chart, counts };
   }),
@@ -44,7 +45,9 @@ export const ACTOR_READINGS = {
     },
     async (source, { kind, limit, state, status, after }) => {
       const filter = { ...(state && { state }), ...(status && { status }), ...(after && { after }) };
-      const listed = await handleOf(source, kind).list({ ...filter, ...source.within, limit: limit + 1 });
+      const listed = await ifHosted(source, kind, (handle) =>
+        handle.list({ ...filter, ...source.within, limit: limit + 1 }),
+      );
       const items = listed.slice(0, limit).map((actor) => ({
         id: actor.id,
         status: actor.status,
@@ -58,8 +61,9 @@ export const ACTOR_READINGS = {
 
   /** Events are listed newest first. */
   actor: reading(ACTOR, async (source, { kind, id }) => {
-    const handle = handleOf(source, kind);
-    const [actor, chart] = await Promise.all([handle.explain(id, source.within), handle.describe(source.within)]);
+    const [actor, chart] = await ifHosted(source, kind, (handle) =>
+      Promise.all([handle.explain(id, source.within), handle.describe(source.within)]),
+    );
     const { status, version, revision, createdAtMs, updatedAtMs, summary, pause, parkedMessages, host, shard } = actor;
     const facts = { status, version, revision, createdAtMs, updatedAtMs, summary, parkedMessages, host, shard };
     return {
@@ -69,7 +73,8 @@ export const ACTOR_READINGS = {
       chart,
       state: stateText(actor.value),
       active: activeStates(actor.value),
-      handled: handledEvents(chart, actor.value),
+      handled: status === "done" ? [] : handledEvents(chart, actor.value),
+      undelivered: actor.undelivered,
       context: payload(actor.context),
       output: payload(actor.output),
       pause: pause && { ...pause, error: pause.error && shownError(pause.error) },
@@ -78,7 +83,11 @@ export const ACTOR_READINGS = {
         dueAtMs,
         retry: shownRetry(retry),
       })),
-      invocations: actor.invocations.map(({ src, path, retry }) => ({ src, path, retry: shownRetry(retry) })),
+      invocations: actor.invocations.map(({ src, path, retry }) => ({
+        src: src.startsWith("xstate.invoke.") ? "(inline)" : src,
+        path,
+        retry: shownRetry(retry),
+      })),
       events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value }) => ({
         atMs,
         event: eventText(chart, type),
@@ -90,7 +99,7 @@ export const ACTOR_READINGS = {
 
   /** The messages between actors that a kind has given up, newest first. */
   actorDeadLetters: reading({ ...KIND, limit: WINDOW.limit }, async (source, { kind, limit }) => {
-    const letters = await handleOf(source, kind).deadLetters({ ...source.within, limit });
+    const letters = await ifHosted(source, kind, (handle) => handle.deadLetters({ ...source.within, limit }));
     return letters.map(({ event, ...letter }) => ({ ...letter, type: event.type, event: payload(event) }));
   }),
 };
@@ -110,14 +119,18 @@ export const ACTOR_ACTIONS = {
   "actor.resume": serviceAction(
     { ...ACTOR, discard: param.optional(param.flag, false), reason: param.optional(param.text) },
     {
-      async check(source, { kind, id }) {
-        const { status } = await existing(source, kind, id);
-        if (status !== "paused") throw new WrongStateError(`${kind} ${id} is not paused`);
+      async check(source, { kind, id, discard }) {
+        await existing(source, kind, id);
+        const { pause } = await handleOf(source, kind).explain(id, source.within);
+        if (pause === null) throw new WrongStateError(`${kind} ${id} is not paused`);
+        if (!discard || DISCARDABLE.includes(pause.cause)) return;
+        const problem = `${kind} ${id} is paused by its ${pause.cause}, and only a timer or a message can be discarded`;
+        throw new WrongStateError(`${problem}; fix the cause, and resume it without discard`);
       },
       async run(source, { kind, id, discard }) {
         const { status } = await handleOf(source, kind).resume(id, { ...source.within, discard });
         if (status === "paused") throw new WrongStateError(`${kind} ${id} is still paused: its cause is not fixed`);
-        return { effect: `${kind} ${id} is resumed` };
+        return { effect: `${kind} ${id} is resumed${discard ? ", and what paused it is discarded" : ""}` };
       },
     },
   ),
@@ -128,16 +141,32 @@ function handleOf({ endpoint }: Source, kind: string): ActorsOf {
 }
 
 async function existing(source: Source, kind: string, id: string): Promise<ActorView> {
-  const view = await handleOf(source, kind).get(id, source.within);
+  const view = await ifHosted(source, kind, (handle) => handle.get(id, source.within));
   if (view === null) throw new WrongStateError(`there is no ${kind} ${id}`);
   return view;
 }
 
-/** A call to a kind without a host would wait until its deadline. */
-async function hostedKind(source: Source, kind: string): Promise<KindInfo> {
-  const info = (await actors(source.endpoint).kinds(source.within)).find((each) => each.kind === kind);
-  if (info === undefined || info.hosts.length === 0) throw new WrongStateError(`no node hosts the actor kind ${kind}`);
-  return info;
+/**
+ * A call to a kind without a host would wait until its deadline, so the root's list of kinds may end it sooner. The
+ * call does not depend on that list, because hosts answer while the root is down.
+ */
+function ifHosted<Value>(source: Source, kind: string, call: (handle: ActorsOf) => Promise<Value>): Promise<Value> {
+  const answer = call(handleOf(source, kind));
+  const listed = actors(source.endpoint).kinds(source.within);
+  const checked = listed.then(
+    (kinds) => void hostedKind(kinds, kind),
+    () => {},
+  );
+  return Promise.race([answer, checked.then(() => answer)]);
+}
+
+/** @throws WrongStateError */
+function hostedKind(kinds: readonly KindInfo[], kind: string): KindInfo {
+  const hosted = kinds.filter(({ hosts }) => hosts.length > 0);
+  const info = hosted.find((each) => each.kind === kind);
+  if (info !== undefined) return info;
+  const others = hosted.length === 0 ? "" : `; the hosted kinds are ${hosted.map((each) => each.kind).join(", ")}`;
+  throw new WrongStateError(`no node hosts the actor kind ${kind}${others}`);
 }
 
 function countOf(source: Source, kind: string): Promise<ActorCount> {

@@ -15,8 +15,8 @@ export function innermostText(paths: readonly string[]): string {
 
 /** An event's type, or for one of XState's own events what it means: `after 30 d in unpaid`. */
 export function eventText(chart: MachineChart | null, type: string): string {
-  if (type === "xstate.init") return "start";
-  if (type === "xstate.stop") return "stop";
+  if (type === "xstate.init") return "(start)";
+  if (type === "xstate.stop") return "(stop)";
   if (!type.startsWith("xstate.")) return type;
   const transition = chart?.transitions.find(({ event }) => event === type);
   if (transition === undefined) return type;

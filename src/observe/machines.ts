@@ -50,7 +50,7 @@ export const MACHINE_READINGS = {
       ...summaryOf(path, detail),
       chart,
       active: activeStates(value),
-      handled: handledEvents(chart, value),
+      handled: current?.status === "active" ? handledEvents(chart, value) : [],
       revealsPayloads,
       context: payload(current?.context),
       timers: timers.map(({ event, dueAtMs }) => ({ event: eventText(chart, event), dueAtMs })),
@@ -80,9 +80,11 @@ export const MACHINE_ACTIONS = {
 
 /** @throws InvalidOptionError */
 export function eventOf(type: string, data: unknown = {}): { readonly type: string } {
-  if (typeof data === "object" && data !== null && !Array.isArray(data) && !("type" in data)) return { ...data, type };
+  const isObject = typeof data === "object" && data !== null && !Array.isArray(data);
+  if (isObject && !("type" in data)) return { ...data, type };
   // The value may be a payload, which no message quotes.
-  throw new InvalidOptionError("data", undefined, "an object with the event's fields other than type", "but it is not");
+  const problem = isObject ? "but it has the field type" : "but it is not an object";
+  throw new InvalidOptionError("data", undefined, "an object with the event's fields other than type", problem);
 }
 
 /** @throws MachineError, CommandError */

@@ -1,13 +1,13 @@
 /** `fractal-tree actor` and `machine` against a tree on a real server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { assign, createMachine, fromPromise } from "xstate";
-import { actorKind, actors } from "../../src/actors.js";
+import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { checkActors } from "../../src/cli/doctor/actors.js";
 import { createNode, type Node, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { runCli } from "./run-cli.js";
+import { shopCli } from "./run-cli.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -34,6 +34,28 @@ const machine = createMachine({
   },
 });
 const order = actorKind("order", machine, { retry: { maxAttempts: 1 } });
+const fail = assign(() => {
+  throw new Error("out of tape");
+});
+const parcel = actorKind(
+  "parcel",
+  createMachine({
+    initial: "open",
+    output: "delivered",
+    on: {
+      poison: { actions: sendToActor("parcel", "receiver", { type: "bad" }) },
+      bad: { actions: fail },
+      stray: { actions: sendToActor("parcel", "nobody", { type: "hello" }) },
+      deliver: ".delivered",
+    },
+    states: {
+      open: { on: { seal: "sealing" } },
+      sealing: { after: { 1: { actions: fail } } },
+      delivered: { type: "final" },
+    },
+  }),
+  { retry: { maxAttempts: 1 } },
+);
 const WAIT = { timeoutMs: PATIENCE_MS };
 
 beforeAll(async () => {
@@ -42,7 +64,7 @@ beforeAll(async () => {
   shop = createNode({ path: "shop", transport, children: [{ id: "till", machine }] });
   await shop.start();
   await shop.until("SYNCHRONIZED", WAIT);
-  await actors(shop).host([order]);
+  await actors(shop).host([order, parcel]);
 });
 afterAll(async () => {
   await shop.stop();
@@ -50,11 +72,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-async function cli(line: string, code = 0): Promise<string> {
-  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
-  const { stdout, stderr } = await runCli([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
-  return code === 0 ? stdout : stderr;
-}
+const cli = shopCli(() => server.url);
 
 test("actor sends an event, counts by state, and lists more than one page", async () => {
   const orders = actors(shop).of(order);
@@ -74,13 +92,57 @@ test("a paused actor is found by doctor, explained and resumed", async () => {
   await orders.until("stuck", ({ status }) => status === "paused", WAIT);
   expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([
     { status: "warn", found: "order: 1 hosts; 1 paused", cure: expect.stringMatching(/: stuck$/) },
+    { status: "ok" },
   ]);
   expect(await cli("actor explain order stuck")).toMatch(/is paused in the state bank[^]*the bank is down[^]*debit/);
+  expect(await cli("actor resume order stuck --discard", 1)).toContain("only a timer or a message can be discarded");
   isBankDown = false;
   expect(await cli("actor resume order stuck")).toBe("order stuck is resumed\n");
   await orders.until("stuck", "paid", WAIT);
-  expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([{ status: "ok" }]);
+  expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([{ status: "ok" }, { status: "ok" }]);
 });
+
+test("resume --discard drops the timer that paused an actor, and a finished actor shows its output", async () => {
+  const parcels = actors(shop).of(parcel);
+  await parcels.create("late");
+  await parcels.send("late", { type: "seal" });
+  await parcels.until("late", ({ status }) => status === "paused", WAIT);
+  expect(await cli("actor resume parcel late --discard")).toBe(
+    "parcel late is resumed, and what paused it is discarded\n",
+  );
+  expect(await parcels.explain("late")).toMatchObject({ status: "active", value: "sealing", timers: [] });
+  await parcels.send("late", { type: "deliver" });
+  expect(await cli("actor explain parcel late")).toMatch(
+    /\noutput: "delivered"\nhandles: no event\n[^]*\(start\) -> open/,
+  );
+});
+
+test("dead-letters lists a message without a receiver, and one that resume has discarded", async () => {
+  const parcels = actors(shop).of(parcel);
+  await Promise.all(["sender", "receiver"].map((id) => parcels.create(id)));
+  await parcels.send("sender", { type: "stray" });
+  await expect.poll(() => parcels.deadLetters()).toHaveLength(1);
+  await parcels.send("sender", { type: "poison" });
+  await parcels.until("receiver", ({ status }) => status === "paused", WAIT);
+  expect(await cli("actor explain parcel receiver")).toContain("\nparked: 1 message from other actors\n");
+  await cli("actor resume parcel receiver --discard");
+  expect(await cli("actor dead-letters parcel")).toMatch(
+    /^AT .*\n.* parcel\/sender +parcel\/receiver +bad +it was discarded by resume\n.*nobody +hello +the receiver does not exist\n$/,
+  );
+  expect(JSON.parse(await cli("actor dead-letters parcel --limit 1 --json"))).toMatchObject([
+    { to: { kind: "parcel", id: "receiver" }, event: { value: { type: "bad" } } },
+  ]);
+});
+
+// These waited for their whole timeout, and then blamed the root.
+test.each(["list ordre", "dead-letters ordre", "explain ordre o-1", "send ordre o-1 pay"])(
+  "actor %s names the hosted kinds",
+  async (line) => {
+    expect(await cli(`actor ${line}`, 1)).toContain(
+      "no node hosts the actor kind ordre; the hosted kinds are order, parcel",
+    );
+  },
+);
 
 test("machine explains a node, sends it an event, and lists it", async () => {
   expect(await cli("machine explain shop.till")).toMatch(/is active in the state unpaid[^]*timer: after .* in unpaid/);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { PATIENCE_MS } from "../support/patience.js";
 
 export const MAIN = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
 
@@ -53,6 +54,15 @@ export async function runCli(
   const run = await startCli(args, { env }).ended;
   if (run.code === code) return run;
   throw new Error(`exit code ${run.code} instead of ${code}:\n${run.stdout}\n${run.stderr}`);
+}
+
+/** Returns a function that runs one command line against the tree `shop`. It resolves with stdout, or stderr for a failure. */
+export function shopCli(serverUrl: () => string): (line: string, code?: number) => Promise<string> {
+  return async (line, code = 0) => {
+    const env = { NATS_URL: serverUrl(), FRACTAL_TREE_NAME: "shop" };
+    const { stdout, stderr } = await runCli([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
+    return code === 0 ? stdout : stderr;
+  };
 }
 
 /** Command lines of the processes that a demo started: each carries the demo's name. */

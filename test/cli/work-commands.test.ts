@@ -5,8 +5,7 @@ import { connectNats } from "../../src/nats.js";
 import { hosting, schedules, tasks } from "../../src/services.js";
 import { workflows, type Workflows } from "../../src/workflows.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { PATIENCE_MS } from "../support/patience.js";
-import { runCli } from "./run-cli.js";
+import { shopCli } from "./run-cli.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -33,11 +32,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-async function cli(line: string, code = 0): Promise<string> {
-  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
-  const { stdout, stderr } = await runCli([...line.split(" "), "--timeout-ms", String(PATIENCE_MS)], { env, code });
-  return code === 0 ? stdout : stderr;
-}
+const cli = shopCli(() => server.url);
 
 async function create(type: string, ...ids: readonly string[]): Promise<void> {
   for (const id of ids) (await tasks(shop).create({ id, type, retry: { maxAttempts: 1 } })).result.catch(() => {});

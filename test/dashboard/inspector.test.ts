@@ -10,7 +10,7 @@ import { serveInspector } from "../../src/dashboard.js";
 import type { InspectionEvent } from "../../src/dashboard/inspector/actors.js";
 import { listen } from "../../src/dashboard/listen.js";
 import { createNode, machineAt, memoryTransport } from "../../src/index.js";
-import { startCli } from "../cli/run-cli.js";
+import { type RunningCli, startCli } from "../cli/run-cli.js";
 import { eventually } from "../support/eventually.js";
 import { order, sorter } from "./machine-examples.js";
 import { Stage, TOKEN } from "./stage.js";
@@ -46,21 +46,17 @@ function gets(page: Page, wanted: object): Promise<readonly InspectionEvent[]> {
 
 const like = (fields: object): unknown => expect.objectContaining(fields);
 
-test("the command shows the nodes of another process, their messages and a restart, also to a late browser", async () => {
-  const cli = startCli([
-    "inspect",
-    "--tree",
-    "shop",
-    "--servers",
-    stage.server.url,
-    "--inspector-url",
-    receiver.url,
-    "--timeout-ms",
-    "120000",
-    "--json",
-  ]);
+/** Starts `fractal-tree inspect`, and resolves once it listens. */
+async function startInspect(...args: readonly string[]): Promise<{ readonly cli: RunningCli; readonly url: string }> {
+  const where = ["--tree", "shop", "--servers", stage.server.url, "--inspector-url", receiver.url];
+  const cli = startCli(["inspect", ...where, "--timeout-ms", "120000", "--json", ...args]);
   onTestFinished(() => void cli.child.kill("SIGKILL"));
   const { url } = JSON.parse(String(await once(cli.child.stdout as Readable, "data"))) as { url: string };
+  return { cli, url };
+}
+
+test("the command shows the nodes of another process, their messages and a restart, also to a late browser", async () => {
+  const { cli, url } = await startInspect();
   const page = await open(url);
   await page.getByText(/^Nodes: 17$/).waitFor();
   const sessionId = "shop.billing.cards";
@@ -82,6 +78,19 @@ test("the command shows the nodes of another process, their messages and a resta
   cli.child.kill("SIGTERM");
   expect(await cli.ended).toMatchObject({ code: 143, stderr: "" });
   await late.getByText("Not live").waitFor();
+});
+
+test("--actor shows only the chosen durable actors, and names one that does not exist yet", async () => {
+  await actors(stage.node("shop.catalog")).host([actorKind("order", order)]);
+  const orders = actors(stage.client).of<typeof order>("order");
+  for (const id of ["eu/1", "eu/2"]) await orders.create(id, { id });
+  const page = await open((await startInspect("--actor", "order/eu/2", "--actor", "order/eu/3")).url);
+  await page.getByText("Durable actors shown: 1 · there is no order eu/3").waitFor();
+  await orders.create("eu/3", { id: "eu/3" });
+  await orders.send("eu/2", { type: "pay", cents: 500 });
+  await gets(page, { type: "@xstate.actor", sessionId: "actor:order/eu/3" });
+  const all = await gets(page, { sessionId: "actor:order/eu/2", snapshot: like({ value: { paid: "packing" } }) });
+  expect(JSON.stringify(all)).not.toMatch(/eu\/1|hunter2/);
 });
 
 test("a tree in memory is followed only while a browser is open", async () => {

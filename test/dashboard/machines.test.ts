@@ -1,7 +1,7 @@
 /** Users' machines in a real browser. */
 import { beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
-import { actorKind, actors } from "../../src/actors.js";
+import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
 import { createNode, machineAt, type StartContext } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
@@ -142,6 +142,7 @@ test("a paused actor says why, and is resumed", async () => {
   await stage.page.getByRole("link", { name: "o-10" }).click();
   await stage.sees(/An invoked actor kept failing.*the printer is out of labels/s, "Why it is paused");
   expect(await stage.page.getByRole("button", { name: "Send event" }).isDisabled()).toBe(true);
+  await stage.sees(/printLabel.*1, the last with “the printer is out of labels”\.\s*$/s, "Invoked actors");
   await stage.look("actor", "light");
   unprintable.clear();
   await stage.page.getByRole("button", { name: "Resume" }).click();
@@ -149,6 +150,14 @@ test("a paused actor says why, and is resumed", async () => {
   await expect.poll(litStates).toEqual(["shipped"]);
   await stage.open("incidents");
   await stage.sees(/order o-10 is resumed/);
+});
+
+test("an actor shows the messages that it cannot deliver", async () => {
+  const kind = actorKind("cart", createMachine({ entry: sendToActor("stock", "A1", { type: "take" }) }));
+  await actors(stage.node("shop.orders.eu-2")).host([kind]);
+  await actors(stage.client).of(kind).create("c-1");
+  await stage.open("actor/c-1?kind=cart");
+  await stage.sees(/stock\s+1\s+\S/, "Undelivered messages");
 });
 
 test("a read-only dashboard sends no event and shows no context", async () => {

@@ -1,8 +1,9 @@
 /** `fractal-tree actor` */
 import type { Read } from "../../observe/model.js";
+import { counted } from "../../observe/words.js";
 import { parseArguments } from "../usage.js";
 import { read, timeOf } from "./list-page.js";
-import { contextLines, countText, eventData, historyLines } from "./machine-text.js";
+import { countText, eventData, historyLines, payloadLines } from "./machine-text.js";
 import { type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
@@ -21,7 +22,7 @@ const HELP = `Lists and controls durable actors.
   --state STATE        filter: such as unpaid or paid.packing
   --status STATUS      filter: active, paused or done
   --limit N            how many to list. Default: 50
-  --discard            drops the timer or message that paused the actor
+  --discard            with resume: drops the timer or message that paused the actor
   --reason TEXT        recorded with resume`;
 const TEXT = { type: "string" } as const;
 const OPTIONS = {
@@ -101,8 +102,17 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
   return [
     `${kind} ${id} is ${status} in the state ${state}, at revision ${revision}, on ${host} (shard ${shard})`,
     summary,
-    ...contextLines(found.context),
-    ...found.invocations.map(({ src, retry }) => `invokes: ${src}${retry ? `, failed ${retry.failures} times` : ""}`),
+    ...payloadLines("context", found.context),
+    ...payloadLines("output", found.output),
+    ...found.invocations.map(({ src, path, retry }) => `invokes: ${src} as ${path.join("/")}${retryText(retry)}`),
+    ...(found.parkedMessages === 0 ? [] : [`parked: ${counted(found.parkedMessages, "message")} from other actors`]),
+    ...found.undelivered.map(
+      (each) => `undelivered: ${counted(each.count, "message")} to ${each.kind}: ${each.reason}`,
+    ),
     ...historyLines(found),
   ];
+}
+
+function retryText(retry: Read<"actor">["invocations"][number]["retry"]): string {
+  return retry === null ? "" : `, failed ${counted(retry.failures, "time")}: ${retry.error.message}`;
 }

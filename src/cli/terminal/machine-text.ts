@@ -22,9 +22,9 @@ export function countText(byState: Readonly<Record<string, number>>): string {
   return states.map((state) => `${state} ${byState[state]}`).join(", ");
 }
 
-export function contextLines(context: Payload | null): readonly string[] {
-  if (context === null || context.kind === "withheld") return [];
-  return [`context: ${context.kind === "shown" ? toJson(context.value) : `${context.text}…`}`];
+export function payloadLines(name: string, payload: Payload | null): readonly string[] {
+  if (payload === null || payload.kind === "withheld") return [];
+  return [`${name}: ${payload.kind === "shown" ? toJson(payload.value) : `${payload.text}…`}`];
 }
 
 export function historyLines({ handled, timers, events }: History): readonly string[] {

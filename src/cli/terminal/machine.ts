@@ -2,7 +2,7 @@
 import type { Read } from "../../observe/model.js";
 import { parseArguments } from "../usage.js";
 import { read, timeOf } from "./list-page.js";
-import { contextLines, eventData, historyLines } from "./machine-text.js";
+import { eventData, historyLines, payloadLines } from "./machine-text.js";
 import { type Columns, limitOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
@@ -52,7 +52,7 @@ function explanationOf(found: Omit<Read<"machine">, "chart">): readonly string[]
   return [
     `${path} is ${status}${state === "" ? "" : ` in the state ${state}`}`,
     ...(problem === "" ? [] : [problem]),
-    ...contextLines(found.context),
+    ...payloadLines("context", found.context),
     ...historyLines(found),
   ];
 }

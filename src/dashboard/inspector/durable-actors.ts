@@ -114,6 +114,7 @@ export class DurableActors {
       const others =
         id === undefined ? known.filter((each) => !listed.some((actor) => actor.id === each.id)) : [{ id }];
       const views = await Promise.all(others.map((each) => handle.get(each.id, within)));
+      if (id !== undefined && views[0] === null) this.#problem = `there is no ${kind} ${id}`;
       const isWanted = (view: ActorView): boolean =>
         id !== undefined || (view.status !== "active" && !known.some((each) => isSame(each, { ...view, kind })));
       const wanted = views.filter((view) => view !== null).filter(isWanted);

@@ -31,7 +31,7 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
           <>
             {actor && <Status of={actor.status} />}
             {actor?.state}
-            <a href={href("actors", kind)}>All of its kind</a>
+            <a href={href("actors", kind)}>All {kind} actors</a>
           </>
         }
       >
@@ -78,7 +78,10 @@ function ResumeButton({ of: { kind, id }, pause: { cause } }: { of: Actor; pause
 }
 
 function Details({ of }: { of: Actor }) {
-  const { pause, status, chart, active, context, output, timers, invocations, events } = of;
+  const { pause, status, chart, active, context, output, timers, invocations, undelivered, events } = of;
+  const failures = ({ retry }: Pick<Actor["timers"][number], "retry">) => (
+    <Retry of={retry} isPaused={pause !== null} />
+  );
   return (
     <>
       {pause ? (
@@ -88,10 +91,7 @@ function Details({ of }: { of: Actor }) {
       )}
       <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
       <div class="columns">
-        <Timers
-          of={timers}
-          more={timers.some(({ retry }) => retry) ? { Failures: ({ retry }) => <Retry of={retry} /> } : {}}
-        />
+        <Timers of={timers} more={timers.some(({ retry }) => retry) ? { Failures: failures } : {}} />
         <RecentEvents of={events} more={{ From: ({ cause }) => cause }} />
       </div>
       {invocations.length > 0 && (
@@ -102,11 +102,12 @@ function Details({ of }: { of: Actor }) {
             columns={{
               Source: ({ src }) => <Name of={src} />,
               Id: ({ path }) => <Name of={path.join(" / ")} />,
-              Failures: ({ retry }) => <Retry of={retry} />,
+              Failures: failures,
             }}
           />
         </Card>
       )}
+      {undelivered.length > 0 && <Undelivered of={undelivered} />}
       <div class="columns">
         <Card title="Data">
           <Payloads of={{ Context: context, ...(output && { Output: output }) }} />
@@ -132,12 +133,34 @@ function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {
   );
 }
 
-function Retry({ of }: { of: Actor["timers"][number]["retry"] }) {
+function Retry({ of, isPaused }: { of: Actor["timers"][number]["retry"]; isPaused: boolean }) {
   if (of === null) return <span class="muted">–</span>;
   return (
     <Prose>
-      {of.failures}, the last with “{of.error.message}”. Next attempt: <Deadline atMs={of.retryAtMs} />
+      {of.failures}, the last with “{of.error.message}”.
+      {!isPaused && (
+        <>
+          {" "}
+          Retry: <Deadline atMs={of.retryAtMs} />
+        </>
+      )}
     </Prose>
+  );
+}
+
+function Undelivered({ of }: { of: Actor["undelivered"] }) {
+  return (
+    <Card title="Undelivered messages">
+      <Table
+        rows={of}
+        empty=""
+        columns={{
+          "To kind": ({ kind }) => <Name of={kind} screen="actors" />,
+          Messages: ({ count }) => count,
+          Reason: ({ reason }) => <Prose>{reason}</Prose>,
+        }}
+      />
+    </Card>
   );
 }
 

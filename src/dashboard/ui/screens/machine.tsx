@@ -23,7 +23,7 @@ export function MachineScreen({ id: path }: Route) {
           <>
             {machine && <Status of={machine.status} />}
             {machine?.state}
-            <a href={href("node", path)}>Its node</a>
+            <a href={href("node", path)}>Open the node</a>
           </>
         }
       >
