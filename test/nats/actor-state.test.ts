@@ -24,7 +24,12 @@ describe.each([
     const shared = { members, transport, silenceMs: PATIENCE_MS, onWarning: () => {} };
     const opened = members.map((member) => raftLog({ ...shared, member, dir: join(folder.path, member) }));
     logs = opened;
-    return () => Promise.all(opened.map((log) => log.close())).then(() => folder[Symbol.dispose]());
+    return async () => {
+      // Members that all close at once would wait `silenceMs` for a successor. Without a transport they end at once.
+      await transport.close();
+      await Promise.all(opened.map((log) => log.close()));
+      folder[Symbol.dispose]();
+    };
   });
   conformsToActorState((process) => logActors(logs[process % logs.length] as Log));
 });
