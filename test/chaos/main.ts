@@ -1,7 +1,8 @@
 /** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
-import { ACTOR_ENGINES, type ActorChaosOptions, runActorChaos } from "./actors/run.js";
+import { type ActorChaosOptions, runActorChaos } from "./actors/run.js";
+import { ACTOR_ENGINES } from "./actors/servers.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
 import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";

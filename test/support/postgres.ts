@@ -1,11 +1,18 @@
 /** A real PostgreSQL server for tests, reached by a socket in its own folder; each client is a `psql` process. */
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import {
+  type ChildProcess,
+  type ChildProcessWithoutNullStreams,
+  execFileSync,
+  spawn,
+  spawnSync,
+} from "node:child_process";
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { SqlClient } from "../../src/services.js";
+import { signalChild } from "./nats-server.js";
 import { requiredProgram } from "./required-programs.js";
 
 /** The folder of PostgreSQL's programs: `POSTGRES_BIN`, the one on the `PATH`, or Debian's or Homebrew's. */
@@ -19,6 +26,8 @@ export interface Postgres extends AsyncDisposable {
   /** For `pg`. */
   readonly connectionString: string;
   connect(): PsqlClient;
+  /** Ends the server without a checkpoint, as in a crash, and starts it again on the same data after `downMs`. */
+  restart(downMs: number): Promise<void>;
 }
 
 export async function startPostgres(programs: string): Promise<Postgres> {
@@ -27,22 +36,38 @@ export async function startPostgres(programs: string): Promise<Postgres> {
   if (user.uid !== undefined) chownSync(folder, user.uid, user.gid ?? user.uid);
   const data = join(folder, "data");
   execFileSync(join(programs, "initdb"), ["-D", data, "-A", "trust", "-U", "test", "-N"], { ...user, stdio: "ignore" });
-  // The next line waits for an English message.
-  const settings = ["-c", "listen_addresses=", "-c", "lc_messages=C"];
-  const server = spawn(join(programs, "postgres"), ["-D", data, "-k", folder, ...settings], { ...user });
-  for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
-  server.stderr.resume(); // a server whose log nobody reads stands still
+  let server = await startServer(programs, folder);
+  let isStopped = false;
   return {
     folder,
     connectionString: `postgresql://test@localhost/postgres?host=${folder}`,
     connect: () => new PsqlClient(programs, folder),
+    restart: async (downMs) => {
+      await quit(server);
+      await sleep(downMs);
+      if (!isStopped) server = await startServer(programs, folder);
+      if (isStopped) await quit(server);
+    },
     [Symbol.asyncDispose]: async () => {
-      const exited = once(server, "exit");
-      server.kill("SIGQUIT");
-      await exited;
+      isStopped = true;
+      await quit(server);
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+async function startServer(programs: string, folder: string): Promise<ChildProcess> {
+  // The wait below is for an English message.
+  const settings = ["-c", "listen_addresses=", "-c", "lc_messages=C"];
+  const args = ["-D", join(folder, "data"), "-k", folder, ...settings];
+  const server = spawn(join(programs, "postgres"), args, { ...serverUser() });
+  for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
+  server.stderr.resume(); // a server whose log nobody reads stands still
+  return server;
+}
+
+function quit(server: ChildProcess): Promise<void> {
+  return signalChild(server, "SIGQUIT", true);
 }
 
 /** PostgreSQL refuses to run as root. */

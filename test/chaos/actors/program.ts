@@ -9,13 +9,13 @@ import { EVENTS_PER_TIMER, kindsOf, type Tally } from "./kinds.js";
 
 export interface Role {
   readonly role: "root" | "host" | "gateway";
-  readonly servers: string;
+  readonly servers: readonly string[];
   /** Null to keep the actors, and the root's services, in JetStream. */
   readonly connectionString: string | null;
   /** Of the machines. */
   readonly version: number;
   readonly eventsPerSecond: number;
-  /** How long a call, and the last timers and messages, may take, in milliseconds. */
+  /** How long a call, the start or end of a process, and the final count may each take, in milliseconds. */
   readonly patienceMs: number;
 }
 
@@ -37,17 +37,20 @@ const ACTORS = 64;
 const WATCHED = 8;
 /** Events of one actor that may be unanswered. */
 const UNANSWERED_MAX = 50;
+const REPLICATED = { replicas: 3 };
+/** The least time that a read of the final count gets, in milliseconds. */
+const READ_MIN_MS = 10_000;
 
 const { role, servers, connectionString, version, eventsPerSecond, patienceMs } = JSON.parse(
   process.argv[2] ?? "",
 ) as Role;
-const transport = await connectNats({ servers, tree: "actors" });
+const transport = await connectNats({ servers: [...servers], tree: "actors" });
 const common = { transport, detection: "fast" } as const;
 const { account, ledger } = kindsOf(version);
 const tell = (message: object): Promise<unknown> => new Promise((resolve) => void process.send?.(message, resolve));
 
 async function root(): Promise<void> {
-  const log = connectionString === null ? jetStreamLog(transport) : memoryLog();
+  const log = connectionString === null ? jetStreamLog(transport, REPLICATED) : memoryLog();
   const node = createNode({ ...common, path: "shop", children: [pool("hosts")], ...hosting(log) });
   node.on("node.fenced", () => {});
   await node.start();
@@ -58,7 +61,7 @@ async function root(): Promise<void> {
 async function host(): Promise<void> {
   await using state =
     connectionString === null
-      ? logActors(jetStreamLog(transport), { shards: 8 })
+      ? logActors(jetStreamLog(transport, REPLICATED), { shards: 8 })
       : postgresActors({ connectionString, shards: 16 });
   const node = createNode({ ...common, path: memberPath("shop.hosts") });
   node.on("node.fenced", () => {});
@@ -90,8 +93,9 @@ class Gateway {
     await tell({});
     await once(process, "message");
     clearInterval(timer);
-    while (this.#actors.some(({ unanswered }) => unanswered > 0)) await after(50);
-    await tell(await this.#settledAccounts());
+    const untilMs = performance.now() + patienceMs;
+    while (this.#actors.some(({ unanswered }) => unanswered > 0) && performance.now() < untilMs) await after(50);
+    await tell(await this.#settledAccounts(untilMs));
   }
 
   #send(): void {
@@ -123,23 +127,26 @@ class Gateway {
   }
 
   /** Waits for the last timers and messages. */
-  async #settledAccounts(): Promise<Accounts> {
-    for (const untilMs = performance.now() + patienceMs; ; await after(250)) {
-      const accounts = await this.#count();
+  async #settledAccounts(untilMs: number): Promise<Accounts> {
+    for (; ; await after(250)) {
+      const accounts = await this.#count({ timeoutMs: Math.max(READ_MIN_MS, untilMs - performance.now()) });
       const behind = this.#actors.slice(0, WATCHED).filter(({ sent, watched }) => watched < sent);
       if ((accounts.lost > 0 || behind.length > 0) && performance.now() < untilMs) continue;
       return { ...accounts, errors: [...this.#errors, ...behind.map(({ id }) => `the watcher of ${id} is behind`)] };
     }
   }
 
-  async #count(): Promise<Omit<Accounts, "errors">> {
+  async #count(wait: { readonly timeoutMs: number }): Promise<Omit<Accounts, "errors">> {
     const totals = { events: 0, messages: 0, timersFired: 0, lost: 0, doubled: 0 };
     const compare = (sent: number, { received, skipped, repeated }: Tally): void => {
       totals.lost += Math.max(skipped, sent - (received - repeated));
       totals.doubled += repeated;
     };
     const countActor = async ({ id, sent }: { readonly id: string; readonly sent: number }): Promise<void> => {
-      const [{ context, timers }, book] = await Promise.all([this.#accounts.explain(id), this.#ledgers.explain(id)]);
+      const [{ context, timers }, book] = await Promise.all([
+        this.#accounts.explain(id, wait),
+        this.#ledgers.explain(id, wait),
+      ]);
       const set = Math.floor(sent / EVENTS_PER_TIMER);
       compare(sent, context.events);
       compare(sent, book.context.notes);
@@ -150,7 +157,8 @@ class Gateway {
       const isExact = context.timersFired === set && context.timersSum === (EVENTS_PER_TIMER * set * (set + 1)) / 2;
       if (!isExact && context.timersFired >= set) totals.doubled += Math.max(1, context.timersFired - set);
     };
-    await Promise.all(this.#actors.map(countActor));
+    await Promise.all(this.#actors.map((actor) => countActor(actor).catch((error: unknown) => this.#failed(error))));
+    if (this.#latencies.length === 0) this.#failed("no event was answered");
     const sorted = Float64Array.from(this.#latencies).toSorted();
     const at = (fraction: number): number => Math.round(sorted[Math.floor(fraction * (sorted.length - 1))] ?? 0);
     return { ...totals, latencyMs: { median: at(0.5), p99: at(0.99), max: at(1) } };
