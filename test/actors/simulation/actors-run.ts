@@ -12,18 +12,21 @@ import { Effects } from "./effects.js";
 import { Faults } from "./faults.js";
 import { History } from "./history.js";
 import { type Invariant, Journal } from "./journal.js";
+import { KeyRetention } from "./key-retention.js";
 import { Storage } from "./storage.js";
 import { Workload } from "./workload.js";
 
 const ACTS = 32;
 /** How long anything may take once the faults have ended. It is less than the minute after which a shard purges keys. */
 const CALM_MS = 40_000;
+/** By when every shard that has an owner has purged its keys. */
+const PURGE_MS = 65_000;
 /** How many events are sent to see that they pass neither the root nor wait for a failing actor. */
 const PROBES = 12;
 const PROBE_ROUNDS = 6;
 const PROBE_MS = 100;
-/** What a call may end with when nothing fails. */
-const HARMLESS: ReadonlySet<Result> = new Set(["answered", "ACTOR_PAUSED", "ACTOR_DONE"]);
+/** What a call may end with when nothing fails. `Callers` checks that each such error is true. */
+const HARMLESS: ReadonlySet<Result> = new Set(["answered", "ACTOR_PAUSED", "ACTOR_DONE", "ACTOR_NOT_FOUND"]);
 
 type Problem = readonly [Invariant, string] | null;
 
@@ -43,10 +46,15 @@ export class ActorsRun {
     const [clock, random] = [this.#clock, seededRandom(2 * seed + 1)];
     const network = new SimulatedNetwork({ clock, random: seededRandom(2 * seed) });
     const journal = new Journal(clock);
-    const history = new History(journal);
+    const isDeleting = random() < 0.4;
+    const doneMs = isDeleting ? pick(random, [0, 100, 1_500, undefined]) : undefined;
+    // The first purge, after a minute, comes after the shorter time and before the longer one.
+    const retention = { keysMs: pick(random, [45_000, 120_000]), ...(doneMs !== undefined && { doneMs }) };
+    const keys = new KeyRetention(clock, journal, retention.keysMs);
+    const history = new History(journal, doneMs);
     const effects = new Effects(history, journal);
-    const storage = new Storage({ clock, random, journal, history, shards: pick(random, [1, 2, 3, 4]) });
-    const limits = { idleMs: pick(random, [1, 100, 400]), maxAwake: pick(random, [1, 100]) };
+    const storage = new Storage({ clock, random, journal, history, keys, shards: pick(random, [1, 2, 3, 4]) });
+    const limits = { idleMs: pick(random, [1, 100, 400]), maxAwake: pick(random, [1, 100]), retention };
     const unmigratable = pick(random, ["a", null]);
     const cluster = new Cluster({ clock, network, random, journal, storage, effects, unmigratable, ...limits });
     this.journal = journal;
@@ -56,7 +64,7 @@ export class ActorsRun {
     this.#storage = storage;
     this.#cluster = cluster;
     this.#callers = new Callers(history, journal);
-    this.#workload = new Workload({ random, history, effects, cluster, callers: this.#callers });
+    this.#workload = new Workload({ random, history, effects, cluster, isDeleting, callers: this.#callers });
     this.#faults = new Faults({ clock, network, random, journal, storage, cluster });
   }
 
@@ -66,10 +74,11 @@ export class ActorsRun {
     const healedAtMs = this.#clock.now();
     await this.#heal();
     const recoveryMs = this.#clock.now() - healedAtMs;
-    // Both are costly and depend little on the faults, so only some seeds have them.
+    // These are costly and depend little on the faults, so only some seeds have them.
     if (this.#random() < 0.3) await this.#deploy();
     else if (this.#random() < 0.2) await this.#probe();
     await this.#rest();
+    if (this.#random() < 0.04) await this.#awaitPurge();
     const { broken } = this.journal;
     const { processes, members } = this.#cluster;
     const counts = { steps: this.#clock.steps, calls: this.#callers.calls, handovers: processes - members.size };
@@ -104,13 +113,13 @@ export class ActorsRun {
     await this.#finishWork();
   }
 
-  /** Resumes the paused actors, and waits for all that is pending. A failed migration waits for the next version. */
+  /** Ends the pauses of actors, and waits for all that is pending. A failed migration waits for the next version. */
   async #finishWork(): Promise<void> {
     const resumed = new Map<string, number>();
     await this.#eventually(() => {
       for (const [id, { row }] of this.#history.actors) {
         if (row.status !== "paused" || (this.#cluster.version === 2 && row.note?.includes("migrate"))) continue;
-        if (resumed.get(id) !== row.revision) void this.#callers.resume(this.#client, id, CALM_MS);
+        if (resumed.get(id) !== row.revision) this.#workload.endPause(this.#client, id);
         resumed.set(id, row.revision);
         return ["contained-failure", `${id} stays paused: ${row.note}`];
       }
@@ -180,6 +189,14 @@ export class ActorsRun {
       return this.#history.unfinished();
     });
     this.#callers.checkRejected();
+  }
+
+  /** The storage checks each purge. */
+  async #awaitPurge(): Promise<void> {
+    const { keys, shards } = this.#storage.options;
+    if (this.journal.broken.length > 0) return;
+    if (await this.#clock.runUntil(() => keys.purged.size === shards, { withinMs: PURGE_MS })) return;
+    this.journal.violated("retention", "a shard does not purge its keys");
   }
 
   /** Each shard must be open on exactly one host, which must have the latest claim. */

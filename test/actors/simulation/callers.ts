@@ -1,7 +1,7 @@
 /** Makes calls to the actors, and checks each answer against the history. */
 import { type ActorAnswer, ActorError, type ActorsOf } from "../../../src/actors.js";
 import { codeOf, textOf } from "../../../src/mishaps.js";
-import type { History } from "./history.js";
+import type { History, Mark } from "./history.js";
 import type { Journal } from "./journal.js";
 import { nameOf, type RecorderContext, type RecorderEvent } from "./machine.js";
 
@@ -46,17 +46,28 @@ export class Callers {
   }
 
   create(caller: Caller, id: string, timeoutMs: number): Promise<Result> {
-    return this.#call(caller, id, "create", async (check) => {
-      this.#checkFirst(`create ${id}`, check(await caller.actors.create(id, id, { timeoutMs })));
+    const life = `create${this.calls}`;
+    return this.#call(caller, id, life, async (check) => {
+      const answer = check(await caller.actors.create(id, { id, life }, { timeoutMs, idempotencyKey: life }));
+      if (answer.isDuplicate || (answer.context as RecorderContext).life === life) return;
+      this.#journal.violated("linearizable", `${life} claims to have created ${id}, and another call did`);
+    });
+  }
+
+  delete(caller: Caller, id: string, timeoutMs: number): Promise<Result> {
+    const key = `delete${this.calls}`;
+    return this.#call(caller, id, key, async (_check, mark) => {
+      const wasFound = await caller.actors.delete(id, { timeoutMs, idempotencyKey: key });
+      if (wasFound ? this.#history.keys.has(key) : this.#wasAbsent(id, mark)) return;
+      this.#journal.violated("deletion", `${key} of ${id} answered ${wasFound}`);
     });
   }
 
   get(caller: Caller, id: string, timeoutMs: number): Promise<Result> {
-    const existed = this.#history.actors.has(id);
-    return this.#call(caller, id, "get", async (check) => {
+    return this.#call(caller, id, "get", async (check, mark) => {
       const view = await caller.actors.get(id, { timeoutMs });
       if (view !== null) check({ ...view, isDuplicate: false });
-      else if (existed) this.#journal.violated("linearizable", `get did not find ${id}`);
+      else if (!this.#wasAbsent(id, mark)) this.#journal.violated("linearizable", `get did not find ${id}`);
     });
   }
 
@@ -72,13 +83,15 @@ export class Callers {
     const number = this.calls;
     this.#count(name, 1);
     return this.#call(caller, id, name, async (check) => {
-      const options = { timeoutMs, ...(hasKey && { idempotencyKey: event.op }) };
+      const options = { timeoutMs, ...(hasKey && { idempotencyKey: name }) };
       const answer = await caller.actors.send(id, event, options).catch((error: unknown) => {
         if (error instanceof ActorError && error.outcome === "notStarted") this.#count(name, -1);
         throw error;
       });
       this.#checkFirst(name, check(answer));
       if (!(answer.context as RecorderContext).log.some((entry) => nameOf(entry) === name)) {
+        // Keys outlive their actor, so a deleted one may have applied the event.
+        if (answer.isDuplicate && this.#history.wasDeletedSince(id, 0)) return;
         this.#journal.violated("linearizable", `${name} was acknowledged, and is not in the history`);
       } else if (!isRepeated && !hasKey) this.#checkOrder(`${caller.name} ${id}`, number, name);
     });
@@ -86,11 +99,11 @@ export class Callers {
 
   /** Follows an actor until the signal aborts. */
   watch(caller: Caller, id: string, signal: AbortSignal): Promise<Result> {
-    return this.#call(caller, id, "watch", async () => {
-      let revision = 0;
+    return this.#call(caller, id, "watch", async (_check, first) => {
+      let mark = first;
       for await (const change of caller.actors.watch(id, { signal })) {
-        this.#history.checkView(change, `a watch of ${id}`, revision + 1);
-        ({ revision } = change);
+        this.#history.checkView(change, `a watch of ${id}`, mark);
+        mark = { ...mark, life: (change.context as RecorderContext).life, revision: change.revision + 1 };
       }
     });
   }
@@ -107,31 +120,37 @@ export class Callers {
     caller: Caller,
     id: string,
     name: string,
-    call: (check: (answer: ActorAnswer) => ActorAnswer) => Promise<void>,
+    call: (check: (answer: ActorAnswer) => ActorAnswer, mark: Mark) => Promise<void>,
   ): Promise<Result> {
     const what = `${name} of ${caller.name} at ${id}`;
-    const revision = this.#history.actors.get(id)?.row.revision ?? 0;
+    const mark = this.#history.mark(id);
     this.calls++;
     this.#journal.note(`call: ${what}`);
     try {
-      await call((answer) => (this.#history.checkView(answer, `the answer to ${what}`, revision), answer));
+      await call((answer) => (this.#history.checkView(answer, `the answer to ${what}`, mark), answer), mark);
       this.#journal.note(`answered: ${what}`);
       return "answered";
     } catch (error) {
       this.#journal.note(`rejected: ${what}: ${textOf(error)}`);
-      if (!this.#isJustified(codeOf(error), id, name, revision)) {
+      if (!this.#isJustified(codeOf(error), id, name, mark)) {
         this.#journal.violated("linearizable", `${what} was rejected with ${codeOf(error)}: ${textOf(error)}`);
       }
       return codeOf(error);
     }
   }
 
-  #isJustified(code: string, id: string, name: string, revisionBefore: number): boolean {
-    if (code === "ACTOR_NOT_FOUND") return revisionBefore === 0;
-    if (code === "ACTOR_DONE") return this.#history.actors.get(id)?.row.status === "done";
+  #isJustified(code: string, id: string, name: string, mark: Mark): boolean {
+    const wasDeleted = this.#history.wasDeletedSince(id, mark.deletions);
+    if (code === "ACTOR_NOT_FOUND") return this.#wasAbsent(id, mark);
+    if (code === "ACTOR_DONE") return wasDeleted || this.#history.actors.get(id)?.row.status === "done";
     if (code === "ACTOR_STEP_FAILED") return name.startsWith("fail");
-    if (code === "ACTOR_PAUSED") return this.#history.actors.get(id)?.wasPaused === true;
+    if (code === "ACTOR_PAUSED") return wasDeleted || this.#history.actors.get(id)?.wasPaused === true;
     return EXPECTED.has(code);
+  }
+
+  /** Whether the id had no actor at some time since the mark. */
+  #wasAbsent(id: string, { life, deletions }: Mark): boolean {
+    return life === undefined || this.#history.wasDeletedSince(id, deletions);
   }
 
   #count(name: string, change: number): void {
@@ -145,6 +164,7 @@ export class Callers {
   }
 
   #checkOrder(pair: string, call: number, name: string): void {
+    if (!this.#history.places.has(name)) return;
     const acknowledged = this.#acknowledged.get(pair) ?? [];
     const placeOf = (each: string): number => this.#history.places.get(each) ?? 0;
     for (const [otherCall, other] of acknowledged) {

@@ -1,5 +1,5 @@
 /** The processes of a run: a root, hosts and clients. A process that is killed or whose node ends is started again. */
-import { type ActorHost, actors } from "../../../src/actors.js";
+import { type ActorHost, type ActorRetention, actors } from "../../../src/actors.js";
 import { createClient, createNode, type Logger, memoryLog, type Node } from "../../../src/index.js";
 import { codeOf, textOf } from "../../../src/mishaps.js";
 import { hosting } from "../../../src/services.js";
@@ -23,6 +23,7 @@ export interface ClusterOptions {
   readonly effects: Effects;
   readonly idleMs: number;
   readonly maxAwake: number;
+  readonly retention: ActorRetention;
   readonly unmigratable: string | null;
 }
 
@@ -115,8 +116,8 @@ export class Cluster {
   }
 
   async #host(member: Member, node: Node): Promise<void> {
-    const { storage, effects, journal, idleMs, maxAwake, unmigratable } = this.#options;
-    const kind = recorderKind(effects.of(node.clock), { version: member.version, idleMs, unmigratable });
+    const { storage, effects, journal, idleMs, maxAwake, retention, unmigratable } = this.#options;
+    const kind = recorderKind(effects.of(node.clock), { version: member.version, idleMs, retention, unmigratable });
     try {
       member.host = await actors(node).host([kind], { state: storage.connect(member), leaseMs: LEASE_MS, maxAwake });
     } catch (error) {

@@ -3,7 +3,7 @@ import { attemptOf } from "../../../src/actors.js";
 import type { Clock } from "../../../src/time/clock.js";
 import type { History } from "./history.js";
 import type { Journal } from "./journal.js";
-import { type Environment, nameOf, type RecorderEvent } from "./machine.js";
+import { type Applied, type Environment, nameOf } from "./machine.js";
 
 export class Effects {
   /** How often the timer, message, result or invocation (`run`) of this name is still to fail. */
@@ -27,9 +27,10 @@ export class Effects {
         if (event.type === "fail") throw injected();
         this.#failIfTold(nameOf(event));
       },
-      acted: (effect, event) => this.#acted(effect, event),
-      work: async (event, self) => {
-        this.#invoked(event, attemptOf(self).idempotencyKey);
+      acted: (effect, applied) => this.#acted(effect, applied),
+      work: async (cause, self) => {
+        const { event } = cause;
+        this.#invoked(cause, attemptOf(self).idempotencyKey);
         await new Promise<void>((resolve) => clock.setTimeout(resolve, event.ms ?? 0));
         this.#failIfTold(`run ${event.op}`);
       },
@@ -43,16 +44,16 @@ export class Effects {
     throw injected();
   }
 
-  #acted(effect: string, event: RecorderEvent): void {
-    const what = `the ${effect} of ${nameOf(event)}`;
-    if (!this.#history.places.has(nameOf(event))) this.#journal.violated("commit-first", `${what} ran before a commit`);
+  #acted(effect: string, applied: Applied): void {
+    const what = `the ${effect} of ${nameOf(applied.event)}`;
+    if (!this.#history.mayBeCommitted(applied)) this.#journal.violated("commit-first", `${what} ran before a commit`);
     if (this.#seen.has(what)) this.#journal.violated("commit-first", `${what} ran twice`);
     this.#seen.add(what);
   }
 
-  #invoked(event: RecorderEvent, key: string): void {
-    const { op } = event;
-    if (!this.#history.places.has(nameOf(event))) this.#journal.violated("commit-first", `${op} ran before a commit`);
+  #invoked(cause: Applied, key: string): void {
+    const { op } = cause.event;
+    if (!this.#history.mayBeCommitted(cause)) this.#journal.violated("commit-first", `${op} ran before a commit`);
     if ((this.#pairs.get(op) ?? key) !== key || (this.#pairs.get(key) ?? op) !== op) {
       this.#journal.violated("invocations", `the key ${key} of ${op} has changed, or is that of another invocation`);
     }

@@ -2,7 +2,7 @@
 import type { Clock } from "../../../src/time/clock.js";
 import type { BrokenRule } from "../../simulation/seed-worker.js";
 
-/** The first ten are explained in docs/internals/simulation.md. */
+/** All but the last are explained in docs/internals/simulation.md. */
 export type Invariant =
   | "one-history"
   | "linearizable"
@@ -14,6 +14,8 @@ export type Invariant =
   | "invocations"
   | "contained-failure"
   | "heals"
+  | "deletion"
+  | "retention"
   | "no-uncaught";
 
 export class Journal {

@@ -5,6 +5,9 @@ const SHARD = "src/actors/shard";
 const COMMITTER = `${SHARD}/committer.ts`;
 const CALLS = "src/actors/cluster/actor-calls.ts";
 const LOGIC = "src/statechart/durable-logic.ts";
+const PERSIST = "src/statechart/durable-persist.ts";
+const PROGRESS = "machines/actors/progress.ts";
+const WRITES = "src/actors/state/tables/writes.ts";
 
 const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
   ["no-fence", "a former owner can still commit", "src/actors/state/memory.ts", "void previous?.release();", ""],
@@ -90,7 +93,7 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   [
     "invocation-not-restarted",
     "a new owner leaves an actor with an invocation asleep",
-    "machines/actors/progress.ts",
+    PROGRESS,
     "return isRunning || ",
     "return ",
   ],
@@ -143,11 +146,69 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "offerDirectly(node, handlers.keys())",
     "() => {}",
   ],
+  [
+    "deletion-not-stored",
+    "a deleted actor stays in the storage",
+    WRITES,
+    "for (const id of deletions)",
+    "for (const id of [])",
+  ],
+  [
+    "deletion-drops-parked",
+    "the parked messages of a deleted actor are no dead letters",
+    `${SHARD}/stepper.ts`,
+    "this.#head?.parked ?? []",
+    "[]",
+  ],
+  [
+    "incarnation-reused",
+    "an actor inherits the invocation keys of a deleted one",
+    `${SHARD}/stepper.ts`,
+    "randomId(this.#context.random, 20)",
+    "this.#id",
+  ],
+  [
+    "done-removed-early",
+    "a finished actor is removed after half of doneMs",
+    PROGRESS,
+    "updatedAtMs + doneMs",
+    "updatedAtMs + doneMs / 2",
+  ],
+  [
+    "done-kept",
+    "a finished actor that sleeps is never removed",
+    PROGRESS,
+    "0 : nextWakeAtMs(progress, doneMs)",
+    "0 : nextWakeAtMs(progress, null)",
+  ],
+  ["keys-purged-early", "the first purge removes all keys", WRITES, "value: key.expiresAtMs", "value: 0"],
+  ["keys-kept", "expired keys are not purged", WRITES, "[KEYS, ACTORS, DEAD_LETTERS]", "[ACTORS, DEAD_LETTERS]"],
+  [
+    "child-timers-not-stored",
+    "a child machine is stored without its timers",
+    PERSIST,
+    "? persistMachine(member, timers)",
+    "? persistMachine(member, [])",
+  ],
+  [
+    "child-state-not-restored",
+    "a restored child machine is in its initial state",
+    LOGIC,
+    "const bare = { status, value,",
+    "const bare = { status, value: memberOf(scope).parent ? {} : value,",
+  ],
+  [
+    "child-invocation-ignored",
+    "the invocation of a child machine does not count as pending",
+    PERSIST,
+    "if (serial !== undefined &&",
+    "if (path.length < 2 && serial !== undefined &&",
+  ],
 ];
 
 export const ACTOR_MUTATIONS: readonly Mutation[] = BUGS.map(([name, bug, file, find, replace]) => ({
   name: `actor-${name}`,
   bug,
   edits: [{ file, find, replace }],
-  withinSeeds: 200,
+  withinSeeds: 1_000,
 }));

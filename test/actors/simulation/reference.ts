@@ -1,7 +1,7 @@
 /** A plain XState actor that is given the history of a durable one. It knows which timers and invocations are pending. */
 import { type AnyActorRef, type AnyMachineSnapshot, createActor } from "xstate";
 import type { Journal } from "./journal.js";
-import { type Entry, nameOf, recorderMachine } from "./machine.js";
+import { type Applied, type Entry, nameOf, type RecorderInput, recorderMachine } from "./machine.js";
 
 interface PendingTimer {
   readonly dueAtMs: number;
@@ -12,7 +12,7 @@ interface PendingTimer {
 let current: Entry = { type: "add", op: "", atMs: 0 };
 
 const ignore = (): void => {};
-const machine = recorderMachine(
+const recorder = recorderMachine(
   { nowMs: () => current.atMs, applying: ignore, acted: ignore, work: () => new Promise(ignore), send: ignore },
   1,
 );
@@ -20,12 +20,10 @@ const machine = recorderMachine(
 export class Reference {
   /** By the `op` that set them. */
   readonly timers = new Map<string, PendingTimer>();
-  /** The `op` of the active invocation. */
-  job: string | null = null;
   readonly #actor: AnyActorRef;
   readonly #journal: Journal;
 
-  constructor(id: string, journal: Journal) {
+  constructor(input: RecorderInput, journal: Journal) {
     const clock = {
       setTimeout: (fire: () => void, delayMs: number): string => {
         this.timers.set(current.op, { dueAtMs: current.atMs + delayMs, fire });
@@ -34,20 +32,28 @@ export class Reference {
       clearTimeout: (op: string): void => void this.timers.delete(op),
     };
     this.#journal = journal;
-    this.#actor = createActor(machine, { input: id, clock }).start();
+    this.#actor = createActor(recorder, { input, clock }).start();
   }
 
   get snapshot(): AnyMachineSnapshot {
     return this.#actor.getSnapshot() as AnyMachineSnapshot;
   }
 
+  /** The machines that wait for a promise, by the `op` that started it. */
+  get jobs(): ReadonlyMap<string, AnyActorRef> {
+    const jobs = new Map<string, AnyActorRef>();
+    for (const machine of [this.#actor, ...childrenOf(this.#actor)]) {
+      const job = childrenOf(machine).find(({ id }) => id === "job");
+      if (job !== undefined) jobs.set((job.getSnapshot() as { readonly input: Applied }).input.event.op, machine);
+    }
+    return jobs;
+  }
+
   apply(entry: Entry): void {
     const { atMs: _atMs, ...event } = (current = entry);
-    if (entry.type === "alarm" || entry.type === "reminder") this.#fire(entry);
-    else if (entry.type === "result") this.#settle(entry);
+    if (entry.type === "alarm" || entry.type === "reminder" || entry.type === "progress") this.#fire(entry);
+    else if (entry.type === "result" || entry.type === "report") this.#settle(entry);
     else this.#actor.send(event);
-    if (entry.type === "work") this.job = entry.op;
-    if (!this.snapshot.matches({ open: { job: "busy" } })) this.job = null;
   }
 
   #fire(entry: Entry): void {
@@ -60,8 +66,13 @@ export class Reference {
   }
 
   #settle(entry: Entry): void {
-    if (entry.op !== this.job)
-      this.#journal.violated("invocations", `${nameOf(entry)} counted after its state was left`);
-    this.#actor.send({ type: "xstate.done.actor.job", output: entry.op });
+    const machine = this.jobs.get(entry.op);
+    if (machine !== undefined) machine.send({ type: "xstate.done.actor.job", output: entry.op });
+    else this.#journal.violated("invocations", `${nameOf(entry)} counted after its state was left`);
   }
+}
+
+function childrenOf(actor: AnyActorRef): readonly AnyActorRef[] {
+  const { status, children = {} } = actor.getSnapshot() as Partial<AnyMachineSnapshot>;
+  return status === "active" ? Object.values<AnyActorRef>(children) : [];
 }

@@ -14,6 +14,7 @@ async function tell(seed: number): ReturnType<Simulation["tell"]> {
 const simulator: Simulator = {
   copied: ["test/actors/simulation", "test/workflows/simulation/dags.ts"],
   program: "test/actors/simulation/seed-worker.ts",
+  folder: `actors-${process.pid}`,
   isGood: async (seed) => (await tell(seed)).isGood,
 };
 

@@ -9,17 +9,19 @@ import type { Random } from "../../../src/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { History, Writer } from "./history.js";
 import type { Journal } from "./journal.js";
+import type { KeyRetention } from "./key-retention.js";
 
 export interface StorageOptions {
   readonly clock: SimulatedClock;
   readonly random: Random;
   readonly journal: Journal;
   readonly history: History;
+  readonly keys: KeyRetention;
   readonly shards: number;
 }
 
 /** A host's connection. */
-export interface Connection extends Writer {
+export interface Connection extends Omit<Writer, "wallNow"> {
   readonly process: SimulatedHost;
 }
 
@@ -103,7 +105,7 @@ class FaultyShard implements ShardStore {
   readonly wakeTimes: ShardStore["wakeTimes"] = (query) => this.#read((store) => store.wakeTimes(query));
   readonly messages: ShardStore["messages"] = (query) => this.#read((store) => store.messages(query));
   readonly commit: ShardStore["commit"] = (commit) => this.#write(() => this.#commit(commit));
-  readonly expire: ShardStore["expire"] = (nowMs) => this.#write(() => this.#store.expire(nowMs));
+  readonly expire: ShardStore["expire"] = (nowMs) => this.#write(() => this.#expire(nowMs));
 
   async release(): Promise<void> {
     this.#end?.();
@@ -118,13 +120,21 @@ class FaultyShard implements ShardStore {
   }
 
   async #commit(commit: Commit): ReturnType<ShardStore["commit"]> {
-    const { journal, history } = this.#storage.options;
+    const { journal, history, keys } = this.#storage.options;
     const outcome = await this.#store.commit(commit);
     if (outcome.status !== "committed") return outcome;
     if (this.#storage.latest.get(this.shard)?.store !== this.#store) {
       journal.violated("one-history", `${this.#connection.name} wrote shard ${this.shard} after a later claim`);
     }
-    history.committed(commit, this.#connection);
+    const { name, version, process } = this.#connection;
+    history.committed(commit, { name, version, wallNow: () => process.clock.wallNow() });
+    keys.committed(this.shard, commit.keys ?? []);
+    return outcome;
+  }
+
+  async #expire(nowMs: number): ReturnType<ShardStore["expire"]> {
+    const outcome = await this.#store.expire(nowMs);
+    if (outcome.status === "committed") await this.#storage.options.keys.checkPurge(this.#store);
     return outcome;
   }
 

@@ -14,25 +14,32 @@ export interface WorkloadOptions {
   readonly effects: Effects;
   readonly cluster: Cluster;
   readonly callers: Callers;
+  /** Whether actors are deleted and created again, and finish more often. */
+  readonly isDeleting: boolean;
 }
 
-/** A type that is listed twice is sent twice as often. */
-const TYPES: readonly CallType[] = [
-  ...(["add", "fail", "disarm", "forget", "abandon"] as const),
-  ...(["arm", "remind", "work", "tell", "arm", "remind", "work", "tell", "tell"] as const),
+/** A run uses some of these groups, so that their events meet often. A type that is listed twice is sent twice as often. */
+const FEATURES: readonly (readonly CallType[])[] = [
+  ["arm", "arm", "disarm", "remind", "remind", "forget"],
+  ["work", "work", "work", "abandon"],
+  ["tell", "tell", "tell", "tell"],
+  ["hire", "hire", "dismiss", "spawn", "spawn", "stop"],
 ];
+const TIMED: ReadonlySet<CallType> = new Set(["arm", "remind", "work", "hire", "spawn"]);
 const CALM_TIMEOUT_MS = 30_000;
 
 export class Workload {
   /** The last one is created late, or never. */
   readonly ids = ["a", "b", "c", "d"];
   readonly #options: WorkloadOptions;
+  readonly #types: readonly CallType[];
   readonly #sends: Send[] = [];
   readonly #waiting = new Set<{ readonly caller: Member }>();
   readonly #watches = new AbortController();
 
   constructor(options: WorkloadOptions) {
     this.#options = options;
+    this.#types = ["add", "fail", ...FEATURES.filter(() => options.random() < 0.6).flat()];
   }
 
   begin(): void {
@@ -50,7 +57,7 @@ export class Workload {
   act(): void {
     const { cluster, random } = this.#options;
     const caller = this.#pick(random() < 0.75 ? cluster.clients : cluster.hosts);
-    if (caller.process.isAlive && !caller.process.isPaused) void this.#track(caller, this.#call(caller));
+    if (isRunning(caller)) void this.#track(caller, this.#call(caller));
   }
 
   /** Sends an event that has to be answered, to an actor that exists. */
@@ -65,6 +72,13 @@ export class Workload {
     void this.#track(caller, this.#options.callers.send(caller, this.#newSend(id, "fail"), CALM_TIMEOUT_MS));
   }
 
+  /** Resumes a paused actor, or deletes it with its parked messages. */
+  endPause(caller: Member, id: string): void {
+    const { callers, random, isDeleting } = this.#options;
+    const end = isDeleting && random() < 0.7 ? "delete" : "resume";
+    void this.#track(caller, callers[end](caller, id, CALM_TIMEOUT_MS));
+  }
+
   unanswered(): readonly [Invariant, string] | null {
     for (const { caller } of this.#waiting) {
       if (caller.process.isAlive) return ["heals", `a call of ${caller.name} does not end`];
@@ -73,16 +87,28 @@ export class Workload {
   }
 
   #call(caller: Member): Promise<Result> {
-    const { callers, random, history } = this.#options;
+    const { callers, random, history, isDeleting } = this.#options;
     const id = this.#pick(this.ids);
     const timeoutMs = this.#pick([30, 500, 3_000, 10_000, 10_000]);
     const keyed = this.#sends.filter(({ hasKey }) => hasKey).slice(-4);
     const choice = random();
-    if (choice < (history.actors.has(id) ? 0.02 : 0.3)) return callers.create(caller, id, timeoutMs);
-    if (history.actors.get(id)?.row.status === "paused" && choice < 0.5) return callers.resume(caller, id, timeoutMs);
+    const status = history.actors.get(id)?.row.status;
+    if (isDeleting && random() < (status === "paused" ? 0.4 : 0.07)) return this.#delete(caller, id, timeoutMs);
+    if (choice < (status === undefined ? 0.3 : 0.02)) return callers.create(caller, id, timeoutMs);
+    if (status === "paused" && choice < 0.5) return callers.resume(caller, id, timeoutMs);
     if (choice > 0.9) return callers.get(caller, id, timeoutMs);
     if (choice > 0.75 && keyed.length > 0) return callers.send(caller, this.#pick(keyed), timeoutMs);
-    return callers.send(caller, this.#newSend(id, random() < 0.02 ? "finish" : this.#pick(TYPES)), timeoutMs);
+    const type = random() < (isDeleting ? 0.05 : 0.02) ? "finish" : this.#pick(this.#types);
+    return callers.send(caller, this.#newSend(id, type), timeoutMs);
+  }
+
+  /** The caller may create the id again at once, or another caller may, so that both can share a commit. */
+  #delete(caller: Member, id: string, timeoutMs: number): Promise<Result> {
+    const { callers, cluster, random } = this.#options;
+    const deleted = callers.delete(caller, id, timeoutMs);
+    const creator = this.#pick([caller, ...cluster.clients]);
+    if (random() < 0.7 && isRunning(creator)) void this.#track(creator, callers.create(creator, id, timeoutMs));
+    return deleted;
   }
 
   #newSend(id: string, type: CallType): Send {
@@ -91,20 +117,22 @@ export class Workload {
     const event: RecorderEvent = { type, op, ...this.#details(id, type) };
     if (random() < 0.2) {
       const failures = this.#pick([1, 2, 4]);
-      for (const each of ["alarm", "reminder", this.#pick(["run", "result"])])
+      for (const each of ["alarm", "reminder", this.#pick(["run", "result", "progress", "report"])])
         effects.failures.set(`${each} ${op}`, failures);
       effects.failures.set(`message ${op}.1`, failures);
     }
-    const send = { id, event, hasKey: random() < 0.5 };
+    // The history knows a `finish` by its key.
+    const send = { id, event, hasKey: type === "finish" || random() < 0.5 };
     this.#sends.push(send);
     return send;
   }
 
   #details(id: string, type: CallType): Pick<RecorderEvent, "ms" | "other"> {
-    if (type === "arm" || type === "remind" || type === "work") return { ms: this.#pick([0, 10, 100, 500, 1_200]) };
+    if (TIMED.has(type)) return { ms: this.#pick([0, 10, 100, 500, 1_200]) };
     if (type === "tell" || type === "fail") return { other: this.#pick(this.ids) };
-    if (type !== "forget") return {};
-    return { other: this.#sends.findLast((send) => send.id === id && send.event.type === "remind")?.event.op ?? "" };
+    if (type !== "forget" && type !== "stop") return {};
+    const started = type === "forget" ? "remind" : "spawn";
+    return { other: this.#sends.findLast((send) => send.id === id && send.event.type === started)?.event.op ?? "" };
   }
 
   async #track(caller: Member, call: Promise<Result>): Promise<Result> {
@@ -118,4 +146,8 @@ export class Workload {
   #pick<Item>(items: readonly Item[]): Item {
     return pick(this.#options.random, items);
   }
+}
+
+function isRunning({ process }: Member): boolean {
+  return process.isAlive && !process.isPaused;
 }

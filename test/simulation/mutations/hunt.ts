@@ -30,6 +30,8 @@ export interface Simulator {
   readonly copied: readonly string[];
   /** Runs seeds; one of these files. */
   readonly program: string;
+  /** One name for all copies, so that tsx compiles each file once. They must then run in turn. @default the mutation's */
+  readonly folder?: string;
   /** Makes the copy ready to run. */
   prepare?(folder: string): Promise<void>;
   /** Whether a seed breaks nothing without the mutation: it would prove nothing. */
@@ -41,7 +43,7 @@ export async function hunt(
   mutation: Mutation,
   { jobs, nodes = 60 }: MutationRun,
 ): Promise<MutationResult> {
-  const folder = join(ROOT, ".mutations", mutation.name);
+  const folder = join(ROOT, ".mutations", simulator.folder ?? mutation.name);
   try {
     await copyWith(mutation, folder, simulator.copied);
     await simulator.prepare?.(folder);
