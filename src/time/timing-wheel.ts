@@ -27,6 +27,8 @@ interface Entry {
   slot: Set<Entry> | null;
 }
 
+function cleared(): void {}
+
 export class TimingWheel {
   readonly #slots: Set<Entry>[] = Array.from({ length: SLOTS }, () => new Set<Entry>());
   /** Distant timeouts, by the tick at which they move into the wheel. */
@@ -65,6 +67,9 @@ export class TimingWheel {
     if (entry.slot.size === 0 && this.#buckets.get(bucketOf(entry.dueTick)) === entry.slot)
       this.#buckets.delete(bucketOf(entry.dueTick));
     entry.slot = null;
+    // A set that has been resized leaves its old table as garbage in the old generation. Until a full collection, that
+    // table keeps its entries alive, and with a callback they would keep a whole finished call.
+    entry.callback = cleared;
     this.#count--;
     if (this.#count === 0) this.#disarm();
   }
