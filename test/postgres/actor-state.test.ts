@@ -122,7 +122,7 @@ describe("a commit", () => {
     const kind = await open("rejected");
     const [bad, good] = [await kind.claim(0), await kind.claim(1)];
     const outcomes = await Promise.all([
-      bad.commit({ actors: [actor("a"), actor("b", { revision: 0.5 })] }),
+      bad.commit({ actors: [actor("a"), actor("a")] }),
       good.commit({ actors: [actor("c")] }),
     ]);
     expect(outcomes).toMatchObject([{ status: "failed", error: { code: "STATE_UNAVAILABLE" } }, COMMITTED]);
@@ -178,9 +178,9 @@ describe("the schema", () => {
 
   it("of a newer release is used if it allows that, and otherwise gives up no shard to this one", async () => {
     const kind = await open("order", { schema: "newer" });
-    await admin.query("insert into newer.actor_migrations values (2, 'adds something', 1)");
+    await admin.query("insert into newer.actor_migrations values (3, 'adds something', 1)");
     const shard = await (await open("order", { schema: "newer" })).claim(0);
-    await admin.query("insert into newer.actor_migrations values (3, 'changes something', 3)");
+    await admin.query("insert into newer.actor_migrations values (4, 'changes something', 4)");
     await expect(kind.claim(0)).rejects.toThrow("update fractal-tree");
     await expect(open("order", { schema: "newer" })).rejects.toThrow("update fractal-tree");
     expect((await admin.query("select token::float8 from newer.actor_shards")).rows).toEqual([{ token: shard.token }]);

@@ -1,5 +1,5 @@
 /**
- * How values travel to and from PostgreSQL. Everything is JSON text, so the application's type parsers do not matter.
+ * How values travel to and from PostgreSQL. Results are JSON text, so the application's type parsers do not matter.
  *
  * PostgreSQL cannot store NUL or a lone surrogate. Each is stored as U+FFFF and four hexadecimal digits, and so is
  * U+FFFF itself. This is part of the stored format.
@@ -9,6 +9,8 @@ import type { ActorStatus, ActorSummary, StoredActor } from "../state.js";
 const MARK = "\uFFFF";
 /** An escaped backslash is matched too, so that a `u` after it is not taken for an escape. */
 const UNSTORABLE = /\\\\|\\u(0000|d[89a-f][\da-f]{2})|\uFFFF/g;
+// oxlint-disable-next-line no-control-regex -- NUL is what it looks for
+const MAY_BE_UNSTORABLE = /[\0\uD800-\uDFFF\uFFFF]/;
 const MARKED = /\uFFFF([\da-f]{4})/g;
 
 export function toJson(value: unknown): string {
@@ -23,7 +25,7 @@ export function toJsonList(list: readonly unknown[]): string | null {
 }
 
 export function toText(text: string): string {
-  return JSON.parse(toJson(text)) as string;
+  return MAY_BE_UNSTORABLE.test(text) ? (JSON.parse(toJson(text)) as string) : text;
 }
 
 export function fromText(text: string): string {

@@ -20,6 +20,7 @@ export const LEDGER: Ledger = {
           .map((sql) => sql(s))
           .join("\n"),
     },
+    { name: "commits with binary arguments", oldestReader: 1, sql: writeFunction },
   ],
 };
 
@@ -156,9 +157,57 @@ end $$;`;
 }
 
 /**
- * Stores the commits of several shards, except those that are fenced or repeat a key (AST1, AST3). `commit-group.ts`
- * explains the arguments.
+ * Stores the commits of several shards, except those that are fenced or repeat a key (AST1, AST3). `group-rows.ts`
+ * explains the arguments. Repeated keys are rare, so keys are looked up only after their insert has failed.
  */
+function writeFunction(s: string): string {
+  const insertKeys = `insert into ${s}.actor_keys (kind, id, key, shard, expires_at_ms)
+        select _kind, _key_texts[i][1], _key_texts[i][2], _key_numbers[i][1], _key_numbers[i][2]
+        from (select generate_series(1, array_length(_key_texts, 1)) i) w where _key_numbers[i][1] = any (_writing);`;
+  return `
+create function ${s}.actors_write(_kind text, _claims bigint[], _texts text[], _numbers bigint[], _snapshots bytea[],
+  _key_texts text[], _key_numbers bigint[], _rest json, _bytes bytea)
+returns text language plpgsql ${PLANNING} as $$
+declare
+  _held bigint[] := '{}'; _writing bigint[]; _repeated json; _trim record;
+begin
+  for c in 1 .. array_length(_claims, 1) loop
+    perform from ${s}.actor_shards where kind = _kind and shard = _claims[c][1] and token = _claims[c][2] for share;
+    if found then _held := _held || _claims[c][1]; end if;
+  end loop;
+  _writing := _held;
+  if _key_texts is not null then
+    begin
+      ${insertKeys}
+    exception when unique_violation then
+      select json_agg(json_build_array(_key_numbers[i][1], _key_texts[i][1], _key_texts[i][2])) into _repeated
+        from generate_subscripts(_key_texts, 1) i, lateral (
+          select from ${s}.actor_keys where kind = _kind and id = _key_texts[i][1] and key = _key_texts[i][2] limit 1) k;
+      _writing := array(select unnest(_held) except select (r ->> 0)::bigint from json_array_elements(_repeated) r);
+      ${insertKeys}
+    end;
+  end if;
+  if _texts is not null then
+    insert into ${s}.actors (kind, id, status, version, states, tags, fields, note, format,
+        shard, revision, wake_at_ms, expires_at_ms, created_at_ms, updated_at_ms, snapshot)
+      select _kind, _texts[i][1], _texts[i][2], _texts[i][3], _texts[i][4]::jsonb,
+        coalesce(_texts[i][5]::jsonb, '[]'), coalesce(_texts[i][6]::jsonb, '{}'), _texts[i][7], _texts[i][8],
+        _numbers[i][1], _numbers[i][2], _numbers[i][3], _numbers[i][4], _numbers[i][5], _numbers[i][6], _snapshots[i]
+      from (select generate_series(1, array_length(_texts, 1)) i) w where _numbers[i][1] = any (_writing)
+      ${REPLACING_ACTOR};
+  end if;
+${commitRest(s)}
+  return '{"held":[' || array_to_string(_held, ',') || '],"repeated":' || coalesce(_repeated::text, 'null') || '}';
+end $$;`;
+}
+
+const REPLACING_ACTOR = `on conflict (kind, id) do update set status = excluded.status, version = excluded.version,
+        revision = excluded.revision, states = excluded.states, tags = excluded.tags, fields = excluded.fields,
+        note = excluded.note, wake_at_ms = excluded.wake_at_ms, expires_at_ms = excluded.expires_at_ms,
+        created_at_ms = excluded.created_at_ms, updated_at_ms = excluded.updated_at_ms, format = excluded.format,
+        snapshot = excluded.snapshot`;
+
+/** As `actors_write`, with all rows as JSON. Only hosts that know no later migration call it. */
 function commitFunction(s: string): string {
   return `
 create function ${s}.actors_commit(_kind text, _claims json, _actors json, _keys json, _rest json, _bytes bytea)
@@ -190,18 +239,14 @@ begin
       from json_to_recordset(_actors) w (s integer, i text, t text, v text, r bigint, p jsonb, g jsonb, x jsonb, n text,
         w bigint, e bigint, c bigint, u bigint, f text, o integer, l integer)
       where w.s = any (_writing)
-      on conflict (kind, id) do update set status = excluded.status, version = excluded.version,
-        revision = excluded.revision, states = excluded.states, tags = excluded.tags, fields = excluded.fields,
-        note = excluded.note, wake_at_ms = excluded.wake_at_ms, expires_at_ms = excluded.expires_at_ms,
-        created_at_ms = excluded.created_at_ms, updated_at_ms = excluded.updated_at_ms, format = excluded.format,
-        snapshot = excluded.snapshot;
+      ${REPLACING_ACTOR};
   end if;
 ${commitRest(s)}
   return json_build_object('held', _held, 'repeated', _repeated);
 end $$;`;
 }
 
-/** The part of `actors_commit` that most commits skip. */
+/** The part of a commit that most commits skip. */
 function commitRest(s: string): string {
   return `  if _rest is not null then
     if _rest -> 'deletions' is not null then
