@@ -31,7 +31,7 @@ export function retryOf({ retries }: Progress, serial: number): Retry | undefine
 
 /** When the first timer fires. While it waits for a retry, the later timers wait too. */
 export function timerAtMs(progress: Progress): number {
-  const [first] = progress.timers;
+  const first = progress.timers[0];
   return first === undefined ? Infinity : (retryOf(progress, first.serial)?.retryAtMs ?? first.dueAtMs);
 }
 

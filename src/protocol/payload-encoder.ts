@@ -29,10 +29,14 @@ export interface Fault {
 
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
-  readonly #writer = new Writer(undefined, (bytes) => this.#checkSize(bytes));
+  readonly #writer: Writer;
   #isWriting = false;
   /** The value that is being written, until it has been measured. */
   #unmeasured: unknown;
+
+  constructor(slabBytes?: number) {
+    this.#writer = new Writer(slabBytes, (bytes) => this.#checkSize(bytes));
+  }
 
   /** The bytes of a value, or the first fault in it. */
   encode(value: unknown): Uint8Array | Fault {

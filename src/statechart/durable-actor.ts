@@ -20,19 +20,10 @@ import {
 } from "xstate";
 import { textOf } from "../mishaps.js";
 import { type Effect, type Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
-import {
-  childOf,
-  isAttached,
-  isRunning,
-  optionsOf,
-  type Pending,
-  pendingOf,
-  persistMachine,
-  statusOf,
-  visitStored,
-} from "./durable-persist.js";
+import { Outline } from "./durable-outline.js";
+import { childOf, isAttached, isRunning, optionsOf, type Pending, statusOf, visitStored } from "./durable-persist.js";
 import { TimerTable } from "./durable-timers.js";
-import { activeNodes, activePaths, afterEventType } from "./fit.js";
+import { activeNodes, afterEventType } from "./fit.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
 import {
@@ -77,6 +68,8 @@ export interface StepResult extends Pending {
   readonly messages: readonly unknown[];
 }
 
+const NONE: readonly never[] = [];
+
 /** After a method has thrown a `StepFailure`, drop the object and restore the last snapshot. */
 export class DurableActor implements Tree {
   readonly name: string;
@@ -89,8 +82,10 @@ export class DurableActor implements Tree {
   #serial = 1;
   #microsteps = 0;
   #failure: StepFailure | undefined;
-  #effects: Effect[] = [];
-  #messages: unknown[] = [];
+  readonly #effects: Effect[] = [];
+  readonly #messages: unknown[] = [];
+  /** That of the last saved snapshot. */
+  #outline: Outline | undefined;
 
   constructor(options: DurableOptions) {
     this.name = options.name;
@@ -112,7 +107,7 @@ export class DurableActor implements Tree {
       this.#restoreTimers(root);
       ref.start();
     });
-    return this.#effects.splice(0);
+    return this.#takeEffects();
   }
 
   /** @throws StepFailure */
@@ -240,29 +235,36 @@ export class DurableActor implements Tree {
   }
 
   #save(root: Member): StepResult {
-    const timers = this.#timers.timers.filter(
-      ({ source, target }) => isRunning(members.get(source)) && (source === target || this.#canReceive(target)),
-    );
-    this.#timers.timers = timers;
-    const stored = persistMachine(root, timers);
-    this.#forgetEndedChildren();
-    const { value, context, tags, status } = root.ref.getSnapshot() as AnyMachineSnapshot;
-    const pending = pendingOf(stored);
-    const result = {
-      bytes: encodeSnapshot(stored, this.#serial, (part) => this.#locate(part)),
+    const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
+    const { value, context, tags, status } = snapshot;
+    const isSame = this.#children.size === 0 && this.#outline?.describes(snapshot, this.#timers.timers) === true;
+    const outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
+    this.#outline = outline;
+    return {
+      bytes: encodeSnapshot(outline.with(context), this.#serial, this.#locate),
       value,
       context,
-      states: activePaths(this.#options.machine, value),
+      states: outline.states,
       tags,
       isDone: status !== "active",
-      timers: pending.timers,
-      invocations: pending.invocations,
-      effects: this.#effects,
-      messages: this.#messages,
+      timers: outline.timers,
+      invocations: outline.invocations,
+      effects: this.#takeEffects(),
+      messages: this.#messages.length === 0 ? NONE : this.#messages.splice(0),
     };
-    this.#effects = [];
-    this.#messages = [];
-    return result;
+  }
+
+  #newOutline(root: Member): Outline {
+    this.#timers.timers = this.#timers.timers.filter(
+      ({ source, target }) => isRunning(members.get(source)) && (source === target || this.#canReceive(target)),
+    );
+    const outline = new Outline(root, this.#timers.timers);
+    this.#forgetEndedChildren();
+    return outline;
+  }
+
+  #takeEffects(): readonly Effect[] {
+    return this.#effects.length === 0 ? NONE : this.#effects.splice(0);
   }
 
   #canReceive(target: AnyActorRef): boolean {
@@ -281,11 +283,11 @@ export class DurableActor implements Tree {
     }
   }
 
-  #locate(value: object): StoredReference | undefined {
+  readonly #locate = (value: object): StoredReference | undefined => {
     const member = members.get(value);
     if (member?.tree.name !== this.name) return undefined;
     return { path: member.path, isStopped: member.isStopped || !isAttached(member) };
-  }
+  };
 
   /** The live snapshots share their contexts with the stored form. Other fields are copied to them. */
   #revive(root: DecodedSnapshot["root"]): void {

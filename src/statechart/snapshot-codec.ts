@@ -41,7 +41,9 @@ type Locate = (value: object) => StoredReference | undefined;
 const MARKER = "fractal$";
 /** Deeper values are left to the encoder, which rejects them. */
 const DEPTH_MAX = 128;
-const encoder = new PayloadEncoder();
+/** An awake actor keeps the whole buffer alive that its bytes were written to, so these buffers are small. */
+export const KEPT_SLAB_BYTES = 4_096;
+const encoder = new PayloadEncoder(KEPT_SLAB_BYTES);
 
 /** @throws StepFailure that names the first part that cannot be stored */
 export function encodeSnapshot(root: StoredSnapshot<unknown>, serial: number, locate: Locate): Uint8Array {

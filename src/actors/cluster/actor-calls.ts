@@ -12,12 +12,11 @@ import { ActorError, type ActorErrorDetails } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
 import { onAbort } from "../../shared-listeners.js";
+import { CallQueue } from "./call-queue.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
 import type { Attempt, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
-
-type Queue = Set<PendingCall>;
 
 /** The requests in flight to one shard, and the actors that wait for their turn. */
 interface Window {
@@ -26,7 +25,6 @@ interface Window {
 }
 
 const BATCH_MAX = 128;
-const BATCH_BYTES_MAX = 32_768;
 /** Divided among the shards. A single host takes that many with its default `concurrency` and `queueMax`. */
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
@@ -35,7 +33,7 @@ export class ActorCalls implements PendingCallPort {
   readonly core: NodeCore;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
-  readonly #queues = new Map<string, Queue>();
+  readonly #queues = new Map<string, CallQueue>();
   readonly #windows = new Map<number, Window>();
   #size = 0;
 
@@ -43,7 +41,7 @@ export class ActorCalls implements PendingCallPort {
     this.core = router.runtime.core;
     this.#router = router;
     onAbort(router.ended, () => {
-      for (const queue of this.#queues.values()) for (const pending of queue) pending.reject(router.ended.reason);
+      for (const queue of this.#queues.values()) queue.rejectAll(router.ended.reason);
     });
   }
 
@@ -60,7 +58,7 @@ export class ActorCalls implements PendingCallPort {
     const pending = new PendingCall(this, call, options);
     this.#size++;
     const queue = this.#queues.get(call.id);
-    if (queue === undefined) void this.#work(call.id, new Set<PendingCall>().add(pending));
+    if (queue === undefined) void this.#work(call.id, new CallQueue(pending));
     else queue.add(pending); // AQ1
     return pending.answer;
   }
@@ -80,16 +78,16 @@ export class ActorCalls implements PendingCallPort {
   }
 
   /** Sends the calls to one actor until none is left. */
-  async #work(id: string, queue: Queue): Promise<void> {
+  async #work(id: string, queue: CallQueue): Promise<void> {
     const router = this.#router;
     let batchMax = BATCH_MAX;
     this.#queues.set(id, queue);
-    while (queue.size > 0 && router.shards === 0) await this.#discover(queue);
-    while (queue.size > 0) {
+    while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
+    while (!queue.isEmpty) {
       const shard = shardOf(id, router.shards);
       const turn = this.#enter(shard);
       if (turn !== null) await turn;
-      const batch = nextBatch(queue, batchMax);
+      const batch = queue.nextBatch(batchMax);
       try {
         const pause = batch.length === 0 ? null : this.#settle(shard, batch, await this.#attempt(shard, batch));
         if (pause !== null) await pause;
@@ -103,11 +101,11 @@ export class ActorCalls implements PendingCallPort {
     this.#queues.delete(id);
   }
 
-  async #discover(queue: Queue): Promise<void> {
+  async #discover(queue: CallQueue): Promise<void> {
     const router = this.#router;
-    await router.discover().catch((error: unknown) => queue.forEach((pending) => pending.reject(error)));
+    await router.discover().catch((error: unknown) => queue.rejectAll(error));
     if (!router.isUnknown) return;
-    for (const pending of queue) {
+    for (const pending of queue.calls()) {
       const isDue = !pending.hasTimeout && this.core.now() >= pending.startedAtMs + FIRST_HOST_MS;
       if (isDue) pending.reject(unknownKind(router, pending.call.id));
     }
@@ -127,8 +125,8 @@ export class ActorCalls implements PendingCallPort {
 
   #leave(shard: number): void {
     const window = this.#windows.get(shard) as Window;
-    const [next] = window.waiting;
-    if (next === undefined) return void window.inFlight--;
+    if (window.waiting.size === 0) return void window.inFlight--;
+    const next = window.waiting.values().next().value as () => void;
     window.waiting.delete(next);
     next();
   }
@@ -181,18 +179,4 @@ function settle(pending: PendingCall, result: ItemResult): void {
 
 function mayHaveRun(error: unknown): boolean {
   return (propertyOf(error, "status") ?? "notStarted") !== "notStarted";
-}
-
-/** The first calls of a queue that have the same operation. */
-function nextBatch(queue: Queue, batchMax: number): readonly PendingCall[] {
-  const batch: PendingCall[] = [];
-  let bytes = 0;
-  for (const pending of queue) {
-    const { operation, data, key } = pending.call;
-    bytes += data.length + (key?.length ?? 0);
-    const first = batch[0]?.call;
-    if (first && (first.operation !== operation || batch.length >= batchMax || bytes > BATCH_BYTES_MAX)) break;
-    batch.push(pending);
-  }
-  return batch;
 }

@@ -34,6 +34,9 @@ export class PendingCall {
   isInFlight = false;
   /** Whether an attempt that has ended may have been committed, or may be yet. */
   mayHaveBegun = false;
+  /** Its neighbours in its `CallQueue`. */
+  previous: PendingCall | null = null;
+  next: PendingCall | null = null;
   readonly #port: PendingCallPort;
   /** A node that stops waits for these. */
   readonly #ownCalls: OwnCalls;

@@ -7,6 +7,7 @@ import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Change, Stepper } from "./stepper.js";
 import type { Call } from "./steps.js";
+import type { UncommittedKeys } from "./uncommitted-keys.js";
 import { explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
@@ -14,7 +15,7 @@ export interface Callee {
   readonly id: string;
   readonly stepper: Stepper;
   /** The keys of its uncommitted steps. */
-  readonly keys: Set<string>;
+  readonly keys: UncommittedKeys;
   /** Takes the call again, as the next input. */
   retake(call: Call): void;
 }

@@ -64,14 +64,14 @@ export class Committer {
 
   /** Resolves with true when all earlier steps are committed, and with false if the shard ends first. */
   barrier(): Promise<boolean> {
-    if (this.#context.signal.aborted) return Promise.resolve(false);
+    if (this.#context.hasEnded) return Promise.resolve(false);
     return new Promise((resolve) =>
       this.add({ owner: undefined, done: () => resolve(true), abandoned: () => resolve(false) }),
     );
   }
 
   trimSoon(): void {
-    if (!this.#context.signal.aborted) this.#trimming.setBy(this.#context.clock.wallNow() + TRIM_DELAY_MS);
+    if (!this.#context.hasEnded) this.#trimming.setBy(this.#context.clock.wallNow() + TRIM_DELAY_MS);
   }
 
   flushTrims(): void {
@@ -89,7 +89,7 @@ export class Committer {
   }
 
   #schedule(): void {
-    if (this.#isBusy || this.#context.signal.aborted) return;
+    if (this.#isBusy || this.#context.hasEnded) return;
     this.#isBusy = true;
     this.#context.clock.defer(() => void this.#work());
   }
@@ -97,7 +97,7 @@ export class Committer {
   async #work(): Promise<void> {
     try {
       if (this.#queue.length > 0) await this.#commit();
-      if (this.#isExpiryDue && !this.#context.signal.aborted) await this.#expire();
+      if (this.#isExpiryDue && !this.#context.hasEnded) await this.#expire();
     } catch (thrown) {
       this.#context.end("failed", textOf(thrown));
     }
@@ -106,13 +106,14 @@ export class Committer {
   }
 
   async #commit(): Promise<void> {
-    const { clock, store, signal, observer } = this.#context;
+    const context = this.#context;
+    const { clock, store, signal, observer } = context;
     const steps = this.#take();
     const { commit, messages } = this.#build(steps);
     const startedMs = clock.now();
-    for (let attempt = 0; !signal.aborted; attempt++) {
+    for (let attempt = 0; !context.hasEnded; attempt++) {
       const outcome = await store.commit(commit);
-      if (signal.aborted) return;
+      if (context.hasEnded) return;
       if (outcome.status === "duplicate") return this.#retake(outcome.keys);
       if (outcome.status === "committed") {
         observer.commit?.({
@@ -247,7 +248,7 @@ export class Committer {
   async #expire(): Promise<void> {
     const nowMs = wholeNowMs(this.#context);
     const outcome = await this.#context.store.expire(nowMs);
-    if (this.#context.signal.aborted) return;
+    if (this.#context.hasEnded) return;
     this.#isExpiryDue = outcome.status === "committed" && outcome.hasMore;
     if (outcome.status === "failed") this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
     else if (outcome.status !== "committed") this.#fail(outcome);
@@ -256,7 +257,7 @@ export class Committer {
 }
 
 function bytesOf({ id, snapshot, parked, recent, retries, index }: ActorRecord): number {
-  let bytes = 3 * id.length + snapshot.length + ENTRY_BYTES * (1 + recent.length / 4 + 2 * retries.length);
+  let bytes = 3 * id.length + snapshot.length + recent.bytes.length + ENTRY_BYTES * (1 + 2 * retries.length);
   for (const data of parked) bytes += data.length;
   for (const name in index) bytes += name.length + String(index[name]).length;
   return bytes;

@@ -15,6 +15,8 @@ export interface ShardContext extends Surroundings {
   readonly observer: ShardObserver;
   /** Aborts when the shard has ended. */
   readonly signal: AbortSignal;
+  /** As `signal.aborted`, which is too slow to read for each event. */
+  hasEnded: boolean;
   end(cause: ShardEnd["cause"], reason: string): void;
 }
 
@@ -23,10 +25,10 @@ export const STORAGE_RETRY_DELAYS_MS: readonly number[] = [50, 200, 800];
 
 /** Reads from the storage. Resolves with null if the shard has ended, or ends because the read keeps failing. */
 export async function readStorage<Value>(context: ShardContext, read: () => Promise<Value>): Promise<Value | null> {
-  for (let attempt = 0; !context.signal.aborted; attempt++) {
+  for (let attempt = 0; !context.hasEnded; attempt++) {
     try {
       const value = await read();
-      return context.signal.aborted ? null : value;
+      return context.hasEnded ? null : value;
     } catch (thrown) {
       const delayMs = STORAGE_RETRY_DELAYS_MS[attempt];
       if (delayMs === undefined) context.end("failed", `the storage cannot be read: ${textOf(thrown)}`);

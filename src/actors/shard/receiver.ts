@@ -42,7 +42,7 @@ export class Receiver {
     await this.#residents.whenLoaded(fresh.map(({ id }) => id));
     for (const [place, resident] of targets.entries()) {
       const arrival = arrivals[place] as Arrival;
-      if (this.#context.signal.aborted || resident.tooNew !== null) break;
+      if (this.#context.hasEnded || resident.tooNew !== null) break;
       if (arrival.sequence <= last()) continue; // RV2
       this.#counters.set(counter, arrival.sequence);
       resident.replay(arrival); // RV1

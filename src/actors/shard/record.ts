@@ -1,17 +1,17 @@
 /** All that is stored of one actor, as an immutable value, and its encoding as a row. */
-import type { StateValue } from "xstate";
 import { type Progress, type Retry, storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
+import { Writer } from "../../protocol/writer.js";
+import { isBytes } from "../../realms.js";
 import { type Pending, pendingOf } from "../../statechart/durable-persist.js";
 import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { SNAPSHOT_FORMAT } from "../../statechart/stored-snapshot.js";
-import type { ActorPause, StepSource } from "../kind/views.js";
+import type { ActorPause } from "../kind/views.js";
 import type { ActorStatus, ActorSummary, StoredActor } from "../state/state.js";
+import { type Recent, type RecentEvents, toRecentEvents, writeRecentEvents } from "./recent-events.js";
 
 /** The version of the row's layout, and the format of the snapshot in it. */
 export const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
-
-export type Recent = readonly [type: string, source: StepSource, atMs: number, value: StateValue];
 
 export interface Pause extends ActorPause {
   /** That of the retry that was given up. */
@@ -27,7 +27,7 @@ export interface ActorRecord extends Summary, Pending, Omit<Progress, keyof Pend
   readonly pause: Pause | null;
   /** Encoded messages that have arrived and are not yet applied. */
   readonly parked: readonly Uint8Array[];
-  readonly recent: readonly Recent[];
+  readonly recent: RecentEvents;
 }
 
 type Layout = [
@@ -39,13 +39,13 @@ type Layout = [
   recent: readonly Recent[],
 ];
 
+const writer = new Writer();
+
 export function statusOf({ isDone, pause }: ActorRecord): ActorStatus {
   return isDone ? "done" : pause === null ? "active" : "paused";
 }
 
 export function toRow(record: ActorRecord, doneMs: number | null): StoredActor {
-  const { incarnation, snapshot, pause, retries, parked, recent } = record;
-  const layout: Layout = [incarnation, snapshot, pause, retries, parked, recent];
   return {
     id: record.id,
     status: statusOf(record),
@@ -54,15 +54,30 @@ export function toRow(record: ActorRecord, doneMs: number | null): StoredActor {
     states: record.states,
     tags: record.tags,
     index: record.index,
-    note: pause?.reason ?? null,
+    note: record.pause?.reason ?? null,
     wakeAtMs: storedWakeAtMs(record, doneMs),
     expiresAtMs: null,
     createdAtMs: record.createdAtMs,
     updatedAtMs: record.updatedAtMs,
     format: ROW_FORMAT,
-    // A copy: the encoder's result is a view of a larger buffer, which a row in memory would keep alive.
-    snapshot: new Uint8Array(encodePayload(layout, "the actor")),
+    snapshot: encodeLayout(record),
   };
+}
+
+/** Writes a `Layout`. */
+function encodeLayout({ incarnation, snapshot, pause, retries, parked, recent }: ActorRecord): Uint8Array {
+  writer.discard();
+  writer.list(6);
+  writer.text(incarnation);
+  writer.bin(snapshot);
+  if (pause === null) writer.nil();
+  else writer.raw(encodePayload(pause, "the pause"));
+  if (retries.length === 0) writer.list(0);
+  else writer.raw(encodePayload(retries, "the retries"));
+  writer.list(parked.length);
+  for (const data of parked) writer.bin(data);
+  writeRecentEvents(writer, recent);
+  return writer.take();
 }
 
 /** Reads a row of `ROW_FORMAT`. Damaged bytes are kept as the snapshot, so that the actor is paused when it is loaded. */
@@ -86,14 +101,16 @@ export function fromRow(row: StoredActor): ActorRecord {
     pause,
     retries,
     parked,
-    recent,
+    recent: toRecentEvents(recent),
   };
 }
 
 function layoutOf(bytes: Uint8Array): Layout {
   try {
     const layout = decodePayload(bytes, "the actor") as Layout;
-    if (layout.length === 6 && layout.slice(3).every(Array.isArray)) return layout;
+    const [incarnation, snapshot, , , parked] = layout;
+    const hasLists = layout.length === 6 && layout.slice(3).every(Array.isArray);
+    if (hasLists && typeof incarnation === "string" && [snapshot, ...parked].every(isBytes)) return layout;
   } catch {
     // Handled below.
   }

@@ -13,6 +13,7 @@ import { Invocations } from "./invocations.js";
 import { type ActorRecord, fromRow } from "./record.js";
 import { type Change, Stepper } from "./stepper.js";
 import { type Call, type Input, isCall, type Step, type StepOwner } from "./steps.js";
+import { UncommittedKeys } from "./uncommitted-keys.js";
 import { viewOf } from "./views.js";
 import { WallAlarm } from "./wall-alarm.js";
 
@@ -35,7 +36,7 @@ export interface ResidentPort {
 export class Resident implements StepOwner, Callee {
   readonly id: string;
   readonly stepper: Stepper;
-  readonly keys = new Set<string>();
+  readonly keys = new UncommittedKeys();
   /** Monotonic time of its last input. */
   usedAtMs = 0;
   /** While above 0, it stays in memory. */
@@ -94,6 +95,8 @@ export class Resident implements StepOwner, Callee {
   }
 
   post(input: Input): void {
+    const canPass = this.#inbox.length === 0 && this.#canDrain && !isValidating(input);
+    if (canPass) return this.#drain(input);
     this.#inbox.push(input);
     this.#port.countInputs(1);
     this.drain();
@@ -105,16 +108,7 @@ export class Resident implements StepOwner, Callee {
 
   /** Takes the inputs in the inbox, up to the first one that still waits for its schema. */
   drain(): void {
-    if (!this.isLoaded || this.#isDraining || this.#context.signal.aborted) return;
-    this.#isDraining = true;
-    for (let input = this.#inbox[0]; input !== undefined; input = this.#inbox[0]) {
-      if (isCall(input) && input.isValidating) break;
-      this.#inbox.shift();
-      this.#port.countInputs(-1);
-      this.replay(input);
-    }
-    this.#isDraining = false;
-    this.#settle();
+    if (this.#canDrain) this.#drain(undefined);
   }
 
   replay(input: Input | undefined): void {
@@ -173,6 +167,22 @@ export class Resident implements StepOwner, Callee {
   /** Empties the inbox. */
   takeInputs(): readonly Input[] {
     return this.#inbox.splice(0);
+  }
+
+  get #canDrain(): boolean {
+    return this.isLoaded && !this.#isDraining && !this.#context.hasEnded;
+  }
+
+  #drain(first: Input | undefined): void {
+    this.#isDraining = true;
+    if (first !== undefined) this.replay(first);
+    for (let input = this.#inbox[0]; input !== undefined && !isValidating(input); input = this.#inbox[0]) {
+      this.#inbox.shift();
+      this.#port.countInputs(-1);
+      this.replay(input);
+    }
+    this.#isDraining = false;
+    this.#settle();
   }
 
   #add(change: Change): void {
@@ -251,4 +261,8 @@ export class Resident implements StepOwner, Callee {
       "an action failed after its step was committed",
     );
   }
+}
+
+function isValidating(input: Input): boolean {
+  return isCall(input) && input.isValidating;
 }

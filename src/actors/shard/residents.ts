@@ -49,7 +49,7 @@ export class Residents {
 
   settled(resident: Resident): void {
     this.#idle.delete(resident);
-    if (!resident.isIdle || this.#context.signal.aborted) return;
+    if (!resident.isIdle || this.#context.hasEnded) return;
     if (!resident.exists) return this.#drop(resident);
     resident.usedAtMs = this.#context.clock.now();
     this.#idle.add(resident);

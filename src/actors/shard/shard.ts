@@ -154,6 +154,7 @@ class OwnedShard implements Shard {
       observer: guardObserver(observer),
       bytesMax: snapshotBytesMax(kind, valueBytesMax),
       signal: this.#controller.signal,
+      hasEnded: false,
       end: (cause, reason) => this.#end(cause, reason),
       sendLocal: (id, incarnation, path, event) =>
         this.#post(id, { type: "local", incarnation, path, event: eventProblem(event) ?? event }),
@@ -226,7 +227,7 @@ class OwnedShard implements Shard {
   }
 
   #post(id: string, input: Input): void {
-    if (!this.#context.signal.aborted) this.#residents.get(id).post(input);
+    if (!this.#context.hasEnded) this.#residents.get(id).post(input);
     else if (isCall(input)) input.reject(unavailable(this.#context.kind.name, id, "its shard has ended", "notStarted"));
   }
 
@@ -242,7 +243,8 @@ class OwnedShard implements Shard {
   }
 
   #end(cause: ShardEnd["cause"], reason: string): void {
-    if (this.#context.signal.aborted) return;
+    if (this.#context.hasEnded) return;
+    this.#context.hasEnded = true;
     this.#controller.abort();
     this.#halt(reason);
     const reject = (id: string, input: Input | undefined, outcome: "notStarted" | "unknown"): void => {

@@ -24,7 +24,8 @@ import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
-import type { ActorRecord, Recent } from "./record.js";
+import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
+import type { ActorRecord } from "./record.js";
 import type { Arrival, Cause, Input, Step } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
 import { contentOf } from "./views.js";
@@ -93,7 +94,7 @@ export class Stepper {
     const atMs = wholeNowMs(this.#context);
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
-    const base = { ...blank, retries: [], parked: [], recent: [], ...steppedBy(this.#context, result) };
+    const base = { ...blank, retries: [], parked: [], recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
     const change = this.#changeOf(base, base, result, { source: "create", event: { type: "xstate.init", input } });
     this.#actor = actor;
     return change;
@@ -276,8 +277,7 @@ export class Stepper {
   ): ActorRecord {
     const updatedAtMs = wholeNowMs(this.#context);
     const { recentEvents } = this.#context.kind.settings;
-    const recent: Recent[] = base.recent.slice(Math.max(0, base.recent.length + 1 - recentEvents));
-    if (recentEvents > 0) recent.push([shortened(event.type, 100), source, updatedAtMs, value]);
+    const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
     const record = {
       id: base.id,
       incarnation: base.incarnation,

@@ -3,6 +3,7 @@ import type { StateValue } from "xstate";
 import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
 import type { ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
+import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
 export function viewOf(record: ActorRecord): ActorView {
@@ -54,7 +55,12 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
     })),
     parkedMessages: record.parked.length,
     undelivered: [],
-    recentEvents: record.recent.map(([type, source, atMs, value]) => ({ type, source, atMs, value })),
+    recentEvents: decodeRecentEvents(record.recent).map(([type, source, atMs, value]) => ({
+      type,
+      source,
+      atMs,
+      value,
+    })),
   };
   return { ...viewOf(record), ...structuredClone(details) };
 }

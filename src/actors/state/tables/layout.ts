@@ -49,7 +49,8 @@ type Details = readonly [
 export function toActorEntry(actor: StoredActor): ActorEntry {
   const { format, status, version, revision, states, tags, index, note, createdAtMs, updatedAtMs } = actor;
   const details: Details = [format, status, version, revision, states, tags, index, note, createdAtMs, updatedAtMs];
-  return [actor.wakeAtMs, actor.expiresAtMs, JSON.stringify(details), actor.snapshot];
+  // A copy: the snapshot may be a view of a larger buffer, which an entry in memory would keep alive.
+  return [actor.wakeAtMs, actor.expiresAtMs, JSON.stringify(details), new Uint8Array(actor.snapshot)];
 }
 
 export function fromActorEntry(id: string, [wakeAtMs, expiresAtMs, details, snapshot]: ActorEntry): StoredActor {
