@@ -4,6 +4,7 @@
  * AR1. A route is used until it fails. The root is asked only then, and a retry never waits for its answer.
  * AR2. Each shard backs off by itself, so a moving shard delays no other.
  * AR3. An attempt counts as not started only if the tree or the host says so.
+ * AR4. After a timeout, an attempt ends as soon as its shard has another owner, however long it may take otherwise.
  */
 import { type HostEntry, ownersOf } from "../../../machines/actors/hosts.js";
 import { placeShards } from "../../../machines/actors/placement.js";
@@ -56,6 +57,8 @@ const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 500;
 /** The least time between two requests to the root, in milliseconds. */
 const LOOKUP_GAP_MS = 100;
+/** How often an attempt that follows a timeout checks whether its shard has moved, in milliseconds. */
+const MOVE_CHECK_MS = 250;
 
 export class Router {
   readonly kind: string;
@@ -136,7 +139,9 @@ export class Router {
     const path = route?.path ?? null;
     if (route === undefined || path === null) return { mayHaveBegun: false };
     try {
-      const reply = await this.#call<Value>(route, path, operation, input, options);
+      const call = this.#call<Value>(route, path, operation, input, options);
+      const reply = await (route.timeouts === 0 ? call : this.#unlessMoved(route, path, call));
+      if (reply === null) return { mayHaveBegun: true };
       route.timeouts = 0;
       if ("value" in reply) return reply;
       route.why = `${path} ${reply.why}`;
@@ -187,6 +192,21 @@ export class Router {
     const timeoutMs = holdMs + Math.min(ATTEMPT_MIN_MS * 2 ** route.timeouts, ATTEMPT_MAX_MS);
     const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
     return inBackground(core, () => caller.call(path, actorOperation(this.kind, operation), input, options));
+  }
+
+  /** Resolves with null if the route leads to another host before the call is answered (AR4). */
+  #unlessMoved<Value>(route: Route, path: string, call: Promise<Value>): Promise<Value | null> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        if (route.path !== path) return resolve(null);
+        // A poll of a watch is held on purpose, and any answer of the host ends the suspicion.
+        if (route.timeouts === 0) return;
+        this.#refresh();
+        timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
+      };
+      let timer = this.clock.setTimeout(check, MOVE_CHECK_MS);
+      void call.then(resolve, reject).finally(() => this.clock.clearTimeout(timer));
+    });
   }
 
   #failed(route: Route, path: string, error: unknown): Attempt<never> {
