@@ -23,6 +23,12 @@ export interface InvocationEntry {
   readonly path: ActorPath;
 }
 
+/** The name that the user gave: the id, or the source if XState has generated the id from the state's path. */
+export function invocationName({ src, path }: InvocationEntry): string {
+  const id = path.at(-1) ?? "";
+  return /^(?:\d+\.|spawn:)/.test(id) && !src.startsWith("xstate.") ? src : id;
+}
+
 export interface Pending {
   /** In the order in which they fire. */
   readonly timers: readonly TimerEntry[];

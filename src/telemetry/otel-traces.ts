@@ -39,7 +39,7 @@ export interface OpenTelemetryTracesOptions {
 }
 
 /**
- * Traces calls, handlers, tasks, steps and waits for locks, across all processes whose nodes have it as `telemetry`.
+ * Traces calls, handlers, tasks, steps, machines, actors and waits for locks, across all processes whose nodes have it as `telemetry`.
  *
  * @throws InvalidOptionError
  * @example
@@ -73,6 +73,9 @@ const SHAPES: Readonly<Record<ActivityKind, Shape>> = {
   runCreation: { kind: SpanKind.PRODUCER, verb: "start", about: "fractal_tree.run" },
   step: { kind: SpanKind.CONSUMER, verb: "step", about: "fractal_tree.step" },
   machineEvent: { kind: SpanKind.INTERNAL, verb: "event", about: "fractal_tree.machine.event" },
+  actorStep: { kind: SpanKind.INTERNAL, verb: "event", about: "fractal_tree.actor" },
+  actorMessage: { kind: SpanKind.CONSUMER, verb: "receive", about: "fractal_tree.actor" },
+  invocation: { kind: SpanKind.INTERNAL, verb: "invoke", about: "fractal_tree.actor" },
   lock: { kind: SpanKind.INTERNAL, verb: "lock", about: "fractal_tree.locks" },
 };
 
@@ -80,6 +83,8 @@ const SHAPES: Readonly<Record<ActivityKind, Shape>> = {
 const OWN_CALL = /^ft[-.]/;
 /** An event for a node's machine: one user's call, with its own headers. */
 const MACHINE_CALL = "ft-machine@";
+/** What begins in the code of its caller. All other work arrives (OT2). */
+const ASKED: ReadonlySet<ActivityKind> = new Set(["call", "fanOut", "taskCreation", "runCreation", "lock"]);
 const HARMLESS: ReadonlySet<string> = new Set(["completed", "skipped", "released", "cancelled"]);
 
 class Traces implements Telemetry {
@@ -94,9 +99,7 @@ class Traces implements Telemetry {
   }
 
   begin(activity: Activity): Measurement | undefined {
-    const { kind } = activity;
-    const hasArrived = kind === "handler" || kind === "task" || kind === "step" || kind === "machineEvent";
-    return hasArrived ? this.#arrived(activity) : this.#asked(activity);
+    return ASKED.has(activity.kind) ? this.#asked(activity) : this.#arrived(activity);
   }
 
   #arrived(activity: Activity): Measurement | undefined {
@@ -151,12 +154,13 @@ function isOwn({ kind, name }: Activity): boolean {
 }
 
 function attributesOf(activity: Activity): Attributes {
-  const { kind, path, about, queuedMs, attempt } = activity;
+  const { kind, path, about, queuedMs, attempt, event } = activity;
   const attributes = conventionsOf(activity);
   attributes["fractal_tree.path"] = path;
   if (about !== "") attributes[SHAPES[kind].about] = about;
   if (queuedMs !== undefined) attributes["fractal_tree.queued_ms"] = queuedMs;
   if (attempt !== undefined) attributes["fractal_tree.attempt"] = attempt;
+  if (event !== undefined) attributes["fractal_tree.machine.event"] = event;
   return attributes;
 }
 

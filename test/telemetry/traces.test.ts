@@ -7,7 +7,8 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { createMachine } from "xstate";
+import { createMachine, fromCallback, fromPromise, setup } from "xstate";
+import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { type Commands, createNode, machineAt, memoryTransport, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { openTelemetryTraces } from "../../src/opentelemetry.js";
@@ -60,10 +61,11 @@ test("events for a machine node and calls to a durable actor are in their caller
   const tree = await measuredTree(openTelemetryTraces());
   await within("GET", () => openDoors(tree));
   expect(ways()).toEqual([
-    "GET > call actor.door.create",
+    "GET > call actor.door.create > event door",
     "GET > call actor.door.delete",
-    "GET > call actor.door.send",
+    "GET > call actor.door.send > event door",
     "GET > call ft-machine@1.send > handle ft-machine@1.send > event door",
+    "event door",
   ]);
 });
 
@@ -101,6 +103,63 @@ test("an event for a machine node has its type and the resulting state, and its 
     "GET > call ft-machine@1.send > handle ft-machine@1.send > event lamp > query",
     "query",
   ]);
+});
+
+test("a trace follows an actor's actions, invocations and retries, and is linked from its messages", async () => {
+  let charges = 0;
+  const charge = fromPromise(() => (++charges === 1 ? Promise.reject(new Error("declined")) : query()));
+  const stock = actorKind(
+    "stock",
+    createMachine({ on: { take: { actions: () => void within("pick", async () => {}) } } }),
+  );
+  const machine = setup({ actors: { charge, watch: fromCallback(() => {}) } }).createMachine({
+    initial: "open",
+    states: {
+      open: { invoke: { src: "watch" }, on: { pay: "paying" } },
+      paying: {
+        invoke: { src: "charge", onDone: { target: "paid", actions: sendToActor(stock, "s", { type: "take" }) } },
+      },
+      paid: {},
+    },
+  });
+  const order = actorKind("order", machine);
+  const { world, shop, a } = await measuredTree(openTelemetryTraces());
+  await world.settle(actors(a).host([order, stock]));
+  await world.settle(Promise.all([actors(shop).of(stock).create("s"), actors(shop).of(order).create("o")]));
+  await world.settle(within("POST", () => actors(shop).of(order).send("o", { type: "pay" })));
+  await world.run(10_000);
+  const charging = "POST > call actor.order.send > event order > invoke charge";
+  expect(ways()).toEqual([
+    `${charging} > event order`,
+    `${charging} > query`,
+    `${charging} ~ receive stock > pick`,
+    "call actor.order.create > event order > invoke watch",
+    "call actor.stock.create > event stock",
+  ]);
+  const attributesOf = (name: string) =>
+    exporter.getFinishedSpans().flatMap((span) => (span.name === name ? [span.attributes] : []));
+  expect(attributesOf("invoke watch")).toMatchObject([{ "fractal_tree.status": "cancelled" }]);
+  expect(attributesOf("invoke charge")).toMatchObject([
+    { "fractal_tree.actor": "order/o", "fractal_tree.attempt": 1, "fractal_tree.status": "failed" },
+    { "fractal_tree.actor": "order/o", "fractal_tree.attempt": 2, "fractal_tree.status": "completed" },
+  ]);
+  expect(attributesOf("event order")[1]).toMatchObject({
+    "fractal_tree.path": "shop.a",
+    "fractal_tree.machine.event": "pay",
+    "fractal_tree.machine.state": "paying",
+  });
+});
+
+test("an event that an actor has applied before gets no second span", async () => {
+  const counter = actorKind("counter", createMachine({ on: { add: {} } }));
+  const { world, shop, a } = await measuredTree(openTelemetryTraces());
+  await world.settle(actors(a).host([counter]));
+  await world.settle(actors(shop).of(counter).create("c"));
+  exporter.reset();
+  const send = () => world.settle(actors(shop).of(counter).send("c", { type: "add" }, { idempotencyKey: "k" }));
+  await send();
+  await send();
+  expect(exporter.getFinishedSpans().filter(({ name }) => name === "event counter")).toHaveLength(1);
 });
 
 test("without a context manager it goes on through the handler's context", async () => {

@@ -133,7 +133,7 @@ export class ActorCalls implements PendingCallPort {
 
   #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
     const { id, operation } = (batch[0] as PendingCall).call;
-    const request: ActorRequest = { id, items: batch.map(({ call: { key, data } }) => ({ key, data })) }; // AQ2
+    const request: ActorRequest = { id, items: batch.map(({ call: { key, data, meta } }) => ({ key, data, meta })) }; // AQ2
     for (const pending of batch) pending.isInFlight = true;
     return this.#router.attempt(shard, operation, request);
   }

@@ -145,14 +145,16 @@ export class KindHandle implements ActorsOf {
     return this.#call({ operation, id, key: null, data: NOTHING }, options) as Promise<Value>;
   }
 
-  /** Telemetry sees one call with all its attempts. Its headers are not sent, because one request carries many calls. */
+  /** Telemetry sees one call with all its attempts. */
   #call(call: ActorCall, options: ActorCallOptions): Promise<unknown> {
     const { calls } = this.#client;
     const { telemetry } = calls.core.options;
     if (telemetry === null) return calls.call(call, options, this.#queueMax);
     const [name, about] = [`actor.${this.kind}.${call.operation}`, `${this.kind}/${call.id}`];
     const activity = { kind: "call", name, path: calls.core.path, about, meta: null } as const;
-    return telemetry.around(activity, () => calls.call(call, options, this.#queueMax));
+    return telemetry.around(activity, (meta) =>
+      calls.call({ ...call, meta: meta ?? undefined }, options, this.#queueMax),
+    );
   }
 
   /** Encodes at the time of the call, so the caller may change its object afterwards. */

@@ -61,6 +61,6 @@ export class CallQueue {
   }
 }
 
-function bytesOf({ call: { data, key } }: PendingCall): number {
-  return data.length + (key?.length ?? 0);
+function bytesOf({ call: { data, key, meta } }: PendingCall): number {
+  return data.length + (key?.length ?? 0) + (meta === undefined ? 0 : JSON.stringify(meta).length);
 }

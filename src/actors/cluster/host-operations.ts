@@ -4,12 +4,12 @@ import { sleep } from "../../async/sleep.js";
 import { ActorError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
 import { InvalidInput } from "../../node/handlers/executor.js";
-import { isUint } from "../../protocol/fields.js";
+import { isMeta, isUint } from "../../protocol/fields.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { describeMachine } from "../../statechart/describe.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
-import type { MessageBatch, Shard } from "../shard/ports.js";
+import type { MessageBatch, SentEvent, Shard } from "../shard/ports.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
 import type {
@@ -38,14 +38,14 @@ export interface Delivery {
 /** How long a call waits for a claim in progress, in milliseconds. It is shorter than the caller's attempt. */
 const CLAIM_WAIT_MS = 500;
 
-type Apply = (shard: Shard, id: string, data: unknown, key: string | undefined) => Promise<unknown>;
+type Apply = (shard: Shard, id: string, call: SentEvent) => Promise<unknown>;
 
 const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
-  create: (shard, id, input, key) => shard.create(id, input, key),
+  create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
   get: (shard, id) => shard.get(id),
   explain: (shard, id) => shard.explain(id),
-  resume: (shard, id, discard, key) => shard.resume(id, { discard: discard === true }, key),
-  delete: (shard, id, _, key) => shard.delete(id, key),
+  resume: (shard, id, { event: discard, key }) => shard.resume(id, { discard: discard === true }, key),
+  delete: (shard, id, { key }) => shard.delete(id, key),
 };
 
 export class HostOperations implements LocalHost {
@@ -84,10 +84,11 @@ export class HostOperations implements LocalHost {
     if (!isStorableName(id) || !isList(items) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
     // Each item is an event, an input or an option.
-    const calls = items.map(({ data, key }) => {
-      const event = decodePayload(data, "input");
-      return key === null ? { event } : { event, key };
-    });
+    const calls = items.map(({ data, key, meta }) => ({
+      event: decodePayload(data, "input"),
+      key: key ?? undefined,
+      meta,
+    }));
     const open = this.#keeper.slots.get(number)?.open;
     if (open) return this.#replyOf(number, start(open.shard, operation, id, calls));
     return this.#inShard(number, async ({ shard }) => {
@@ -173,10 +174,10 @@ function start(
   shard: Shard,
   operation: ActorOperation,
   id: string,
-  calls: Parameters<Shard["sendAll"]>[1],
+  calls: readonly SentEvent[],
 ): readonly Promise<unknown>[] {
   if (operation === "send") return shard.sendAll(id, calls);
-  return calls.map(({ event, key }) => APPLY[operation](shard, id, event, key));
+  return calls.map((call) => APPLY[operation](shard, id, call));
 }
 
 function ok(value: unknown): ItemResult {
@@ -188,7 +189,8 @@ function malformed(operation: HostOperation): InvalidInput {
 }
 
 function isItem(item: RequestItem | null): boolean {
-  return ArrayBuffer.isView(item?.data) && (item.key === null || isStorableName(item.key));
+  if (!ArrayBuffer.isView(item?.data)) return false;
+  return (item.key === null || isStorableName(item.key)) && (item.meta === undefined || isMeta(item.meta));
 }
 
 function isWatcher(each: unknown): boolean {

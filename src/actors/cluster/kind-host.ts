@@ -10,6 +10,7 @@ import { rootOf } from "../../protocol/path.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { MessagePort, Shard, ShardLimits, ShardObserver, ShardStats } from "../shard/ports.js";
 import { startShard } from "../shard/shard.js";
+import { Tracing } from "../shard/tracing.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { inBackground } from "./directory-client.js";
 import { HostOperations } from "./host-operations.js";
@@ -119,6 +120,7 @@ export class KindHost {
   #start(claim: ShardStore): Shard {
     const { node, kind, store, router, messages, limits, observer } = this.#options;
     const { core } = router.runtime;
+    const { telemetry } = core.options;
     return startShard({
       ...limits,
       kind,
@@ -129,6 +131,7 @@ export class KindHost {
       logger: core.log,
       messages,
       node,
+      tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),
       observer: {
         ...measuredObserver(core, kind.name, observer),
         incident: (text) => this.#incident(text),

@@ -1,5 +1,6 @@
 /** What callers and hosts of durable actors send each other. Each operation travels as `ft.actor.<kind>.<operation>`. */
 import type { ActorErrorDetails } from "../../errors.js";
+import type { Meta } from "../../protocol/messages.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
@@ -27,6 +28,8 @@ export interface RequestItem {
   readonly key: string | null;
   /** The encoded input, event or options. */
   readonly data: Uint8Array;
+  /** The headers of the call's trace. One request carries the calls of many traces. */
+  readonly meta?: Meta | undefined;
 }
 
 export type ItemResult = { readonly value: unknown } | { readonly error: ActorErrorDetails };

@@ -62,7 +62,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   if (call.after?.hasFailed === true)
     return unavailable(kind, id, "an earlier event of the same call failed", "notStarted");
   if (call.type === "get" || call.type === "explain") return {};
-  if (call.type === "create") return head === null ? checked("its creation", creation(stepper, call.argument)) : {};
+  if (call.type === "create") return head === null ? checked("its creation", creation(stepper, call)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
   if (head === null) return notFound(kind, id);
   if (call.type === "resume") {
@@ -73,12 +73,13 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
-  return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, { source: "caller", event }));
+  const change = stepper.attempt({ type: "event", event }, { source: "caller", event, meta: call.meta });
+  return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
 }
 
-function creation(stepper: Stepper, input: unknown): Change | StepFailure {
+function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFailure {
   try {
-    return stepper.creation(input);
+    return stepper.creation(argument, meta);
   } catch (thrown) {
     return toFailure(thrown);
   }

@@ -6,6 +6,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ShardStore } from "../state/state.js";
 import type { Surroundings } from "./activation.js";
 import type { ShardEnd, ShardObserver } from "./ports.js";
+import type { Tracing } from "./tracing.js";
 
 export interface ShardContext extends Surroundings {
   readonly store: ShardStore;
@@ -13,6 +14,8 @@ export interface ShardContext extends Surroundings {
   readonly random: Random;
   readonly logger: Logger;
   readonly observer: ShardObserver;
+  /** Undefined if the node has no telemetry. */
+  readonly tracing: Tracing | undefined;
   /** Aborts when the shard has ended. */
   readonly signal: AbortSignal;
   /** As `signal.aborted`, which is too slow to read for each event. */

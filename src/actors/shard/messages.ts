@@ -1,6 +1,7 @@
 /** The encoding of a message between actors. The outbox, parked messages and dead letters all hold these bytes. */
 import type { AnyEventObject } from "xstate";
 import { textOf } from "../../mishaps.js";
+import type { Meta } from "../../protocol/messages.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { eventProblem } from "../../statechart/view.js";
@@ -16,6 +17,8 @@ export interface Message {
   readonly to: ActorAddress;
   readonly event: AnyEventObject;
   readonly sentAtMs: number;
+  /** The headers of the trace in which it was sent. */
+  readonly meta?: Meta | undefined;
 }
 
 export interface EncodedMessage extends ActorAddress {
@@ -37,12 +40,13 @@ export function encodeOutgoing(
   from: ActorAddress,
   { kind, id, event }: OutgoingMessage,
   sentAtMs: number,
+  meta: Meta | undefined,
 ): EncodedMessage {
   try {
     checkId(id);
     const problem = eventProblem(event);
     if (problem !== null) throw new Error(problem);
-    const data = encodeMessage({ format: 1, from, to: { kind, id }, event: event as AnyEventObject, sentAtMs });
+    const data = encodeMessage({ format: 1, from, to: { kind, id }, event: event as AnyEventObject, sentAtMs, meta });
     return { kind, id, sentAtMs, data };
   } catch (thrown) {
     throw new StepFailure("notStorable", `a message to ${kind} is invalid: ${textOf(thrown)}`);

@@ -1,10 +1,12 @@
 /** The interface of the runtime of one owned shard, and what that runtime needs from its host. It knows no network. */
 import type { EventObject } from "xstate";
 import type { Logger } from "../../node/options/options.js";
+import type { Meta } from "../../protocol/messages.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { ShardStore } from "../state/state.js";
+import type { Tracing } from "./tracing.js";
 
 /**
  * Runs the actors of one claimed shard. Calls for one actor are applied in the order in which they are made, and
@@ -16,13 +18,13 @@ import type { ShardStore } from "../state/state.js";
 export interface Shard {
   /** Resolves when the shard has stopped and its claim is released. Never rejects. */
   readonly ended: Promise<ShardEnd>;
-  create(id: string, input: unknown, key?: string): Promise<ActorAnswer>;
+  create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer>;
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer>;
   /**
    * Sends events that must not overtake each other. Once one has failed, the later ones are not applied, and reject with
    * `ACTOR_UNAVAILABLE`. So a repeat of the list, after a lost answer, cannot apply the failed event after them.
    */
-  sendAll(id: string, events: readonly { readonly event: unknown; readonly key?: string }[]): Promise<ActorAnswer>[];
+  sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[];
   /** Resolves with null if there is no such actor. */
   get(id: string): Promise<ActorView | null>;
   explain(id: string): Promise<ActorExplanation>;
@@ -41,6 +43,13 @@ export interface Shard {
   close(): Promise<void>;
   /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
   abort(reason: string): void;
+}
+
+export interface SentEvent {
+  readonly event: unknown;
+  readonly key?: string | undefined;
+  /** The headers of the caller's trace. */
+  readonly meta?: Meta | undefined;
 }
 
 export interface ShardEnd {
@@ -120,6 +129,7 @@ export interface ShardOptions extends ShardLimits {
   readonly logger: Logger;
   readonly messages: MessagePort;
   readonly observer?: ShardObserver;
+  readonly tracing?: Tracing | undefined;
   /** The node that ready-made actor logic, such as `callTree`, uses. */
   readonly node?: object;
 }

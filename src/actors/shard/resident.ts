@@ -3,6 +3,7 @@ import type { AnyEventObject } from "xstate";
 import { nextWakeAtMs, storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { ActorError } from "../../errors.js";
 import { callUser, toError } from "../../mishaps.js";
+import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { StoredActor } from "../state/state.js";
@@ -150,7 +151,9 @@ export class Resident implements StepOwner, Callee {
       });
     }
     const emitted: AnyEventObject[] = [];
-    for (const effect of effects) this.#run(effect, current as ActorRecord, emitted);
+    const { tracing, clock } = this.#context;
+    if (tracing === undefined || cause === undefined || current === null) this.#runAll(effects, emitted, null);
+    else tracing.step(current, cause, clock.wallNow(), (meta) => this.#runAll(effects, emitted, meta));
     if (record !== undefined) this.#invocations?.follow(record);
     if (cause !== undefined || record === null) this.#port.publish(this.id, current, emitted);
     this.#uncommitted--;
@@ -228,17 +231,21 @@ export class Resident implements StepOwner, Callee {
     else stepper.add({ ...change, input });
   }
 
-  #run(effect: Effect, record: ActorRecord, emitted: AnyEventObject[]): void {
+  #runAll(effects: readonly Effect[], emitted: AnyEventObject[], meta: Meta | null): void {
+    for (const effect of effects) this.#run(effect, emitted, meta);
+  }
+
+  #run(effect: Effect, emitted: AnyEventObject[], meta: Meta | null): void {
     if (effect.type === "action") callUser(effect.run, undefined, (thrown) => this.#complain(effect.name, thrown));
     else if (effect.type === "emit") this.#emit(effect.event, emitted);
     else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
     else if (effect.type === "stop") this.#invocations?.stop(effect.serial);
     else if (!this.#port.isClosing()) {
       this.#invocations ??= new Invocations(this.#context, {
-        report: (incarnation, serial, report) => this.post({ type: "report", incarnation, serial, report }),
+        report: (input) => this.post(input),
         complain: (name, thrown) => this.#complain(name, thrown),
       });
-      this.#invocations.add(effect.spec, record);
+      this.#invocations.add(effect.spec, this.#committed as ActorRecord, meta);
     }
   }
 

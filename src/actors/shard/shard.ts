@@ -6,6 +6,7 @@
  */
 import type { AnyEventObject } from "xstate";
 import { ActorError } from "../../errors.js";
+import type { Meta } from "../../protocol/messages.js";
 import { eventProblem } from "../../statechart/view.js";
 import type { ActorAnswer, ActorChange, ActorExplanation, ActorView } from "../kind/views.js";
 import { snapshotBytesMax } from "./activation.js";
@@ -16,7 +17,7 @@ import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
 import { guardObserver } from "./observer.js";
 import { Outbox } from "./outbox.js";
-import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
+import type { MessageBatch, SentEvent, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
 import type { Resident, ResidentPort } from "./resident.js";
 import { Residents } from "./residents.js";
@@ -77,17 +78,17 @@ class OwnedShard implements Shard {
     this.#waker.start();
   }
 
-  create(id: string, input: unknown, key?: string): Promise<ActorAnswer> {
-    return this.#call("create", id, input, key);
+  create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer> {
+    return this.#call("create", id, input, key, meta);
   }
 
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
     return this.#call("send", id, event, key);
   }
 
-  sendAll(id: string, events: readonly { readonly event: unknown; readonly key?: string }[]): Promise<ActorAnswer>[] {
+  sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[] {
     const chain: Chain = { last: undefined };
-    return events.map(({ event, key }) => this.#call("send", id, event, key, chain));
+    return events.map(({ event, key, meta }) => this.#call("send", id, event, key, meta, chain));
   }
 
   get(id: string): Promise<ActorView | null> {
@@ -143,7 +144,8 @@ class OwnedShard implements Shard {
     this.#end("aborted", reason);
   }
 
-  #contextOf({ kind, store, clock, random, logger, node, observer = {}, valueBytesMax }: ShardOptions): ShardContext {
+  #contextOf(options: ShardOptions): ShardContext {
+    const { kind, store, clock, random, logger, node, observer = {}, tracing, valueBytesMax } = options;
     return {
       kind,
       store,
@@ -152,6 +154,7 @@ class OwnedShard implements Shard {
       logger,
       node,
       observer: guardObserver(observer),
+      tracing,
       bytesMax: snapshotBytesMax(kind, valueBytesMax),
       signal: this.#controller.signal,
       hasEnded: false,
@@ -180,6 +183,7 @@ class OwnedShard implements Shard {
     id: string,
     argument: unknown,
     key: string | undefined,
+    meta?: Meta,
     chain?: Chain,
   ): Promise<Answer> {
     return new Promise((resolve, reject) => {
@@ -188,6 +192,7 @@ class OwnedShard implements Shard {
         type,
         argument,
         key,
+        meta,
         isValidating: false,
         isDuplicate: false,
         hasFailed: true,

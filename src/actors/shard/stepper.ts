@@ -16,7 +16,10 @@ import {
   retryOf,
   timerAtMs,
 } from "../../../machines/actors/progress.js";
+import { isMeta } from "../../protocol/fields.js";
+import type { Meta } from "../../protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
+import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
@@ -88,14 +91,18 @@ export class Stepper {
   }
 
   /** Takes the initial step. The caller adds the change. @throws StepFailure */
-  creation(input: unknown): Change {
+  creation(input: unknown, meta: Meta | undefined): Change {
     const incarnation = randomId(this.#context.random, 20);
     const actor = newActor(this.#context, this.#id, incarnation);
     const atMs = wholeNowMs(this.#context);
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = { ...blank, retries: [], parked: [], recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
-    const change = this.#changeOf(base, base, result, { source: "create", event: { type: "xstate.init", input } });
+    const change = this.#changeOf(base, base, result, {
+      source: "create",
+      event: { type: "xstate.init", input },
+      meta,
+    });
     this.#actor = actor;
     return change;
   }
@@ -145,17 +152,18 @@ export class Stepper {
 
   /** Applies what an invocation reports, unless its state was left or its run was given up. */
   report(input: Extract<Input, { type: "report" }>, isOverloaded: boolean): void {
-    const { incarnation, serial, report } = input;
+    const { incarnation, serial, report, meta } = input;
     const head = this.#head;
     // The step is added even so: if the steps before it are rolled back, the report may count after all.
     if (head?.incarnation !== incarnation || !isInvoked(head, serial)) return this.add({ input });
-    const name = head.invocations.find((each) => each.serial === serial)?.path.at(-1) ?? "";
-    const event = report.type === "event" ? report.event : snapshotEvent(name, report.snapshot);
+    const invocation = head.invocations.find((each) => each.serial === serial) as InvocationEntry;
+    const name = invocationName(invocation);
+    const event = report.type === "event" ? report.event : snapshotEvent(invocation.path.at(-1) ?? "", report.snapshot);
     const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
     const change = isOverloaded
       ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
-      : this.attempt({ type: "report", serial, report }, { source: "invocation", event }, base);
+      : this.attempt({ type: "report", serial, report }, { source: "invocation", event, meta }, base);
     if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name }, change, input);
     else this.add({ ...change, input });
   }
@@ -199,13 +207,17 @@ export class Stepper {
 
   #applyMessage(): void {
     const head = this.#head as ActorRecord;
-    const event = decodeMessage(head.parked[0] as Uint8Array)?.event;
+    const { event, meta } = decodeMessage(head.parked[0] as Uint8Array) ?? {};
     const retries = head.retries.filter(({ serial }) => serial !== MESSAGE_SERIAL);
     const base = { ...head, parked: head.parked.slice(1), retries }; // SP2
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
-    const change = this.attempt({ type: "event", event }, { source: "message", event }, base);
+    const change = this.attempt(
+      { type: "event", event },
+      { source: "message", event, meta: isMeta(meta) ? meta : undefined },
+      base,
+    );
     if (change instanceof StepFailure)
       this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type }, change, undefined);
     else this.add(change);
@@ -244,7 +256,7 @@ export class Stepper {
   /** @throws StepFailure */
   #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
     const { value, effects, messages: outgoing } = result;
-    const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[]);
+    const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[], cause);
     if (!stepped.isDone) return { record: this.#revise(base, cause, stepped, value), cause, effects, messages };
     const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
     return {
@@ -256,10 +268,10 @@ export class Stepper {
     };
   }
 
-  #encode(outgoing: readonly OutgoingMessage[]): readonly EncodedMessage[] {
+  #encode(outgoing: readonly OutgoingMessage[], { meta }: Cause): readonly EncodedMessage[] {
     const { kind, bytesMax } = this.#context;
     const from = { kind: kind.name, id: this.#id };
-    const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context)));
+    const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context), meta));
     const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
     if (bytes > bytesMax)
       throw new StepFailure("tooLarge", `its messages have ${bytes} bytes, and the limit is ${bytesMax}`);

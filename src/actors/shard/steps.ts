@@ -1,5 +1,6 @@
 /** What an actor takes in, and the steps that wait for a commit. */
 import type { AnyEventObject } from "xstate";
+import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
@@ -16,6 +17,8 @@ export interface Call {
   /** An asynchronous schema has not answered yet. */
   isValidating: boolean;
   readonly key: string | undefined;
+  /** The headers of the caller's trace. */
+  readonly meta: Meta | undefined;
   /** The storage has reported the key as used. */
   isDuplicate: boolean;
   /** The outcome of its latest step, or true if it was not admitted. */
@@ -46,6 +49,7 @@ export type Input =
       readonly incarnation: string;
       readonly serial: number;
       readonly report: InvocationReport;
+      readonly meta: Meta | undefined;
     }
   | { readonly type: "local"; readonly incarnation: string; readonly path: ActorPath; readonly event: Validated };
 
@@ -58,6 +62,8 @@ export interface Cause {
   readonly source: StepSource;
   readonly event: AnyEventObject;
   readonly dueAtMs?: number;
+  /** The headers of the trace that the step continues. */
+  readonly meta?: Meta | undefined;
 }
 
 /** The actor of a step, as the committer sees it. */

@@ -12,7 +12,7 @@ import type { ActorRecord } from "./record.js";
 export interface Failing {
   readonly cause: "timer" | "message" | "invocation";
   readonly serial: number;
-  /** The event's type, or the invocation's id. */
+  /** The event's type, or the invocation's name. */
   readonly name: string;
 }
 

@@ -76,9 +76,13 @@ export function withUndelivered(
   return { ...explanation, summary, undelivered };
 }
 
+export function innermostStates({ states }: ActorRecord): readonly string[] {
+  return states.filter((state) => !states.some((other) => other.startsWith(`${state}.`)));
+}
+
 function summaryOf(record: ActorRecord): string {
-  const { states, pause, timers, invocations, retries } = record;
-  const leaves = states.filter((state) => !states.some((other) => other.startsWith(`${state}.`)));
+  const { pause, timers, invocations, retries } = record;
+  const leaves = innermostStates(record);
   const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
   if (record.isDone) return `It has finished${where}.`;
   if (pause !== null) return `It is paused${where}: ${pause.reason}`;

@@ -18,6 +18,12 @@ export type ActivityKind =
   | "step"
   /** A node's machine processes an event from a caller. `name` is the machine's `id`, and `about` is the event's type. */
   | "machineEvent"
+  /** The effects of a durable actor's step, after its commit. `name` is the kind, and `about` is `KIND/ID`. */
+  | "actorStep"
+  /** As `actorStep`, for a message from another actor. */
+  | "actorMessage"
+  /** One attempt at a promise, callback or observable of a durable actor. `name` is its source, and `about` is `KIND/ID`. */
+  | "invocation"
   /** The wait for locks. */
   | "lock";
 
@@ -32,10 +38,12 @@ export interface Activity {
   readonly about: string;
   /** The headers that came with the work, or that its caller gave: where a trace is continued from. */
   readonly meta: Meta | null;
-  /** How long a handler or a task has waited for its turn, milliseconds. */
+  /** How long a handler or a task has waited for its turn, or an actor's step for its commit, in milliseconds. */
   readonly queuedMs?: number;
-  /** Of a task or a step: 1 for the first. */
+  /** Of a task, a workflow's step or an invocation: 1 for the first. */
   readonly attempt?: number;
+  /** Of an actor's step: the type of its event. */
+  readonly event?: string;
   /** Of a call or a fan-out: how many calls have led to it, each through the context of a handler. */
   readonly hops?: number;
 }
@@ -72,7 +80,7 @@ export interface ActivityEnd {
   readonly route?: "direct" | "tree";
   /** Why `route` is "tree". */
   readonly fallback?: FallbackReason;
-  /** Of an event for a machine: the paths of the innermost active states afterwards, such as `on.priming`. */
+  /** Of an event for a machine, or an actor's step: the paths of the innermost active states afterwards, such as `on.priming`. */
   readonly states?: readonly string[];
 }
 

@@ -1,0 +1,58 @@
+/**
+ * Reports the steps and invocations of a shard's actors to the node's `telemetry`. A step is reported after its commit,
+ * so a step that is rolled back and taken again has one span.
+ */
+import type { Instruments, Measured } from "../../node/options/instruments.js";
+import type { Meta } from "../../protocol/messages.js";
+import type { InvocationReport } from "../../statechart/invocation.js";
+import type { ActorRecord } from "./record.js";
+import type { Cause } from "./steps.js";
+import { innermostStates } from "./views.js";
+
+export class Tracing {
+  readonly #instruments: Instruments;
+  readonly #path: string;
+  readonly #kind: string;
+
+  /** `path` is that of the host's node. */
+  constructor(instruments: Instruments, path: string, kind: string) {
+    this.#instruments = instruments;
+    this.#path = path;
+    this.#kind = kind;
+  }
+
+  /** Calls `runEffects` within the span of a committed step, and gives it the headers that continue the trace. */
+  step(record: ActorRecord, cause: Cause, nowMs: number, runEffects: (meta: Meta | null) => void): void {
+    const { source, event, meta = null } = cause;
+    const measured = this.#instruments.begin({
+      kind: source === "message" ? "actorMessage" : "actorStep",
+      name: this.#kind,
+      path: this.#path,
+      about: `${this.#kind}/${record.id}`,
+      meta,
+      event: event.type,
+      queuedMs: Math.max(0, nowMs - record.updatedAtMs),
+    });
+    if (measured === undefined) return runEffects(meta);
+    measured.run(() => runEffects(measured.meta));
+    measured.end({ status: "completed", states: innermostStates(record) });
+  }
+
+  /** Begins the span of one attempt of an invocation.  */
+  invocation(id: string, name: string, attempt: number, meta: Meta | null): Measured | undefined {
+    const about = `${this.#kind}/${id}`;
+    return this.#instruments.begin({ kind: "invocation", name, path: this.#path, about, meta, attempt });
+  }
+}
+
+/**
+ * Ends the span of an invocation if this is its last report, and returns the headers for the step that follows. Earlier
+ * reports begin traces of their own, because a callback may send events for as long as its actor lives.
+ */
+export function endInvocation(measured: Measured, report: InvocationReport): Meta | undefined {
+  if (report.type === "event" || report.snapshot.status === "active") return undefined;
+  const { status, error } = report.snapshot;
+  if (status === "error") measured.fail(error);
+  else measured.end({ status: "completed" });
+  return measured.meta ?? undefined;
+}
