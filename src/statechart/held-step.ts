@@ -60,8 +60,7 @@ export class HeldStep {
     const named = [...this.#created].filter((actor) => "systemId" in actor && actor.systemId !== undefined);
     if (named.length > 0) {
       const children = Object.fromEntries(named.map((actor) => [actor.sessionId, actor]));
-      const actionExecutor: AnyActorScope["actionExecutor"] = ({ exec, info, params }) => exec?.(info, params);
-      const scope = { ...this.#real, actionExecutor, stopChild: () => {} };
+      const scope = { ...this.#real, actionExecutor: runAtOnce, stopChild: () => {} };
       before.machine.transition({ ...before, children }, STOP, scope);
     }
     this.#end();
@@ -89,7 +88,11 @@ export class HeldStep {
     const child = action.params as AnyActorRef | undefined;
     if (child !== undefined && !this.#created.has(child)) this.#stopped.push(child);
     this.#ids.forget(child);
-    action.exec?.(action.info, action.params);
+    runAtOnce(action);
     this.#hold(() => this.#real.actionExecutor({ ...action, exec: undefined }));
   }
+}
+
+function runAtOnce({ exec, info, params }: ExecutableActionObject): void {
+  exec?.(info, params);
 }

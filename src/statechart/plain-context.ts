@@ -6,7 +6,8 @@ import { isBytes, isDate, isPlainPrototype } from "../realms.js";
 /** Deeper values are left to the payload codec, which rejects them by their path. */
 const NESTING_MAX = 128;
 
-/** Contexts share most of their parts with their predecessors, so each part is examined once. */
+/** Collections of this size are examined only once. Smaller objects are examined again, since an action may change them. */
+const LARGE_SIZE = 64;
 const knownData = new WeakSet<object>();
 
 /** Returns a copy in which each actor is `{ id }` and each error is `{ name, message, code }`, as durable actors send them. */
@@ -23,7 +24,9 @@ function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
   if (Array.isArray(value)) return value.map(copyPart);
   if (isActorRef(value)) return { id: propertyOf(value, "id") };
   if (isPlainPrototype(Object.getPrototypeOf(value))) {
-    return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
+    const copy: Record<string, unknown> = { ...value };
+    for (const key of Object.keys(copy)) copy[key] = copyPart(copy[key]);
+    return copy;
   }
   if (!isError(value)) return value;
   const code = propertyOf(value, "code");
@@ -31,14 +34,16 @@ function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
 }
 
 /** Whether the value holds a function or an object with state of its own, such as a socket, a `Map` or a class instance. */
-export function holdsLiveObject(value: unknown, depth = 0): boolean {
+export function holdsLiveObject(value: unknown, seen = new Set<object>(), depth = 0): boolean {
   if (typeof value !== "object" || value === null) return typeof value === "function";
-  if (knownData.has(value) || isActorRef(value)) return false;
+  if (seen.has(value) || knownData.has(value) || isActorRef(value)) return false;
   if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value))) {
     return !(isDate(value) || isBytes(value) || isError(value));
   }
-  if (depth > NESTING_MAX || Object.values(value).some((part) => holdsLiveObject(part, depth + 1))) return true;
-  knownData.add(value);
+  seen.add(value);
+  const parts = Object.values(value);
+  if (depth > NESTING_MAX || parts.some((part) => holdsLiveObject(part, seen, depth + 1))) return true;
+  if (parts.length >= LARGE_SIZE) knownData.add(value);
   return false;
 }
 

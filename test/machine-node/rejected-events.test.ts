@@ -15,8 +15,17 @@ import {
   sendTo,
   spawnChild,
 } from "xstate";
-import { createNode, machineAt, type MachineOptions, memoryTransport, type Node, nodeOf } from "../../src/index.js";
+import {
+  createNode,
+  machineAt,
+  type MachineOptions,
+  type MachineView,
+  memoryTransport,
+  type Node,
+  nodeOf,
+} from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
+import { PATIENCE_MS } from "../support/patience.js";
 
 const started: Node[] = [];
 
@@ -166,6 +175,14 @@ describe("an accepted event", () => {
     expect((await plain.handle.send({ type: "drain" })).value).toBe("empty");
   });
 
+  it("notices a live object that an action has put into the context", async () => {
+    const [queue, holder] = [new Set([1, 2, 3]), {}];
+    const { handle } = await run(draining(queue, { holder }), { publicContext: () => null });
+    await handle.send({ type: "ignored" });
+    Object.assign(holder, { queue });
+    expect((await handle.send({ type: "drain" })).value).toBe("empty");
+  });
+
   it("may put a socket where publicContext does not look, and an error anywhere", async () => {
     const actions = assign({ socket: () => new Map(), error: () => Object.assign(new Error("no"), { code: "NO" }) });
     const publicContext = ({ error }: { error: unknown }): unknown => error;
@@ -241,7 +258,7 @@ describe("an endless loop that has had effects", () => {
     ["trades events with a callback", withChild(fromCallback(({ receive, sendBack }) => receive(sendBack)))],
     [
       "has a reducer that sends to itself",
-      withChild(fromTransition((_, event, { self }) => self.send(event), undefined)),
+      withChild(fromTransition((_, event, { self }) => self.send(event), undefined as void)),
     ],
     ["loops after a timer", { on: { go: { actions: again }, wait: { actions: raise({ type: "go" }, { delay: 1 }) } } }],
   ])("crashes a machine that %s", async (name, config) => {
@@ -250,12 +267,17 @@ describe("an endless loop that has had effects", () => {
     if (name === "loops after a timer") await handle.send({ type: "wait" });
     else await expect(handle.send({ type: "go" })).rejects.toMatchObject(error);
     await eventually(() => expect(failures).toMatchObject([{ code: "ACTOR_ENDLESS_LOOP" }]));
-    await handle.until(({ status }) => status === "active");
+    await handle.until(({ status }: MachineView) => status === "active");
   });
 
   it("is bounded by default", async () => {
-    const { handle } = await run(createMachine({ on: { go: { actions: again } } } as never));
-    await expect(handle.send({ type: "go" })).rejects.toThrow("more than 100000 events");
+    // The loop blocks the process for a while, so this node has no parent that could miss its heartbeats.
+    const machine = createMachine({ on: { go: { actions: again } } } as never);
+    await using node = createNode({ path: "solo", transport: memoryTransport(), machine, onFailed: "end" });
+    await node.start();
+    await node.until("SYNCHRONIZED");
+    const sent = machineAt(node, "solo").send({ type: "go" }, { timeoutMs: PATIENCE_MS });
+    await expect(sent).rejects.toThrow("more than 100000 events");
   });
 
   it("crashes a machine whose actions were not deferred", async () => {
@@ -266,7 +288,7 @@ describe("an endless loop that has had effects", () => {
   });
 
   it("is not suspected in a burst of unrelated events", async () => {
-    let send = (_: { type: string }): void => {};
+    let send: ((event: { type: string }) => void) | undefined;
     const machine = createMachine({
       types: {} as { context: { count: number } },
       context: { count: 0 },
@@ -274,7 +296,7 @@ describe("an endless loop that has had effects", () => {
       on: { data: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
     });
     const { handle } = await run(machine, { maxChainedEvents: 5 });
-    for (let index = 0; index < 50; index++) send({ type: "data" });
+    for (let index = 0; index < 50; index++) send?.({ type: "data" });
     expect((await handle.get()).context).toEqual({ count: 50 });
   });
 });

@@ -12,10 +12,10 @@ const within = { timeoutMs: PATIENCE_MS };
 test.each([
   ["a process with its own connection", (url: string) => childProcess(PROGRAM, { data: url })],
   ["a worker thread on its parent's connection", () => workerThread(PROGRAM)],
-])("a machine in %s takes events, is restarted after a crash, and exits normally", async (_, starter) => {
+])("a machine in %s takes events, is restarted after a crash, and exits normally", async (...[, starter]) => {
   await using server = await startNatsServer();
   const transport = await connectNats({ servers: server.url, tree: "t" });
-  await using _transport = { [Symbol.asyncDispose]: () => transport.close() };
+  await using _ = { [Symbol.asyncDispose]: () => transport.close() };
   const failures: object[] = [];
   const onFailure = (failure: object): undefined => void failures.push(failure);
   await using plant = createNode({

@@ -100,6 +100,7 @@ export class MachineHistory {
 
   /** Returns the error for an event that makes the view unsendable. If it was unsendable before, the event is not the cause. */
   rejectionOf(type: string, after: MachineView, before: MachineView): HandlerError | null {
+    if (after.context === before.context && after.status === "active") return null;
     const problem = this.#copy(after);
     if (!(problem instanceof Error) || this.#copy(before) instanceof Error) return null;
     return machineFailure(
