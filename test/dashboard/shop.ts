@@ -45,6 +45,9 @@ export const PATIENT = {
   shutdownTimeoutMs: 200,
 };
 
+/** A worker keeps its tasks through a stall of the test's process, and a test can still wait for a lease to expire. */
+const LEASE_MS = PATIENCE_MS / 2;
+
 /** Resolves to a function that gives the present incarnation of a node. Stopping the root stops them all. */
 export async function startShop(transport: Transport): Promise<(path: string) => Node> {
   const nodes = new Map<string, Node>();
@@ -57,7 +60,7 @@ export async function startShop(transport: Transport): Promise<(path: string) =>
       initTimeoutMs: PATIENCE_MS,
       children: (CHILDREN[path] ?? []).map((id) => ({ id, start })),
       supervision: { backoff: { baseMs: 20 } },
-      ...(path === "shop" ? hosting(memoryLog()) : { commands, concurrency: 4 }),
+      ...(path === "shop" ? hosting(memoryLog(), { leaseMs: LEASE_MS }) : { commands, concurrency: 4 }),
     });
     if (path.startsWith("shop.orders")) node.serve(orders, { reserve: (input) => ({ ...input, password: "hunter2" }) });
     nodes.set(path, node);
