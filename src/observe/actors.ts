@@ -5,6 +5,7 @@ import type { ActorCount } from "../actors/cluster/queries.js";
 import type { ActorPause, ActorRetry, ActorView } from "../actors/kind/views.js";
 import { WrongStateError } from "../errors.js";
 import { textOf } from "../mishaps.js";
+import { sourceName } from "../statechart/describe.js";
 import { activeStates } from "../statechart/view.js";
 import { eventText, handledEvents, innermostText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
@@ -15,7 +16,7 @@ import { reading, serviceAction, type Source } from "./source.js";
 const KIND = { kind: param.text };
 const ACTOR = { ...KIND, id: param.text };
 const STATUSES: readonly ActorView["status"][] = ["active", "paused", "done"];
-const DISCARDABLE: readonly ActorPause["cause"][] = ["timer", "message"];
+const DISCARDABLE: ReadonlySet<ActorPause["cause"]> = new Set(["timer", "message"]);
 
 /** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
 const ACTORS_PER_KEPT_MS = 100;
@@ -84,7 +85,7 @@ export const ACTOR_READINGS = {
         retry: shownRetry(retry),
       })),
       invocations: actor.invocations.map(({ src, path, retry }) => ({
-        src: src.startsWith("xstate.invoke.") ? "(inline)" : src,
+        src: sourceName(src),
         path,
         retry: shownRetry(retry),
       })),
@@ -123,7 +124,7 @@ export const ACTOR_ACTIONS = {
         await existing(source, kind, id);
         const { pause } = await handleOf(source, kind).explain(id, source.within);
         if (pause === null) throw new WrongStateError(`${kind} ${id} is not paused`);
-        if (!discard || DISCARDABLE.includes(pause.cause)) return;
+        if (!discard || DISCARDABLE.has(pause.cause)) return;
         const problem = `${kind} ${id} is paused by its ${pause.cause}, and only a timer or a message can be discarded`;
         throw new WrongStateError(`${problem}; fix the cause, and resume it without discard`);
       },

@@ -126,12 +126,14 @@ const UNITS = [
   ["s", 1_000],
 ] as const;
 
-function durationText(ms: number): string {
+/** In the largest unit that divides it: `30 d`, `1500 ms`. */
+export function durationText(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, size]) => ms > 0 && ms % size === 0) ?? ["ms", 1];
   return `${ms / unitMs} ${unit}`;
 }
 
-function sourceName(source: unknown): string {
+/** The name of an invocation's logic in `actors`, or `inline`. */
+export function sourceName(source: unknown): string {
   return typeof source === "string" && !source.startsWith("xstate.") ? source : "inline";
 }
 

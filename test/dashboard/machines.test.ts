@@ -158,6 +158,7 @@ test("an actor shows the messages that it cannot deliver", async () => {
   await actors(stage.client).of(kind).create("c-1");
   await stage.open("actor/c-1?kind=cart");
   await stage.sees(/stock\s+1\s+\S/, "Undelivered messages");
+  expect(await stage.page.getByRole("link", { name: "stock" }).getAttribute("href")).toBe("#/actors/stock");
 });
 
 test("a read-only dashboard sends no event and shows no context", async () => {

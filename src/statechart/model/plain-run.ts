@@ -15,6 +15,7 @@ import {
 import { callUser } from "../../mishaps.js";
 import { isMachine } from "../describe.js";
 import { TimerTable } from "../durable-timers.js";
+import { activeNodes } from "../fit.js";
 import { type StandIn, StandIns } from "./stand-ins.js";
 
 export interface PlainRunOptions {
@@ -141,14 +142,6 @@ function lenient(scope: AnyActorScope): AnyActorScope {
       scope.actionExecutor(action.type.startsWith("xstate.") ? action : { ...action, exec });
     },
   };
-}
-
-type StateNode = AnyStateMachine["root"];
-
-function activeNodes(node: StateNode | undefined, value: AnyMachineSnapshot["value"]): readonly StateNode[] {
-  if (node === undefined) return [];
-  const children = typeof value === "string" ? [[value, {}] as const] : Object.entries(value as object);
-  return [node, ...children.flatMap(([key, inner]) => activeNodes(node.states[key], inner))];
 }
 
 function describeSnapshot(snapshot: Snapshot<unknown>, select = (context: unknown): unknown => context): unknown {

@@ -1,6 +1,7 @@
 /** The steps of a path, and their descriptions. */
 import type { AnyEventObject } from "xstate";
 import { ActorTestError } from "../../errors.js";
+import { durationText } from "../../statechart/describe.js";
 import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
 import { canonical } from "./canonical.js";
 
@@ -22,21 +23,11 @@ export interface InvocationStep {
   readonly isUnhandled: boolean;
 }
 
-const UNITS = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-  ["s", 1_000],
-] as const;
-
 export function describeStep(step: Step): string {
   if (step.type === "create") return step.input === undefined ? "create" : `create ${canonical(step.input)}`;
   if (step.type === "send") return `send ${describeEvent(step.event)}`;
   if (step.type === "resume") return "resume";
-  if (step.type === "wait") {
-    const [unit, unitMs] = UNITS.find(([, each]) => step.ms % each === 0) ?? ["ms", 1];
-    return `wait ${step.ms / unitMs} ${unit}`;
-  }
+  if (step.type === "wait") return `wait ${durationText(step.ms)}`;
   const { name, outcome, isUnhandled } = step;
   if ("event" in outcome) return `${name} sends ${describeEvent(outcome.event)}`;
   if ("error" in outcome) return `${name} fails with ${canonical(outcome.error)}${isUnhandled ? " (no onError)" : ""}`;

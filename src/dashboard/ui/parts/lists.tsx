@@ -125,11 +125,11 @@ export function ActiveFilters({ names, list }: { names: readonly string[]; list:
 }
 
 /** Opens an item by its id. The key `/` leads here. */
-export function OpenById({ screen }: { screen: string }) {
-  const label = `Open a ${screen} by its id`;
+export function OpenById({ screen, query = {} }: { screen: string; query?: Readonly<Record<string, string>> }) {
+  const label = `Open ${/^[aeiou]/.test(screen) ? "an" : "a"} ${screen} by its id`;
   const open = ({ key, target }: KeyboardEvent): void => {
     const id = (target as HTMLInputElement).value.trim();
-    if (key === "Enter" && id !== "") location.assign(href(screen, id));
+    if (key === "Enter" && id !== "") location.assign(href(screen, id, query));
   };
   return <input type="search" aria-label={label} placeholder={label} spellcheck={false} onKeyDown={open} />;
 }

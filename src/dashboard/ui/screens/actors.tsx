@@ -4,7 +4,7 @@ import { payloadText } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
 import { Badge, Card, Heading, NodeLink, Table, Time } from "../parts/layout.js";
-import { hrefWith, StateFilter, useSteady } from "../parts/lists.js";
+import { hrefWith, OpenById, StateFilter, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { Status } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
@@ -15,15 +15,10 @@ type Kind = Read<"actorKind">;
 
 export function ActorsScreen({ id: kind }: Route) {
   const live = useReading("actorKind", { kind });
-  const label = "Open an actor by its id";
-  const open = ({ key, target }: KeyboardEvent): void => {
-    const id = (target as HTMLInputElement).value;
-    if (key === "Enter" && id !== "") location.assign(href("actor", id, { kind }));
-  };
   return (
     <>
       <Heading title={`Actors of the kind ${kind}`} note={<a href={href("machines")}>All machines</a>}>
-        <input type="search" aria-label={label} placeholder={label} spellcheck={false} onKeyDown={open} />
+        <OpenById screen="actor" query={{ kind }} />
       </Heading>
       <Loaded live={live}>{(value) => <Details of={value} />}</Loaded>
     </>
