@@ -7,8 +7,10 @@
  * XS3. A step ends, or fails, within `maxMicrosteps`.
  */
 import {
+  type AnyActor,
   type AnyActorLogic,
   type AnyActorRef,
+  type AnyActorScope,
   type AnyEventObject,
   type AnyMachineSnapshot,
   type AnyStateMachine,
@@ -17,6 +19,7 @@ import {
   type InspectionEvent,
   type Snapshot,
   type StateValue,
+  type Subscription,
 } from "xstate";
 import { textOf } from "../mishaps.js";
 import { type Effect, type Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
@@ -78,6 +81,7 @@ export class DurableActor implements Tree {
   /** The children that may be running. */
   readonly #children = new Set<Member>();
   #root: Member | undefined;
+  #inspection: Subscription | undefined;
   #mode: "idle" | "stepping" | "restoring" = "idle";
   #serial = 1;
   #microsteps = 0;
@@ -139,6 +143,18 @@ export class DurableActor implements Tree {
     return true;
   }
 
+  /** XState copies each event for its inspectors, which costs a third of a simple step. So it is inspected only here. */
+  inspecting<Result>(work: () => Result): Result {
+    if (this.#inspection !== undefined) return work();
+    this.#inspection = (this.#root as Member).ref.system.inspect(this.#inspect);
+    try {
+      return work();
+    } finally {
+      this.#inspection.unsubscribe();
+      this.#inspection = undefined;
+    }
+  }
+
   effect(effect: Effect): void {
     this.#effects.push(effect); // XS1
   }
@@ -170,15 +186,26 @@ export class DurableActor implements Tree {
 
   #createRoot(from: { readonly input: unknown } | { readonly snapshot: Snapshot<unknown> }): AnyActorRef {
     const { machine, id } = this.#options;
-    const ref = createActor(machine, { ...from, id, inspect: (event) => this.#inspect(event) });
+    const { logic } = wrapLogic(machine);
+    // The root is adopted through its logic: an inspector that is given to `createActor` can never be removed.
+    const first = <Result>(scope: AnyActorScope, work: () => Result): Result => {
+      this.#adopt(scope.self as AnyActor, machine);
+      return this.inspecting(work);
+    };
+    const adopting: Partial<AnyActorLogic> = {
+      getInitialSnapshot: (scope, input) => first<unknown>(scope, () => logic.getInitialSnapshot(scope, input)),
+      restoreSnapshot: (stored, scope) => first<unknown>(scope, () => logic.restoreSnapshot?.(stored, scope)),
+    };
+    const ref = createActor(Object.assign(Object.create(logic) as AnyActorLogic, adopting), { ...from, id });
     ref.subscribe({ error: (thrown) => this.fail(thrown) });
     return ref;
   }
 
-  #inspect(event: InspectionEvent): void {
+  readonly #inspect = (event: InspectionEvent): void => {
     if (event.type === "@xstate.microstep") this.#countMicrostep();
-    else if (event.type === "@xstate.actor") this.#adopt(event.actorRef as AnyActorRef & { logic: AnyActorLogic });
-  }
+    else if (event.type === "@xstate.actor")
+      this.#adopt(event.actorRef as AnyActor, (event.actorRef as AnyActor).logic);
+  };
 
   #countMicrostep(): void {
     const { maxMicrosteps } = this.#options;
@@ -189,20 +216,20 @@ export class DurableActor implements Tree {
   }
 
   /** XState announces each actor before it computes the actor's first snapshot. */
-  #adopt(ref: AnyActorRef & { logic: AnyActorLogic }): void {
+  #adopt(ref: AnyActor, inner: AnyActorLogic): void {
     const parentRef = optionsOf(ref).parent;
     const parent = parentRef && members.get(parentRef);
     // XState's default id comes from a counter of the process, and would repeat after a restart.
     if (ref.id === ref.sessionId && this.#mode === "stepping" && parent !== undefined)
       ref.id = `spawn:${this.nextSerial()}`;
-    const { type, logic } = wrapLogic(ref.logic);
+    const { type, logic } = wrapLogic(inner);
     const path = parent === undefined ? [] : [...parent.path, ref.id];
     const member = {
       tree: this,
       ref,
       parent,
       path,
-      logic: ref.logic,
+      logic: inner,
       type,
       serial: 0,
       isStopped: false,

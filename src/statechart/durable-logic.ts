@@ -32,6 +32,8 @@ export interface Tree {
   readonly name: string;
   /** Whether the actor is to handle the event now. */
   admits(member: Member, event: AnyEventObject): boolean;
+  /** Runs XState code that may create actors or take microsteps. */
+  inspecting<Result>(work: () => Result): Result;
   effect(effect: Effect): void;
   message(message: unknown): void;
   nextSerial(): number;
@@ -105,7 +107,7 @@ function steppedLogicOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
     transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) => {
       const member = memberOf(scope);
       if (!member.tree.admits(member, event)) return snapshot;
-      return inner.transition(snapshot, event, member.scope ?? collectingScope(scope));
+      return member.tree.inspecting(() => inner.transition(snapshot, event, member.scope ?? collectingScope(scope)));
     },
     restoreSnapshot: (stored, scope) => guarded(scope, () => restore?.(stored, scope) ?? stored),
   };
