@@ -103,6 +103,9 @@ async function inOneProcess(setting: Setting): Promise<void> {
   );
   await using _ = together(...players);
   await Promise.all(players.map((player) => player.ask(warmUpOf(setting, 256))));
+  // A group commit runs the code of a statement only once for many events, so that code needs a warm-up of its own.
+  const singly = { ...warmUpOf(setting, 1), operations: operations ?? setting.warmUp / 8 };
+  await Promise.all(players.map((player) => player.ask(singly)));
   const subjectsAt = (load: Load): Subject[] =>
     players.map((player, place) => ({ variant: variants[place] ?? "", measure: () => player.ask<Reading[]>(load) }));
   await setting.measure([...subjectsAt(loadOf(setting, 256)), ...subjectsAt(loadOf(setting, 1))]);

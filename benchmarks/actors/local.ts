@@ -39,7 +39,7 @@ async function senderOf({ variant, connectionString, shards, inFlight }: LocalIn
   const host = await hostAlone(
     log === null ? postgresActors({ connectionString, schema: "alone", shards }) : logActors(log),
   );
-  await Promise.all(ids.map((id) => host.orders.create(id)));
+  await Promise.all(ids.map(async (id) => void (await host.orders.create(id))));
   return {
     send: sendTo(host.orders),
     [Symbol.asyncDispose]: async () => {
