@@ -65,10 +65,11 @@ export class ActorCalls implements PendingCallPort {
 
   ended(pending: PendingCall): void {
     this.#size--;
-    this.#queues.get(pending.call.id)?.delete(pending);
+    this.#queues.get(pending.id)?.delete(pending);
   }
 
-  timedOut({ call, isInFlight, mayHaveBegun }: PendingCall, timeoutMs: number): ActorError {
+  timedOut(call: PendingCall, timeoutMs: number): ActorError {
+    const { isInFlight, mayHaveBegun } = call;
     const router = this.#router;
     if (router.isUnknown) return unknownKind(router, call.id);
     const why = router.why(router.shards === 0 ? undefined : shardOf(call.id, router.shards));
@@ -107,7 +108,7 @@ export class ActorCalls implements PendingCallPort {
     if (!router.isUnknown) return;
     for (const pending of queue.calls()) {
       const isDue = !pending.hasTimeout && this.core.now() >= pending.startedAtMs + FIRST_HOST_MS;
-      if (isDue) pending.reject(unknownKind(router, pending.call.id));
+      if (isDue) pending.reject(unknownKind(router, pending.id));
     }
   }
 
@@ -132,8 +133,8 @@ export class ActorCalls implements PendingCallPort {
   }
 
   #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
-    const { id, operation } = (batch[0] as PendingCall).call;
-    const request: ActorRequest = { id, items: batch.map(({ call: { key, data, meta } }) => ({ key, data, meta })) }; // AQ2
+    const { id, operation } = batch[0] as PendingCall;
+    const request: ActorRequest = { id, items: batch.map(({ key, data, meta }) => ({ key, data, meta })) }; // AQ2
     for (const pending of batch) pending.isInFlight = true;
     return this.#router.attempt(shard, operation, request);
   }
@@ -156,7 +157,7 @@ export class ActorCalls implements PendingCallPort {
 
   #fail(pending: PendingCall, error: unknown): void {
     const isMisleading = pending.mayHaveBegun && !mayHaveRun(error); // AQ3
-    pending.reject(isMisleading ? this.#error(pending.call, "ACTOR_UNAVAILABLE", textOf(error), "unknown") : error);
+    pending.reject(isMisleading ? this.#error(pending, "ACTOR_UNAVAILABLE", textOf(error), "unknown") : error);
   }
 
   #error(

@@ -59,12 +59,16 @@ export class KindHandle implements ActorsOf {
     return await this.#write("create", id, this.#encode(id, input, "input"), options);
   }
 
-  async send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
-    checkCall(id, options, WRITE);
-    checkEvent(this.kind, id, event);
-    const answer = await this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
-    // Only an earlier attempt of this very call can have used a generated key.
-    return answer.isDuplicate && options.idempotencyKey === undefined ? { ...answer, isDuplicate: false } : answer;
+  send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
+    try {
+      checkCall(id, options, WRITE);
+      checkEvent(this.kind, id, event);
+      const answer = this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
+      return options.idempotencyKey === undefined ? answer.then(asFirst) : answer;
+    } catch (error) {
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
+      return Promise.reject(error);
+    }
   }
 
   async get(id: string, options: ActorCallOptions = {}): Promise<ActorView | null> {
@@ -170,6 +174,11 @@ export class KindHandle implements ActorsOf {
 }
 
 const NOTHING: Uint8Array = new Uint8Array(0);
+
+/** Only an earlier attempt of the same call can have used a generated key. */
+function asFirst(answer: ActorAnswer): ActorAnswer {
+  return answer.isDuplicate ? { ...answer, isDuplicate: false } : answer;
+}
 
 function checkCall(id: string, options: object, names: readonly string[]): void {
   checkId(id);

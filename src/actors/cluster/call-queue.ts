@@ -50,17 +50,17 @@ export class CallQueue {
   nextBatch(batchMax: number): readonly PendingCall[] {
     const first = this.#first;
     if (first === null) return [];
-    const batch = [first];
+    const batch = Array.of(first); // no literal: see `shard/steps.ts`
     let bytes = bytesOf(first);
     for (let pending = first.next; pending !== null && batch.length < batchMax; pending = pending.next) {
       bytes += bytesOf(pending);
-      if (pending.call.operation !== first.call.operation || bytes > BATCH_BYTES_MAX) break;
+      if (pending.operation !== first.operation || bytes > BATCH_BYTES_MAX) break;
       batch.push(pending);
     }
     return batch;
   }
 }
 
-function bytesOf({ call: { data, key, meta } }: PendingCall): number {
+function bytesOf({ data, key, meta }: PendingCall): number {
   return data.length + (key?.length ?? 0) + (meta === undefined ? 0 : JSON.stringify(meta).length);
 }

@@ -20,13 +20,13 @@ export interface PendingCallPort {
   ended(pending: PendingCall): void;
 }
 
-interface Settlers {
-  resolve(value: unknown): void;
-  reject(error: unknown): void;
-}
-
-export class PendingCall {
-  readonly call: ActorCall;
+/** It copies the fields of its call, so that no object literal waits for the answer (see `shard/steps.ts`). */
+export class PendingCall implements ActorCall {
+  readonly operation: ActorOperation;
+  readonly id: string;
+  readonly key: string | null;
+  readonly data: Uint8Array;
+  readonly meta: ActorCall["meta"];
   readonly answer: Promise<unknown>;
   readonly startedAtMs: number;
   /** Whether the caller gave a `timeoutMs`. */
@@ -42,15 +42,23 @@ export class PendingCall {
   readonly #ownCalls: OwnCalls;
   readonly #timer: Timer;
   readonly #forgetSignal: (() => void) | undefined;
-  #settle: Settlers | null = null;
+  #resolve: ((value: unknown) => void) | null = null;
+  #reject: ((error: unknown) => void) | null = null;
 
   /** @throws InvalidOptionError, the signal's reason */
   constructor(port: PendingCallPort, call: ActorCall, { timeoutMs, signal }: WaitOptions) {
     const { core } = port;
     const limitMs = timeoutMs === undefined ? core.options.commandTimeoutMs : delay("timeoutMs", timeoutMs);
     if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
-    this.call = call;
-    this.answer = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
+    this.operation = call.operation;
+    this.id = call.id;
+    this.key = call.key;
+    this.data = call.data;
+    this.meta = call.meta;
+    this.answer = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
     this.startedAtMs = core.now();
     this.hasTimeout = timeoutMs !== undefined;
     this.#port = port;
@@ -63,26 +71,25 @@ export class PendingCall {
   /** Notes the end of an attempt. A read changes nothing, whatever became of it. */
   landed(mayHaveBegun: boolean): void {
     this.isInFlight = false;
-    this.mayHaveBegun ||= mayHaveBegun && this.call.key !== null;
+    this.mayHaveBegun ||= mayHaveBegun && this.key !== null;
   }
 
   resolve(value: unknown): void {
-    this.#end()?.resolve(value);
+    this.#end(this.#resolve, value);
   }
 
   reject(error: unknown): void {
-    this.#end()?.reject(error);
+    this.#end(this.#reject, error);
   }
 
-  /** Returns null if the call has ended before. */
-  #end(): Settlers | null {
-    const settle = this.#settle;
-    if (settle === null) return null;
-    this.#settle = null;
+  /** `settle` is null if the call has ended before. */
+  #end(settle: ((outcome: unknown) => void) | null, outcome: unknown): void {
+    if (settle === null) return;
+    this.#resolve = this.#reject = null;
     this.#port.core.options.clock.clearTimeout(this.#timer);
     this.#forgetSignal?.();
     this.#ownCalls.underWay--;
     this.#port.ended(this);
-    return settle;
+    settle(outcome);
   }
 }

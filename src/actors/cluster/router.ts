@@ -11,7 +11,7 @@ import { placeShards } from "../../../machines/actors/placement.js";
 import { compareVersions } from "../../../machines/actors/versions.js";
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
-import { propertyOf, textOf } from "../../mishaps.js";
+import { propertyOf, textOf, toError } from "../../mishaps.js";
 import { actorOperation, type KindListing } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import type { Clock } from "../../time/clock.js";
@@ -59,6 +59,8 @@ const PAUSE_MAX_MS = 500;
 const LOOKUP_GAP_MS = 100;
 /** How often an attempt that follows a timeout checks whether its shard has moved, in milliseconds. */
 const MOVE_CHECK_MS = 250;
+
+const NO_OPTIONS: AttemptOptions = {};
 
 export class Router {
   readonly kind: string;
@@ -129,29 +131,22 @@ export class Router {
   }
 
   /** Calls the presumed owner of a shard once. @throws an error that a repetition would not fix */
-  async attempt<Value>(
+  attempt<Value>(
     shard: number,
     operation: HostOperation,
     input: unknown,
-    options: AttemptOptions = {},
+    options: AttemptOptions = NO_OPTIONS,
   ): Promise<Attempt<Value>> {
     const route = this.#routes[shard];
     const path = route?.path ?? null;
-    if (route === undefined || path === null) return { mayHaveBegun: false };
-    try {
-      const call = this.#call<Value>(route, path, operation, input, options);
-      const reply = await (route.timeouts === 0 ? call : this.#unlessMoved(route, path, call));
-      if (reply === null) return { mayHaveBegun: true };
-      route.timeouts = 0;
-      if ("value" in reply) return reply;
-      route.why = `${path} ${reply.why}`;
-      if (route.path === path && reply.owner !== null) route.path = reply.owner;
-      return { mayHaveBegun: false };
-    } catch (error) {
-      if (options.signal?.aborted === true) return { mayHaveBegun: true };
-      if (!isTransient(error)) throw error;
-      return this.#failed(route, path, error);
-    }
+    if (route === undefined || path === null) return Promise.resolve({ mayHaveBegun: false });
+    // Not an async function, which would keep the input alive until the answer.
+    const call = this.#call<Value>(route, path, operation, input, options);
+    return (route.timeouts === 0 ? call : this.#unlessMoved(route, path, call)).then(
+      (reply) => (reply === null ? { mayHaveBegun: true } : this.#answered(route, path, reply)),
+      (error: unknown) =>
+        options.signal?.aborted === true ? { mayHaveBegun: true } : this.#failed(route, path, error),
+    );
   }
 
   /** Ends the shard's backoff. */
@@ -185,13 +180,17 @@ export class Router {
     { holdMs = 0, signal }: AttemptOptions,
   ): Promise<Reply<Value>> {
     const { core, caller } = this.runtime;
-    if (path === core.path && this.local !== null) {
-      const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
-      return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
+    try {
+      if (path === core.path && this.local !== null) {
+        const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
+        return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
+      }
+      const timeoutMs = holdMs + Math.min(ATTEMPT_MIN_MS * 2 ** route.timeouts, ATTEMPT_MAX_MS);
+      const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
+      return inBackground(core, () => caller.call(path, actorOperation(this.kind, operation), input, options));
+    } catch (error) {
+      return Promise.reject(toError(error));
     }
-    const timeoutMs = holdMs + Math.min(ATTEMPT_MIN_MS * 2 ** route.timeouts, ATTEMPT_MAX_MS);
-    const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
-    return inBackground(core, () => caller.call(path, actorOperation(this.kind, operation), input, options));
   }
 
   /** Resolves with null if the route leads to another host before the call is answered (AR4). */
@@ -209,7 +208,16 @@ export class Router {
     });
   }
 
+  #answered<Value>(route: Route, path: string, reply: Reply<Value>): Attempt<Value> {
+    route.timeouts = 0;
+    if ("value" in reply) return reply;
+    route.why = `${path} ${reply.why}`;
+    if (route.path === path && reply.owner !== null) route.path = reply.owner;
+    return { mayHaveBegun: false };
+  }
+
   #failed(route: Route, path: string, error: unknown): Attempt<never> {
+    if (!isTransient(error)) throw error;
     const status = propertyOf(error, "status");
     route.why = textOf(error);
     if (status === "timedOut" && route.path === path && route.pause === null) route.timeouts++;

@@ -5,8 +5,8 @@ import { StepFailure } from "../../statechart/step-failure.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
-import type { Change, Stepper } from "./stepper.js";
-import type { Call } from "./steps.js";
+import type { Stepper } from "./stepper.js";
+import { type Call, Cause, type Change } from "./steps.js";
 import type { UncommittedKeys } from "./uncommitted-keys.js";
 import { explanationOf, viewOf } from "./views.js";
 
@@ -27,12 +27,12 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const change: Change | ActorError = isDuplicate ? {} : changeFor(context, callee, call);
   // A duplicate is answered even after a failed event, but must not let the events behind it pass that one.
   call.hasFailed = change instanceof ActorError || call.after?.hasFailed === true;
-  if (change instanceof ActorError)
-    return stepper.add({ input: call, done: () => void fail(context, callee, call, change) });
+  if (change instanceof ActorError) return stepper.add(failedChange(context, callee, call, change));
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
+  const { cause, effects, messages, deadLetters, done: afterChange } = change;
   const done = (): void => {
-    change.done?.();
+    afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
     // A repeated deletion answers as the first one did, because only a deletion that found its actor stores its key.
     if (call.type === "delete") call.resolve(isNew || isDuplicate);
@@ -40,7 +40,6 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   };
   const isKept = !isDuplicate && (isNew || call.type !== "delete");
   if (key !== undefined && isKept) keys.add(key);
-  const { cause, effects, messages, deadLetters } = change;
   stepper.add({
     input: call,
     record: change.record,
@@ -51,6 +50,10 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
     deadLetters,
     done,
   });
+}
+
+function failedChange(context: ShardContext, callee: Callee, call: Call, error: ActorError): Change {
+  return { input: call, done: () => void fail(context, callee, call, error) };
 }
 
 function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
@@ -73,7 +76,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
   if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
-  const change = stepper.attempt({ type: "event", event }, { source: "caller", event, meta: call.meta });
+  const change = stepper.attempt({ type: "event", event }, new Cause("caller", event, call.meta));
   return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
 }
 

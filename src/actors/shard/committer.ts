@@ -7,26 +7,23 @@
  */
 import { sleep } from "../../async/sleep.js";
 import { textOf } from "../../mishaps.js";
-import type { ActorKey, Commit, DeadLetter, StoredKey, WriteFailure } from "../state/state.js";
+import type { ActorKey, WriteFailure } from "../state/state.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "./context.js";
-import type { EncodedMessage } from "./messages.js";
-import type { Numbered, Outbox } from "./outbox.js";
-import { type ActorRecord, toRow } from "./record.js";
+import type { Outbox } from "./outbox.js";
+import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-commit.js";
 import { isCall, type Step, type StepOwner } from "./steps.js";
 import { WallAlarm } from "./wall-alarm.js";
 
 const STEPS_MAX = 2_048;
-/** What a row, key or message takes besides its content, roughly. */
-const ENTRY_BYTES = 256;
 const EXPIRE_INTERVAL_MS = 60_000;
 /** How long the removal of confirmed messages waits for a commit that can carry it. */
 const TRIM_DELAY_MS = 1_000;
-const DEAD_LETTERS = "deadLetters";
 
 export class Committer {
   readonly #context: ShardContext;
   readonly #outbox: Outbox;
+  readonly #port: CommitPort;
   readonly #bytesMax: number;
   readonly #expiry: WallAlarm;
   readonly #trimming: WallAlarm;
@@ -37,13 +34,13 @@ export class Committer {
   #isBusy = false;
   #isExpiryDue = false;
   #lastExpiryMs = 0;
-  #deadLetters: number;
 
   constructor(context: ShardContext, outbox: Outbox, bytesMax: number) {
     this.#context = context;
     this.#outbox = outbox;
     this.#bytesMax = bytesMax;
-    this.#deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
+    let deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
+    this.#port = { outbox, nextDeadLetter: () => ++deadLetters };
     this.#trimming = new WallAlarm(context.clock, () => this.flushTrims());
     const expire = (): void => {
       this.#isExpiryDue = true;
@@ -109,7 +106,8 @@ export class Committer {
     const context = this.#context;
     const { clock, store, signal, observer } = context;
     const steps = this.#take();
-    const { commit, messages } = this.#build(steps);
+    const commit = new StepCommit(context, this.#port, steps);
+    this.#expireAfter(commit);
     const startedMs = clock.now();
     for (let attempt = 0; !context.hasEnded; attempt++) {
       const outcome = await store.commit(commit);
@@ -118,10 +116,10 @@ export class Committer {
       if (outcome.status === "committed") {
         observer.commit?.({
           steps: steps.length,
-          actors: commit.actors?.length ?? 0,
+          actors: commit.actors.length,
           durationMs: clock.now() - startedMs,
         });
-        this.#outbox.committed(messages, commit.trims ?? []);
+        this.#outbox.committed(commit.numbered, commit.trims);
         return this.#finish(steps);
       }
       const delayMs = outcome.status === "failed" ? STORAGE_RETRY_DELAYS_MS[attempt] : undefined;
@@ -131,66 +129,9 @@ export class Committer {
   }
 
   #take(): readonly Step[] {
-    const sizes = new Map<StepOwner | undefined, number>();
-    let bytes = 0;
-    let count = 0;
-    for (const { owner, record, key, messages = [], deadLetters = [] } of this.#queue) {
-      if (record !== undefined && record !== null) {
-        const size = bytesOf(record);
-        bytes += size - (sizes.get(owner) ?? 0);
-        sizes.set(owner, size);
-      }
-      const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
-      if (key !== undefined) bytes += 3 * key.length + idBytes;
-      for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
-      for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
-      if (count >= this.#stepsMax || (count > 0 && bytes > this.#bytesMax)) break;
-      count++;
-    }
+    const count = countFitting(this.#queue, this.#stepsMax, this.#bytesMax);
     this.#stepsMax = STEPS_MAX;
     return (this.#inFlight = this.#queue.splice(0, count)); // CM1
-  }
-
-  #build(steps: readonly Step[]): { readonly commit: Commit; readonly messages: readonly Numbered[] } {
-    const { doneMs, keysMs } = this.#context.kind.settings;
-    const nowMs = wholeNowMs(this.#context);
-    const records = new Map<string, ActorRecord | null>();
-    const counters = new Map<string, number>();
-    const keys: StoredKey[] = [];
-    const outgoing: EncodedMessage[] = [];
-    for (const { owner, record, key, input, messages } of steps) {
-      if (owner === undefined) continue;
-      if (record !== undefined) records.set(owner.id, record);
-      if (key !== undefined) keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
-      if (input?.type === "message") counters.set(input.counter, input.sequence);
-      if (messages !== undefined) for (const message of messages) outgoing.push(message);
-    }
-    const messages = this.#outbox.number(outgoing, counters);
-    const deadLetters = this.#deadLettersOf(steps, nowMs, counters);
-    this.#expireBy(nowMs, Math.max(keys[0]?.expiresAtMs ?? 0, deadLetters[0]?.expiresAtMs ?? 0));
-    const commit: Commit = {
-      actors: [...records.values()].filter((record) => record !== null).map((record) => toRow(record, doneMs)),
-      deletions: [...records.keys()].filter((id) => records.get(id) === null),
-      keys,
-      messages: messages.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data })),
-      trims: this.#outbox.trims(),
-      counters,
-      deadLetters,
-    };
-    return { commit, messages };
-  }
-
-  #deadLettersOf(steps: readonly Step[], atMs: number, counters: Map<string, number>): DeadLetter[] {
-    const expiresAtMs = Math.ceil(atMs + this.#context.kind.settings.deadLettersMs);
-    const letters: DeadLetter[] = [];
-    for (const { deadLetters } of steps) {
-      if (deadLetters === undefined) continue;
-      for (const { id, data, reason, key = `in-${++this.#deadLetters}` } of deadLetters) {
-        letters.push({ key, id, data, reason: shortened(reason), atMs, expiresAtMs });
-        counters.set(DEAD_LETTERS, this.#deadLetters);
-      }
-    }
-    return letters;
   }
 
   #finish(steps: readonly Step[]): void {
@@ -240,9 +181,9 @@ export class Committer {
   }
 
   /** A busy shard purges once a minute. An idle one purges once more, when all that it wrote has expired. */
-  #expireBy(nowMs: number, expiresAtMs: number): void {
-    this.#lastExpiryMs = Math.max(this.#lastExpiryMs, expiresAtMs);
-    this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
+  #expireAfter({ keys, deadLetters }: StepCommit): void {
+    this.#lastExpiryMs = Math.max(this.#lastExpiryMs, keys[0]?.expiresAtMs ?? 0, deadLetters[0]?.expiresAtMs ?? 0);
+    this.#expiry.setBy(wholeNowMs(this.#context) + EXPIRE_INTERVAL_MS);
   }
 
   async #expire(): Promise<void> {
@@ -254,11 +195,4 @@ export class Committer {
     else if (outcome.status !== "committed") this.#fail(outcome);
     else if (this.#lastExpiryMs > nowMs) this.#expiry.setBy(this.#lastExpiryMs);
   }
-}
-
-function bytesOf({ id, snapshot, parked, recent, retries, index }: ActorRecord): number {
-  let bytes = 3 * id.length + snapshot.length + recent.bytes.length + ENTRY_BYTES * (1 + 2 * retries.length);
-  for (const data of parked) bytes += data.length;
-  for (const name in index) bytes += name.length + String(index[name]).length;
-  return bytes;
 }

@@ -45,23 +45,37 @@ export function statusOf({ isDone, pause }: ActorRecord): ActorStatus {
   return isDone ? "done" : pause === null ? "active" : "paused";
 }
 
-export function toRow(record: ActorRecord, doneMs: number | null): StoredActor {
-  return {
-    id: record.id,
-    status: statusOf(record),
-    version: record.version,
-    revision: record.revision,
-    states: record.states,
-    tags: record.tags,
-    index: record.index,
-    note: record.pause?.reason ?? null,
-    wakeAtMs: storedWakeAtMs(record, doneMs),
-    expiresAtMs: null,
-    createdAtMs: record.createdAtMs,
-    updatedAtMs: record.updatedAtMs,
-    format: ROW_FORMAT,
-    snapshot: encodeLayout(record),
-  };
+/** A record as the storage takes it. */
+export class RecordRow implements StoredActor {
+  readonly id: string;
+  readonly status: ActorStatus;
+  readonly version: string;
+  readonly revision: number;
+  readonly states: readonly string[];
+  readonly tags: readonly string[];
+  readonly index: ActorSummary["index"];
+  readonly note: string | null;
+  readonly wakeAtMs: number | null;
+  readonly expiresAtMs = null;
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+  readonly format = ROW_FORMAT;
+  readonly snapshot: Uint8Array;
+
+  constructor(record: ActorRecord, doneMs: number | null) {
+    this.id = record.id;
+    this.status = statusOf(record);
+    this.version = record.version;
+    this.revision = record.revision;
+    this.states = record.states;
+    this.tags = record.tags;
+    this.index = record.index;
+    this.note = record.pause?.reason ?? null;
+    this.wakeAtMs = storedWakeAtMs(record, doneMs);
+    this.createdAtMs = record.createdAtMs;
+    this.updatedAtMs = record.updatedAtMs;
+    this.snapshot = encodeLayout(record);
+  }
 }
 
 /** Writes a `Layout`. */

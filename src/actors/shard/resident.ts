@@ -12,8 +12,8 @@ import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
 import { Invocations } from "./invocations.js";
 import { type ActorRecord, fromRow } from "./record.js";
-import { type Change, Stepper } from "./stepper.js";
-import { type Call, type Input, isCall, type Step, type StepOwner } from "./steps.js";
+import { Stepper } from "./stepper.js";
+import { ActorStep, type Call, Cause, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
 import { UncommittedKeys } from "./uncommitted-keys.js";
 import { viewOf } from "./views.js";
 import { WallAlarm } from "./wall-alarm.js";
@@ -190,8 +190,7 @@ export class Resident implements StepOwner, Callee {
 
   #add(change: Change): void {
     this.#uncommitted++;
-    const { input, record, cause, key, effects, messages, deadLetters, done } = change;
-    this.#port.addStep({ owner: this, input, record, cause, key, effects, messages, deadLetters, done });
+    this.#port.addStep(new ActorStep(this, change));
   }
 
   #settle(): void {
@@ -226,7 +225,7 @@ export class Resident implements StepOwner, Callee {
     if (typeof event === "string") return rejected(event);
     if (head.pause !== null) return rejected("the actor is paused");
     if (this.pending > this.#port.pendingMax) return this.#complain("send", "too many events wait for a commit");
-    const change = stepper.attempt({ type: "event", event, path }, { source: "action", event });
+    const change = stepper.attempt({ type: "event", event, path }, new Cause("action", event));
     if (change instanceof StepFailure) rejected(change.thrown ?? change);
     else stepper.add({ ...change, input });
   }

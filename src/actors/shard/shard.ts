@@ -21,18 +21,13 @@ import type { MessageBatch, SentEvent, Shard, ShardEnd, ShardOptions, ShardStats
 import { Receiver } from "./receiver.js";
 import type { Resident, ResidentPort } from "./resident.js";
 import { Residents } from "./residents.js";
-import { type Call, type Input, isCall } from "./steps.js";
+import { Call, type Input, isCall } from "./steps.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 
 /** Starts to run the actors of a claimed shard: it wakes those that are due, and delivers their stored messages. */
 export function startShard(options: ShardOptions): Shard {
   return new OwnedShard(options);
-}
-
-/** Calls of which each is applied only if the one before it has not failed. */
-interface Chain {
-  last: Call | undefined;
 }
 
 class OwnedShard implements Shard {
@@ -79,33 +74,33 @@ class OwnedShard implements Shard {
   }
 
   create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer> {
-    return this.#call("create", id, input, key, meta);
+    return this.#submit(id, new Call("create", { event: input, key, meta }));
   }
 
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
-    return this.#call("send", id, event, key);
+    return this.#submit(id, new Call("send", { event, key }));
   }
 
   sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[] {
-    const chain: Chain = { last: undefined };
-    return events.map(({ event, key, meta }) => this.#call("send", id, event, key, meta, chain));
+    let last: Call | undefined;
+    return events.map((event) => this.#submit(id, (last = new Call("send", event, last))));
   }
 
   get(id: string): Promise<ActorView | null> {
-    return this.#call("get", id, undefined, undefined);
+    return this.#submit(id, new Call("get", { event: undefined }));
   }
 
   async explain(id: string): Promise<ActorExplanation> {
-    const explanation = await this.#call<ActorExplanation>("explain", id, undefined, undefined);
+    const explanation = await this.#submit<ActorExplanation>(id, new Call("explain", { event: undefined }));
     return withUndelivered(explanation, this.#outbox.undeliveredOf(id));
   }
 
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string): Promise<ActorView> {
-    return this.#call("resume", id, options.discard, key);
+    return this.#submit(id, new Call("resume", { event: options.discard, key }));
   }
 
   delete(id: string, key?: string): Promise<boolean> {
-    return this.#call("delete", id, undefined, key);
+    return this.#submit(id, new Call("delete", { event: undefined, key }));
   }
 
   async receive(batch: MessageBatch): Promise<number> {
@@ -178,36 +173,18 @@ class OwnedShard implements Shard {
     };
   }
 
-  #call<Answer>(
-    type: Call["type"],
-    id: string,
-    argument: unknown,
-    key: string | undefined,
-    meta?: Meta,
-    chain?: Chain,
-  ): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      const after = chain?.last;
-      const call: Call = {
-        type,
-        argument,
-        key,
-        meta,
-        isValidating: false,
-        isDuplicate: false,
-        hasFailed: true,
-        after,
-        resolve,
-        reject,
-      };
-      if (chain !== undefined) chain.last = call;
+  #submit<Answer>(id: string, call: Call): Promise<Answer> {
+    try {
       checkId(id);
-      checkKey(key);
-      if (type === "send") checkEvent(this.#context.kind.name, id, argument);
+      checkKey(call.key);
+      if (call.type === "send") checkEvent(this.#context.kind.name, id, call.argument);
       const resident = this.#admit(id);
-      if (type === "send") this.#validate(call, resident);
+      if (call.type === "send") this.#validate(call, resident);
       resident.post(call);
-    });
+    } catch (error) {
+      call.reject(error);
+    }
+    return call.answer as Promise<Answer>;
   }
 
   #admit(id: string): Resident {

@@ -29,12 +29,9 @@ import { type ShardContext, wholeNowMs } from "./context.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
-import type { Arrival, Cause, Input, Step } from "./steps.js";
+import { type Arrival, Cause, type Change, type Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
 import { contentOf } from "./views.js";
-
-/** A step before it is given to its actor. */
-export type Change = Omit<Step, "owner">;
 
 export interface StepperPort {
   add(change: Change): void;
@@ -98,11 +95,7 @@ export class Stepper {
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = { ...blank, retries: [], parked: [], recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
-    const change = this.#changeOf(base, base, result, {
-      source: "create",
-      event: { type: "xstate.init", input },
-      meta,
-    });
+    const change = this.#changeOf(base, base, result, new Cause("create", { type: "xstate.init", input }, meta));
     this.#actor = actor;
     return change;
   }
@@ -163,7 +156,7 @@ export class Stepper {
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
     const change = isOverloaded
       ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
-      : this.attempt({ type: "report", serial, report }, { source: "invocation", event, meta }, base);
+      : this.attempt({ type: "report", serial, report }, new Cause("invocation", event, meta), base);
     if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name }, change, input);
     else this.add({ ...change, input });
   }
@@ -200,7 +193,7 @@ export class Stepper {
 
   #fireTimer(): void {
     const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
-    const change = this.attempt({ type: "timer", serial }, { source: "timer", event: { type }, dueAtMs }); // SP2
+    const change = this.attempt({ type: "timer", serial }, new Cause("timer", { type }, undefined, dueAtMs)); // SP2
     if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type }, change, undefined);
     else this.add(change);
   }
@@ -215,7 +208,7 @@ export class Stepper {
     }
     const change = this.attempt(
       { type: "event", event },
-      { source: "message", event, meta: isMeta(meta) ? meta : undefined },
+      new Cause("message", event, isMeta(meta) ? meta : undefined),
       base,
     );
     if (change instanceof StepFailure)
@@ -315,7 +308,7 @@ export class Stepper {
 }
 
 function runtimeCause(type: "migrated" | "paused" | "resumed"): Cause {
-  return { source: "runtime", event: { type } };
+  return new Cause("runtime", { type });
 }
 
 /** The event that XState gives the parent for this snapshot of a child. */

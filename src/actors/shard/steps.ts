@@ -1,4 +1,9 @@
-/** What an actor takes in, and the steps that wait for a commit. */
+/**
+ * What an actor takes in, and the steps that wait for a commit.
+ *
+ * What waits for a commit is made by a class, not by an object literal. After a burst in which most objects of one
+ * literal outlive a collection, V8 creates all later ones in the old generation, where they keep their events alive.
+ */
 import type { AnyEventObject } from "xstate";
 import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
@@ -7,27 +12,45 @@ import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../kind/views.js";
 import type { Validated } from "./checks.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
+import type { SentEvent } from "./ports.js";
 import type { ActorRecord } from "./record.js";
 
+export type CallType = "create" | "send" | "get" | "explain" | "resume" | "delete";
+
 /** A caller's request. */
-export interface Call {
-  readonly type: "create" | "send" | "get" | "explain" | "resume" | "delete";
+export class Call {
+  readonly type: CallType;
   /** The input of `create`, the event of `send` as `Validated`, or whether `resume` discards. */
   argument: unknown;
-  /** An asynchronous schema has not answered yet. */
-  isValidating: boolean;
   readonly key: string | undefined;
   /** The headers of the caller's trace. */
   readonly meta: Meta | undefined;
-  /** The storage has reported the key as used. */
-  isDuplicate: boolean;
-  /** The outcome of its latest step, or true if it was not admitted. */
-  hasFailed: boolean;
   /** It is applied only if this call has not failed. */
-  readonly after: Pick<Call, "hasFailed"> | undefined;
-  resolve(answer: unknown): void;
-  reject(error: Error): void;
+  readonly after: Call | undefined;
+  readonly answer: Promise<unknown>;
+  /** An asynchronous schema has not answered yet. */
+  isValidating = false;
+  /** The storage has reported the key as used. */
+  isDuplicate = false;
+  /** The outcome of its latest step, or true if it was not admitted. */
+  hasFailed = true;
+  resolve: (answer: unknown) => void = ignore;
+  reject: (error: unknown) => void = ignore;
+
+  constructor(type: CallType, { event, key, meta }: SentEvent, after?: Call) {
+    this.type = type;
+    this.argument = event;
+    this.key = key;
+    this.meta = meta;
+    this.after = after;
+    this.answer = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
 }
+
+function ignore(): void {}
 
 /** A message from another actor. */
 export interface Arrival {
@@ -54,16 +77,24 @@ export type Input =
   | { readonly type: "local"; readonly incarnation: string; readonly path: ActorPath; readonly event: Validated };
 
 export function isCall(input: Input | undefined): input is Call {
-  return input !== undefined && "resolve" in input;
+  return input instanceof Call;
 }
 
 /** What made a revision. */
-export interface Cause {
+export class Cause {
   readonly source: StepSource;
   readonly event: AnyEventObject;
-  readonly dueAtMs?: number;
   /** The headers of the trace that the step continues. */
-  readonly meta?: Meta | undefined;
+  readonly meta: Meta | undefined;
+  /** Of a timer. */
+  readonly dueAtMs: number | undefined;
+
+  constructor(source: StepSource, event: AnyEventObject, meta?: Meta, dueAtMs?: number) {
+    this.source = source;
+    this.event = event;
+    this.meta = meta;
+    this.dueAtMs = dueAtMs;
+  }
 }
 
 /** The actor of a step, as the committer sees it. */
@@ -92,4 +123,31 @@ export interface Step {
   readonly done?: (() => void) | undefined;
   /** Runs in place of `done` if the shard ends first. */
   readonly abandoned?: (() => void) | undefined;
+}
+
+/** A step before it is given to its actor. */
+export type Change = Omit<Step, "owner" | "abandoned">;
+
+export class ActorStep implements Step {
+  readonly owner: StepOwner;
+  readonly input: Step["input"];
+  readonly record: Step["record"];
+  readonly cause: Step["cause"];
+  readonly key: Step["key"];
+  readonly effects: Step["effects"];
+  readonly messages: Step["messages"];
+  readonly deadLetters: Step["deadLetters"];
+  readonly done: Step["done"];
+
+  constructor(owner: StepOwner, change: Change) {
+    this.owner = owner;
+    this.input = change.input;
+    this.record = change.record;
+    this.cause = change.cause;
+    this.key = change.key;
+    this.effects = change.effects;
+    this.messages = change.messages;
+    this.deadLetters = change.deadLetters;
+    this.done = change.done;
+  }
 }

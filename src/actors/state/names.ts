@@ -6,7 +6,7 @@ export const NAME_BYTES_MAX = 1_024;
 
 /** Whether a string can be an id, a key or a queue's name: 1 to 1,024 bytes of UTF-8, without NUL or lone surrogates. */
 export function isStorableName(name: unknown): name is string {
-  if (typeof name !== "string" || name === "" || name.includes("\0") || /\p{Surrogate}/u.test(name)) return false;
+  if (typeof name !== "string" || name === "" || name.includes("\0") || !name.isWellFormed()) return false;
   return name.length * 3 <= NAME_BYTES_MAX || Buffer.byteLength(name) <= NAME_BYTES_MAX;
 }
 

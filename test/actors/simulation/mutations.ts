@@ -35,9 +35,9 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   [
     "keys-not-stored",
     "idempotency keys are not committed",
-    COMMITTER,
-    "if (key !== undefined) keys.push",
-    "if (false) keys.push",
+    `${SHARD}/step-commit.ts`,
+    "if (key !== undefined) this.keys.push",
+    "if (false) this.keys.push",
   ],
   [
     "no-rollback",
@@ -79,9 +79,9 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   [
     "sequence-not-stored",
     "a new owner forgets which messages have arrived",
-    COMMITTER,
-    'if (input?.type === "message") counters.set',
-    "if (false) counters.set",
+    `${SHARD}/step-commit.ts`,
+    'if (input?.type === "message") this.counters.set',
+    "if (false) this.counters.set",
   ],
   [
     "parked-overtaken",

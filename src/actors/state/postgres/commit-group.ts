@@ -5,8 +5,7 @@ import { GroupRows } from "./group-rows.js";
 import { isCausedByData, type Statements } from "./statements.js";
 
 export interface ShardCommit {
-  readonly shard: number;
-  readonly token: number;
+  readonly claim: { readonly shard: number; readonly token: number };
   readonly changes: Commit;
 }
 
@@ -42,9 +41,9 @@ export async function writeGroup(
   group: readonly ShardCommit[],
 ): Promise<CommitOutcome[]> {
   const rows = new GroupRows();
-  for (const { shard, token, changes } of group) rows.add(shard, token, changes);
+  for (const { claim, changes } of group) rows.add(claim.shard, claim.token, changes);
   const written = await sql.write<Answer>("actors_write", [kind, ...rows.toArguments()]);
-  if (written.status === "written") return group.map(({ shard }) => outcomeOf(shard, written.row));
+  if (written.status === "written") return group.map(({ claim }) => outcomeOf(claim.shard, written.row));
   if (group.length === 1 || !isCausedByData(written)) return group.map(() => written);
   return (await Promise.all(group.map((commit) => writeGroup(sql, kind, [commit])))).flat();
 }

@@ -112,8 +112,7 @@ export class PostgresKind implements KindStore {
 
   async #write(group: readonly QueuedCommit[]): Promise<CommitOutcome[]> {
     const live = group.filter(({ claim }) => !claim.hasEnded);
-    const commits = live.map(({ claim: { shard, token }, changes }) => ({ shard, token, changes }));
-    const outcomes = live.length === 0 ? [] : await writeGroup(this.#options.sql, this.kind, commits);
+    const outcomes = live.length === 0 ? [] : await writeGroup(this.#options.sql, this.kind, live);
     return group.map((commit) => outcomes[live.indexOf(commit)] ?? { status: "fenced" });
   }
 }

@@ -12,7 +12,7 @@ import type {
   WakeQuery,
   WakeTime,
 } from "../state.js";
-import { shareOf } from "./commit-group.js";
+import { type ShardCommit, shareOf } from "./commit-group.js";
 import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
 import type { ShardRead, ShardReading } from "./read-group.js";
 import type { Statements } from "./statements.js";
@@ -24,10 +24,17 @@ export interface ClaimRow {
   readonly outboxQueues: readonly string[];
 }
 
-export interface QueuedCommit {
+/** A class for the same reason as the entries of `GroupCommit`. */
+export class QueuedCommit implements ShardCommit {
   readonly claim: PostgresShard;
   readonly changes: Commit;
   readonly share: number;
+
+  constructor(claim: PostgresShard, changes: Commit) {
+    this.claim = claim;
+    this.changes = changes;
+    this.share = shareOf(changes);
+  }
 }
 
 /** What the shards of one kind share. */
@@ -72,11 +79,9 @@ export class PostgresShard implements ShardStore {
 
   async commit(changes: Commit): Promise<CommitOutcome> {
     if (this.hasEnded) return FENCED;
-    const share = shareOf(changes);
+    const queued = new QueuedCommit(this, changes);
     try {
-      return this.#noted(
-        await (share === 0 ? this.#confirm() : this.#connection.commits.add({ claim: this, changes, share })),
-      );
+      return this.#noted(await (queued.share === 0 ? this.#confirm() : this.#connection.commits.add(queued)));
     } catch (error) {
       // Only a read or the encoding rejects, so nothing was written.
       return { status: "failed", error: error as Error };

@@ -169,12 +169,10 @@ create function ${s}.actors_write(_kind text, _claims bigint[], _texts text[], _
   _key_texts text[], _key_numbers bigint[], _rest json, _bytes bytea)
 returns text language plpgsql ${PLANNING} as $$
 declare
-  _held bigint[] := '{}'; _writing bigint[]; _repeated json; _trim record;
+  _held bigint[]; _writing bigint[]; _repeated json; _trim record;
 begin
-  for c in 1 .. array_length(_claims, 1) loop
-    perform from ${s}.actor_shards where kind = _kind and shard = _claims[c][1] and token = _claims[c][2] for share;
-    if found then _held := _held || _claims[c][1]; end if;
-  end loop;
+  _held := array(select _claims[c][1] from (select generate_series(1, array_length(_claims, 1)) c) w, lateral (
+    select from ${s}.actor_shards where kind = _kind and shard = _claims[c][1] and token = _claims[c][2] for share) t);
   _writing := _held;
   if _key_texts is not null then
     begin

@@ -1,0 +1,108 @@
+/** Turns a group of steps into one commit, and decides how many steps fit into it. */
+import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../state/state.js";
+import { shortened } from "./checks.js";
+import { type ShardContext, wholeNowMs } from "./context.js";
+import type { EncodedMessage, Undeliverable } from "./messages.js";
+import type { Numbered, Outbox } from "./outbox.js";
+import { type ActorRecord, RecordRow } from "./record.js";
+import type { Step, StepOwner } from "./steps.js";
+
+/** The counter that numbers a shard's dead letters. */
+export const DEAD_LETTERS = "deadLetters";
+
+/** What a row, key or message takes besides its content, roughly. */
+const ENTRY_BYTES = 256;
+const NONE: readonly never[] = [];
+
+export interface CommitPort {
+  readonly outbox: Outbox;
+  /** Returns the number of the next dead letter. */
+  nextDeadLetter(): number;
+}
+
+/** It waits for the storage, so it and its rows are classes (see `steps.ts`). */
+export class StepCommit implements Commit {
+  readonly actors: StoredActor[] = Array.of();
+  readonly deletions: string[] = [];
+  readonly keys: StoredKey[] = Array.of();
+  readonly counters = new Map<string, number>();
+  readonly deadLetters: DeadLetter[] = [];
+  readonly messages: readonly StoredMessage[];
+  readonly trims: readonly QueueTrim[];
+  /** The messages as the outbox takes them after the commit. */
+  readonly numbered: readonly Numbered[];
+
+  constructor(context: ShardContext, port: CommitPort, steps: readonly Step[]) {
+    const { doneMs, keysMs, deadLettersMs } = context.kind.settings;
+    const nowMs = wholeNowMs(context);
+    const records = new Map<string, ActorRecord | null>();
+    const outgoing: EncodedMessage[] = [];
+    for (const { owner, record, key, input, messages = NONE, deadLetters = NONE } of steps) {
+      for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
+      if (owner === undefined) continue;
+      if (record !== undefined) records.set(owner.id, record);
+      if (key !== undefined) this.keys.push(new KeyRow(owner.id, key, Math.ceil(nowMs + keysMs)));
+      if (input?.type === "message") this.counters.set(input.counter, input.sequence);
+      for (const message of messages) outgoing.push(message);
+    }
+    records.forEach((record, id) => {
+      if (record === null) this.deletions.push(id);
+      else this.actors.push(new RecordRow(record, doneMs));
+    });
+    this.numbered = port.outbox.number(outgoing, this.counters);
+    this.messages = this.numbered.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data }));
+    this.trims = port.outbox.trims();
+  }
+
+  #addDeadLetter(port: CommitPort, letter: Undeliverable, atMs: number, expiresAtMs: number): void {
+    const { id, data, reason } = letter;
+    let { key } = letter;
+    if (key === undefined) {
+      const number = port.nextDeadLetter();
+      this.counters.set(DEAD_LETTERS, number);
+      key = `in-${number}`;
+    }
+    this.deadLetters.push({ key, id, data, reason: shortened(reason), atMs, expiresAtMs });
+  }
+}
+
+class KeyRow implements StoredKey {
+  readonly id: string;
+  readonly key: string;
+  readonly expiresAtMs: number;
+
+  constructor(id: string, key: string, expiresAtMs: number) {
+    this.id = id;
+    this.key = key;
+    this.expiresAtMs = expiresAtMs;
+  }
+}
+
+/** How many of the first steps fit into one commit; at least one. An actor's row counts once, with its latest size. */
+export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax: number): number {
+  if (steps.length === 1) return 1;
+  const sizes = new Map<StepOwner | undefined, number>();
+  let bytes = 0;
+  let count = 0;
+  for (const { owner, record, key, messages = NONE, deadLetters = NONE } of steps) {
+    if (record !== undefined && record !== null) {
+      const size = bytesOf(record);
+      bytes += size - (sizes.get(owner) ?? 0);
+      sizes.set(owner, size);
+    }
+    const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
+    if (key !== undefined) bytes += 3 * key.length + idBytes;
+    for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
+    for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
+    if (count >= stepsMax || (count > 0 && bytes > bytesMax)) break;
+    count++;
+  }
+  return count;
+}
+
+function bytesOf({ id, snapshot, parked, recent, retries, index }: ActorRecord): number {
+  let bytes = 3 * id.length + snapshot.length + recent.bytes.length + ENTRY_BYTES * (1 + 2 * retries.length);
+  for (const data of parked) bytes += data.length;
+  for (const name in index) bytes += name.length + String(index[name]).length;
+  return bytes;
+}
