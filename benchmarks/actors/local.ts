@@ -18,6 +18,8 @@ export async function local(input: LocalInput): Promise<Role<Load>> {
   const sender = await senderOf(input);
   return {
     answer: async (load) => {
+      // A process that has waited for its turn has a shrunken heap and has lost compiled code.
+      if (load.operations === null) await sendEvents(sender.send, { ...load, durationMs: load.durationMs / 3 });
       const sent = await sendEvents(sender.send, load);
       const cpu = {
         case: `${load.inFlight} in flight, CPU per event`,

@@ -14,6 +14,9 @@ export interface Retry {
 
 export const MESSAGE_SERIAL = 0;
 
+/** A callback or observable that has worked for this long since its last restart gets its attempts back. */
+export const HEALTHY_MS = 60_000;
+
 export interface Progress {
   readonly isDone: boolean;
   readonly updatedAtMs: number;

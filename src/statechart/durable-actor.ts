@@ -79,15 +79,15 @@ export class DurableActor implements Tree {
   readonly #options: DurableOptions;
   readonly #timers = new TimerTable(() => this.nextSerial());
   /** The children that may be running. */
-  readonly #children = new Set<Member>();
+  #children: Set<Member> | undefined;
   #root: Member | undefined;
   #inspection: Subscription | undefined;
   #mode: "idle" | "stepping" | "restoring" = "idle";
   #serial = 1;
   #microsteps = 0;
   #failure: StepFailure | undefined;
-  readonly #effects: Effect[] = [];
-  readonly #messages: unknown[] = [];
+  #effects: Effect[] | undefined;
+  #messages: unknown[] | undefined;
   /** That of the last saved snapshot. */
   #outline: Outline | undefined;
 
@@ -156,11 +156,11 @@ export class DurableActor implements Tree {
   }
 
   effect(effect: Effect): void {
-    this.#effects.push(effect); // XS1
+    (this.#effects ??= []).push(effect); // XS1
   }
 
   message(message: unknown): void {
-    this.#messages.push(message);
+    (this.#messages ??= []).push(message);
   }
 
   nextSerial(): number {
@@ -239,7 +239,7 @@ export class DurableActor implements Tree {
     ref.logic = logic;
     const { send } = ref;
     ref.send = (event: AnyEventObject) => (this.#mode === "idle" ? this.#options.send(path, event) : send(event));
-    if (parent !== undefined) return void this.#children.add(member);
+    if (parent !== undefined) return void (this.#children ??= new Set()).add(member);
     this.#root = member;
     ref.system.scheduler = this.#timers;
     if (this.#options.node !== undefined) bindHost(ref.system, this.#options.node);
@@ -256,7 +256,7 @@ export class DurableActor implements Tree {
   }
 
   #report(serial: number, report: InvocationReport): void {
-    const member = [...this.#children].find((each) => each.serial === serial);
+    const member = [...(this.#children ?? NONE)].find((each) => each.serial === serial);
     if (report.type === "event") this.#deliver(member?.parent, report.event);
     else this.#deliver(member, updateEvent(report.snapshot));
   }
@@ -264,7 +264,7 @@ export class DurableActor implements Tree {
   #save(root: Member): StepResult {
     const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
     const { value, context, tags, status } = snapshot;
-    const isSame = this.#children.size === 0 && this.#outline?.describes(snapshot, this.#timers.timers) === true;
+    const isSame = (this.#children?.size ?? 0) === 0 && this.#outline?.describes(snapshot, this.#timers.timers) === true;
     const outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
     this.#outline = outline;
     return {
@@ -277,7 +277,7 @@ export class DurableActor implements Tree {
       timers: outline.timers,
       invocations: outline.invocations,
       effects: this.#takeEffects(),
-      messages: this.#messages.length === 0 ? NONE : this.#messages.splice(0),
+      messages: this.#takeMessages(),
     };
   }
 
@@ -291,7 +291,15 @@ export class DurableActor implements Tree {
   }
 
   #takeEffects(): readonly Effect[] {
-    return this.#effects.length === 0 ? NONE : this.#effects.splice(0);
+    const effects = this.#effects ?? NONE;
+    this.#effects = undefined;
+    return effects;
+  }
+
+  #takeMessages(): readonly unknown[] {
+    const messages = this.#messages ?? NONE;
+    this.#messages = undefined;
+    return messages;
   }
 
   #canReceive(target: AnyActorRef): boolean {
@@ -301,9 +309,9 @@ export class DurableActor implements Tree {
   }
 
   #forgetEndedChildren(): void {
-    for (const member of this.#children) {
+    for (const member of this.#children ?? NONE) {
       if (isRunning(member)) continue;
-      this.#children.delete(member);
+      this.#children?.delete(member);
       if (!member.isStopped && statusOf(member.ref) === "active" && isRunning(member.parent) && !isInvoked(member)) {
         throw new StepFailure("notStorable", `two running children have the id ${member.ref.id}; stop the first one`);
       }

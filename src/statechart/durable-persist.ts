@@ -161,6 +161,8 @@ export function visitStored(
   }
 }
 
+const NO_INVOCATIONS: readonly InvocationEntry[] = [];
+
 export function pendingOf(root: Stored): Pending {
   const timers: TimerEntry[] = [];
   const invocations: InvocationEntry[] = [];
@@ -173,5 +175,5 @@ export function pendingOf(root: Stored): Pending {
     }
   });
   timers.sort((one, other) => one.dueAtMs - other.dueAtMs || one.serial - other.serial);
-  return { timers, invocations };
+  return { timers, invocations: invocations.length === 0 ? NO_INVOCATIONS : invocations };
 }

@@ -12,6 +12,7 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName } from "../state/names.js";
 import type { IndexValue, StoredActor } from "../state/state.js";
 import { type ActorRecord, ROW_FORMAT } from "./record.js";
+import { NONE } from "./short-lived.js";
 
 export interface Surroundings {
   readonly kind: ActorKind;
@@ -33,7 +34,6 @@ export type Activation =
 
 const INDEX_FIELDS_MAX = 32;
 const NO_INDEX = {};
-const NO_TAGS: readonly string[] = [];
 
 /** A row holds a snapshot, as many bytes of parked messages, and its bookkeeping. */
 export function snapshotBytesMax({ settings }: ActorKind, valueBytesMax: number): number {
@@ -100,7 +100,7 @@ export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult):
   if (bytes.length > bytesMax) {
     throw new StepFailure("tooLarge", `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax}`);
   }
-  const tags = result.tags.size === 0 ? NO_TAGS : [...result.tags].toSorted();
+  const tags = result.tags.size === 0 ? NONE : [...result.tags].toSorted();
   return {
     version: kind.version,
     snapshot: bytes,

@@ -9,6 +9,7 @@ import { SNAPSHOT_FORMAT } from "../../statechart/stored-snapshot.js";
 import type { ActorPause } from "../kind/views.js";
 import type { ActorStatus, ActorSummary, StoredActor } from "../state/state.js";
 import { type Recent, type RecentEvents, toRecentEvents, writeRecentEvents } from "./recent-events.js";
+import { NONE } from "./short-lived.js";
 
 /** The version of the row's layout, and the format of the snapshot in it. */
 export const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
@@ -113,8 +114,8 @@ export function fromRow(row: StoredActor): ActorRecord {
     timers,
     invocations,
     pause,
-    retries,
-    parked,
+    retries: retries.length === 0 ? NONE : retries,
+    parked: parked.length === 0 ? NONE : parked,
     recent: toRecentEvents(recent),
   };
 }

@@ -12,6 +12,7 @@ import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
 import { Invocations } from "./invocations.js";
 import { type ActorRecord, fromRow } from "./record.js";
+import { NONE } from "./short-lived.js";
 import { Stepper } from "./stepper.js";
 import { ActorStep, type Call, Cause, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
 import { UncommittedKeys } from "./uncommitted-keys.js";
@@ -130,7 +131,7 @@ export class Resident implements StepOwner, Callee {
     this.stepper.reset(this.#committed);
   }
 
-  committed({ record, key, effects = [], cause }: Step): void {
+  committed({ record, key, effects = NONE, cause }: Step): void {
     if (key !== undefined) this.keys.delete(key);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;

@@ -5,6 +5,7 @@ import { type ShardContext, wholeNowMs } from "./context.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { Numbered, Outbox } from "./outbox.js";
 import { type ActorRecord, RecordRow } from "./record.js";
+import { listOf, NONE } from "./short-lived.js";
 import type { Step, StepOwner } from "./steps.js";
 
 /** The counter that numbers a shard's dead letters. */
@@ -12,7 +13,6 @@ export const DEAD_LETTERS = "deadLetters";
 
 /** What a row, key or message takes besides its content, roughly. */
 const ENTRY_BYTES = 256;
-const NONE: readonly never[] = [];
 
 export interface CommitPort {
   readonly outbox: Outbox;
@@ -20,11 +20,11 @@ export interface CommitPort {
   nextDeadLetter(): number;
 }
 
-/** It waits for the storage, so it and its rows are classes (see `steps.ts`). */
+/** It waits for the storage, so it and its rows are classes (see `short-lived.ts`). */
 export class StepCommit implements Commit {
-  readonly actors: StoredActor[] = Array.of();
+  readonly actors: StoredActor[] = listOf();
   readonly deletions: string[] = [];
-  readonly keys: StoredKey[] = Array.of();
+  readonly keys: StoredKey[] = listOf();
   readonly counters = new Map<string, number>();
   readonly deadLetters: DeadLetter[] = [];
   readonly messages: readonly StoredMessage[];

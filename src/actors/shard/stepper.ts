@@ -7,6 +7,7 @@
  */
 import type { AnyEventObject, StateValue } from "xstate";
 import {
+  HEALTHY_MS,
   isInvoked,
   liveRetries,
   MESSAGE_SERIAL,
@@ -29,6 +30,7 @@ import { type ShardContext, wholeNowMs } from "./context.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
+import { NONE } from "./short-lived.js";
 import { type Arrival, Cause, type Change, type Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
 import { contentOf } from "./views.js";
@@ -38,9 +40,6 @@ export interface StepperPort {
   /** Whether more messages for this kind can be kept. */
   hasOutboxCapacity(kind: string): boolean;
 }
-
-/** A callback or observable that has worked for this long since its last restart gets its attempts back. */
-const HEALTHY_MS = 60_000;
 
 export class Stepper {
   readonly #context: ShardContext;
@@ -94,7 +93,7 @@ export class Stepper {
     const atMs = wholeNowMs(this.#context);
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
-    const base = { ...blank, retries: [], parked: [], recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
+    const base = { ...blank, retries: NONE, parked: NONE, recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
     const change = this.#changeOf(base, base, result, new Cause("create", { type: "xstate.init", input }, meta));
     this.#actor = actor;
     return change;

@@ -1,9 +1,4 @@
-/**
- * What an actor takes in, and the steps that wait for a commit.
- *
- * What waits for a commit is made by a class, not by an object literal. After a burst in which most objects of one
- * literal outlive a collection, V8 creates all later ones in the old generation, where they keep their events alive.
- */
+/** What an actor takes in, and the steps that wait for a commit. `short-lived.ts` explains why these are classes. */
 import type { AnyEventObject } from "xstate";
 import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";

@@ -2,6 +2,7 @@
  * One run of the model: the machine on plain XState, and the retries that a host adds to it. An invocation's error that
  * no `onError` handles never reaches the machine. The invocation restarts after a backoff, or the actor is paused.
  */
+import { HEALTHY_MS } from "../../../machines/actors/progress.js";
 import { retryDelayMs, type RetryPolicy } from "../../../machines/workflows/retry.js";
 import type { ActorKind } from "../../actors/kind/actor-kind.js";
 import { retryHintsOf } from "../../protocol/stored-error.js";
@@ -11,8 +12,6 @@ import { copyOf } from "./canonical.js";
 import { identityOf, type InvocationStep, standInFor, type Step } from "./steps.js";
 
 export const ACTOR_ID = "test";
-/** As on a host: an invocation that sends an event this long after its restart gets its attempts back. */
-const HEALTHY_MS = 60_000;
 
 export interface Retry {
   readonly failures: number;

@@ -22,7 +22,7 @@ const FENCED = { status: "fenced" } as const;
 const GROUP_BYTES = 4_000_000;
 const ROW_BYTES = 200;
 /** Beyond this many actors, two statements are faster than one: the host runs steps while the server writes others. */
-const GROUP_ACTORS = 128;
+const GROUP_ACTORS = 64;
 
 /** The part of a statement that a commit takes; 0 for a commit without changes. */
 export function shareOf(changes: Commit): number {

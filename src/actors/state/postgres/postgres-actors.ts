@@ -14,7 +14,7 @@ import { Statements } from "./statements.js";
 export interface PostgresActorsOptions extends DatabaseOptions {
   /** The number of shards of a new kind, 1 to 1,024. A kind keeps its number. @default 64 */
   readonly shards?: number;
-  /** How many commits of one kind a host has in flight. Further ones wait, and then share a statement. @default 2 */
+  /** How many commits of one kind a host has in flight. Further ones wait, and then share a statement. @default 3 */
   readonly concurrency?: number;
   /** How long to wait for a connection and the answer to a statement, in milliseconds. @default 30_000 */
   readonly statementTimeoutMs?: number;
@@ -45,7 +45,7 @@ const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", 
 export function postgresActors(options: PostgresActorsOptions = {}): PostgresActorState {
   // A connection string in place of the options must not be quoted in the error: it may contain the password.
   known("options", record("options", typeof options === "string" ? (typeof options as never) : options), OPTIONS);
-  const { shards = 64, concurrency = 2, statementTimeoutMs = 30_000, ...address } = options;
+  const { shards = 64, concurrency = 3, statementTimeoutMs = 30_000, ...address } = options;
   shardCount(shards);
   positiveInteger("concurrency", concurrency);
   const database = new Database(address, LEDGER, delay("statementTimeoutMs", statementTimeoutMs));
