@@ -1,3 +1,6 @@
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { TimingWheel } from "../../src/time/timing-wheel.js";
 import { collectUncaught } from "../support/uncaught.js";
@@ -30,6 +33,17 @@ describe("TimingWheel", () => {
       expect(atMs, `${delayMs}`).toBeLessThanOrEqual(delayMs + (delayMs > 5_120 ? 181 : 21));
     }
     expect(wheel.size).toBe(0);
+  });
+
+  it("lets go of the callback of a cleared timeout, even while its handle is kept", async () => {
+    const wheel = new TimingWheel();
+    const callback = new WeakRef(() => {});
+    const timer = wheel.add(callback.deref() as () => void, 100);
+    wheel.remove(timer);
+    await setImmediate();
+    setFlagsFromString("--expose-gc");
+    (runInNewContext("gc") as () => void)();
+    expect([callback.deref(), timer]).toEqual([undefined, expect.any(Object)]);
   });
 
   it("is woken rarely by long timeouts, however many there are", () => {
