@@ -81,6 +81,12 @@ export class PayloadCopy {
   }
 }
 
+/** Returns a copy as decoding would make it, or undefined if the value is not plain JSON of about `bytesMax` at most. */
+export function copyIfSmall<Value extends object>(value: Value, bytesMax: number): Value | undefined {
+  const copy = new PayloadCopy(value, "input", bytesMax);
+  return copy.length <= bytesMax ? (copy.value as Value) : undefined;
+}
+
 /** Inherited names cannot be set where somebody has frozen what all objects inherit. */
 function trySet(fields: Fields, name: string, value: unknown): boolean {
   try {

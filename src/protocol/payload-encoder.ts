@@ -27,6 +27,14 @@ export interface Fault {
   readonly rule: string;
 }
 
+/** The bytes of a payload around one of its parts. */
+export interface Surround {
+  readonly before: Uint8Array;
+  readonly after: Uint8Array;
+  /** How many lists and maps contain the part. */
+  readonly depth: number;
+}
+
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
   readonly #writer: Writer;
@@ -38,14 +46,17 @@ export class PayloadEncoder {
     this.#writer = new Writer(slabBytes, (bytes) => this.#checkSize(bytes));
   }
 
-  /** The bytes of a value, or the first fault in it. */
-  encode(value: unknown): Uint8Array | Fault {
+  /** The bytes of a value, or the first fault in it. With `surround`, the value is a part of that payload. */
+  encode(value: unknown, surround?: Surround): Uint8Array | Fault {
     // A getter of the value may send something itself.
-    if (this.#isWriting) return new PayloadEncoder().encode(value);
+    if (this.#isWriting) return new PayloadEncoder().encode(value, surround);
     this.#isWriting = true;
     this.#unmeasured = value;
     try {
-      return write(this.#writer, value, 0) ?? this.#writer.take();
+      if (surround !== undefined) this.#writer.raw(surround.before);
+      const found = write(this.#writer, value, surround?.depth ?? 0);
+      if (surround !== undefined) this.#writer.raw(surround.after);
+      return found ?? this.#writer.take();
     } catch (error) {
       if (error === EXPANDS_TOO_FAR) return fault(EXPANDS_TOO_FAR.message);
       throw error;

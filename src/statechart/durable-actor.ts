@@ -32,7 +32,6 @@ import type { InvocationReport } from "./invocation.js";
 import {
   type ActorPath,
   type DecodedSnapshot,
-  encodeSnapshot,
   type Reviver,
   type StoredReference,
   toLiveError,
@@ -264,11 +263,13 @@ export class DurableActor implements Tree {
   #save(root: Member): StepResult {
     const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
     const { value, context, tags, status } = snapshot;
-    const isSame = (this.#children?.size ?? 0) === 0 && this.#outline?.describes(snapshot, this.#timers.timers) === true;
+    const isSame =
+      (this.#children?.size ?? 0) === 0 &&
+      this.#outline?.describes(snapshot, this.#timers.timers, this.#serial) === true;
     const outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
     this.#outline = outline;
     return {
-      bytes: encodeSnapshot(outline.with(context), this.#serial, this.#locate),
+      bytes: outline.encode(context, this.#locate),
       value,
       context,
       states: outline.states,
@@ -285,7 +286,7 @@ export class DurableActor implements Tree {
     this.#timers.timers = this.#timers.timers.filter(
       ({ source, target }) => isRunning(members.get(source)) && (source === target || this.#canReceive(target)),
     );
-    const outline = new Outline(root, this.#timers.timers);
+    const outline = new Outline(root, this.#timers.timers, this.#serial);
     this.#forgetEndedChildren();
     return outline;
   }

@@ -3,10 +3,12 @@
  * step is used again for as long as it describes the tree.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, StateValue } from "xstate";
+import type { Surround } from "../protocol/payload-encoder.js";
 import type { Member } from "./durable-logic.js";
 import { type InvocationEntry, type Pending, pendingOf, persistMachine, type TimerEntry } from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";
 import { activePaths } from "./fit.js";
+import { encodeContext, encodeSnapshot, type Locate, surroundOfContext } from "./snapshot-codec.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 
 export class Outline implements Pending {
@@ -14,15 +16,19 @@ export class Outline implements Pending {
   readonly states: readonly string[];
   readonly timers: readonly TimerEntry[];
   readonly invocations: readonly InvocationEntry[];
-  readonly #stored: { -readonly [Field in keyof StoredSnapshot]: StoredSnapshot<unknown>[Field] };
+  readonly #stored: StoredSnapshot<unknown> & { context: unknown };
+  readonly #serial: number;
   readonly #liveTimers: readonly LiveTimer[];
   readonly #liveChildren: unknown;
   readonly #liveHistory: unknown;
+  #uses = 0;
+  #surround: Surround | null = null;
 
   /** @throws StepFailure for a child that could not be restored */
-  constructor(root: Member, liveTimers: readonly LiveTimer[]) {
+  constructor(root: Member, liveTimers: readonly LiveTimer[], serial: number) {
     const { value, children, historyValue } = root.ref.getSnapshot() as AnyMachineSnapshot;
     this.#stored = persistMachine(root, liveTimers);
+    this.#serial = serial;
     this.#liveTimers = liveTimers;
     this.#liveChildren = children;
     this.#liveHistory = historyValue;
@@ -31,10 +37,15 @@ export class Outline implements Pending {
   }
 
   /** Whether only the context has changed. A child changes in place, so a machine with children never qualifies. */
-  describes({ status, value, children, historyValue }: AnyMachineSnapshot, liveTimers: readonly LiveTimer[]): boolean {
+  describes(
+    { status, value, children, historyValue }: AnyMachineSnapshot,
+    liveTimers: readonly LiveTimer[],
+    serial: number,
+  ): boolean {
     const stored = this.#stored;
     return (
       status === "active" &&
+      serial === this.#serial &&
       stored.children === undefined &&
       children === this.#liveChildren &&
       historyValue === this.#liveHistory &&
@@ -43,10 +54,13 @@ export class Outline implements Pending {
     );
   }
 
-  /** Returns the stored form with this context. The next call changes the result. */
-  with(context: unknown): StoredSnapshot<unknown> {
+  /** Encodes the stored form with this context. @throws StepFailure */
+  encode(context: unknown, locate: Locate): Uint8Array {
     this.#stored.context = context;
-    return this.#stored;
+    // Only an outline that is used again is worth the encoding of its surround.
+    if (this.#uses++ === 1) this.#surround = surroundOfContext(this.#stored, this.#serial);
+    const bytes = this.#surround && encodeContext(context, this.#surround);
+    return bytes ?? encodeSnapshot(this.#stored, this.#serial, locate);
   }
 }
 

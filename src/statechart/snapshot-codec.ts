@@ -5,8 +5,9 @@
 import { types } from "node:util";
 import type { StoredError } from "../../machines/state/stored-error.js";
 import { decodePayload } from "../protocol/payload.js";
-import { PayloadEncoder } from "../protocol/payload-encoder.js";
+import { PayloadEncoder, type Surround } from "../protocol/payload-encoder.js";
 import { toStoredError } from "../protocol/stored-error.js";
+import { survey } from "../protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../realms.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
@@ -36,7 +37,7 @@ export interface Reviver {
 
 type Fields = Record<string, unknown>;
 /** Returns undefined for a value that is no actor of this tree. */
-type Locate = (value: object) => StoredReference | undefined;
+export type Locate = (value: object) => StoredReference | undefined;
 
 const MARKER = "fractal$";
 /** Deeper values are left to the encoder, which rejects them. */
@@ -56,6 +57,25 @@ export function encodeSnapshot(root: StoredSnapshot<unknown>, serial: number, lo
     "notStorable",
     `${place} ${marked.rule.replace("; send ", "; use ").replace("travel", "be stored")}`,
   );
+}
+
+/**
+ * Returns the bytes of a snapshot before and after its context, which must be its third field. Null if the rest of the
+ * snapshot needs markers.
+ */
+export function surroundOfContext(root: StoredSnapshot<unknown>, serial: number): Surround | null {
+  const bytes = encoder.encode([{ ...root, context: null }, serial, false]);
+  if (!isBytes(bytes)) return null;
+  // The headers of the list and the map take a byte each. Two fields and the name of the third follow.
+  let at = 2;
+  for (let skipped = 0; skipped < 5; skipped++) at = survey(bytes, at, { allowTimestamps: true }).end;
+  return { before: bytes.slice(0, at), after: bytes.slice(at + 1), depth: 2 };
+}
+
+/** As `encodeSnapshot`. Returns null if the context needs markers, or cannot be stored. */
+export function encodeContext(context: unknown, surround: Surround): Uint8Array | null {
+  const bytes = encoder.encode(context, surround);
+  return isBytes(bytes) ? bytes : null;
 }
 
 /** Returns a new copy each time. @throws if the bytes are damaged */

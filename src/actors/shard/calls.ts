@@ -2,13 +2,14 @@
 import { ActorError, type ActorErrorCode } from "../../errors.js";
 import { toFailure } from "../../statechart/durable-actor.js";
 import { StepFailure } from "../../statechart/step-failure.js";
+import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import { type Call, Cause, type Change } from "./steps.js";
 import type { UncommittedKeys } from "./uncommitted-keys.js";
-import { explanationOf, viewOf } from "./views.js";
+import { type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -30,13 +31,14 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   if (change instanceof ActorError) return stepper.add(failedChange(context, callee, call, change));
   const record = change.record === undefined ? stepper.head : change.record;
   const isNew = change.record !== undefined;
-  const { cause, effects, messages, deadLetters, done: afterChange } = change;
+  const { cause, effects, messages, deadLetters, content, done: afterChange } = change;
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
     // A repeated deletion answers as the first one did, because only a deletion that found its actor stores its key.
     if (call.type === "delete") call.resolve(isNew || isDuplicate);
-    else answer(context, callee.id, call, record, !isNew);
+    else if (record === null) answerMissing(context, callee.id, call);
+    else call.resolve(answerOf(context, call, record, !isNew, content));
   };
   const isKept = !isDuplicate && (isNew || call.type !== "delete");
   if (key !== undefined && isKept) keys.add(key);
@@ -88,17 +90,22 @@ function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFail
   }
 }
 
-function answer(
+function answerMissing({ kind }: ShardContext, id: string, call: Call): void {
+  if (call.type === "get") call.resolve(null);
+  else call.reject(missing(kind.name, id, call));
+}
+
+function answerOf(
   { kind }: ShardContext,
-  id: string,
-  call: Call,
-  record: ActorRecord | null,
+  { type }: Call,
+  record: ActorRecord,
   isDuplicate: boolean,
-): void {
-  if (record === null) return call.type === "get" ? call.resolve(null) : call.reject(missing(kind.name, id, call));
-  if (call.type === "explain") return call.resolve(explanationOf(kind.name, record));
-  const view = viewOf(record);
-  call.resolve(call.type === "create" || call.type === "send" ? Object.assign(view, { isDuplicate }) : view);
+  content: Content | undefined,
+): ActorView {
+  if (type === "explain") return explanationOf(kind.name, record);
+  const view: ActorView & { isDuplicate?: boolean } = viewOf(record, content);
+  if (type === "create" || type === "send") view.isDuplicate = isDuplicate;
+  return view;
 }
 
 /** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */

@@ -33,7 +33,7 @@ import type { ActorRecord } from "./record.js";
 import { NONE } from "./short-lived.js";
 import { type Arrival, Cause, type Change, type Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
-import { contentOf } from "./views.js";
+import { contentOf, copyContent } from "./views.js";
 
 export interface StepperPort {
   add(change: Change): void;
@@ -93,7 +93,13 @@ export class Stepper {
     const atMs = wholeNowMs(this.#context);
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
-    const base = { ...blank, retries: NONE, parked: NONE, recent: NO_RECENT_EVENTS, ...steppedBy(this.#context, result) };
+    const base = {
+      ...blank,
+      retries: NONE,
+      parked: NONE,
+      recent: NO_RECENT_EVENTS,
+      ...steppedBy(this.#context, result),
+    };
     const change = this.#changeOf(base, base, result, new Cause("create", { type: "xstate.init", input }, meta));
     this.#actor = actor;
     return change;
@@ -249,7 +255,9 @@ export class Stepper {
   #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
     const { value, effects, messages: outgoing } = result;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[], cause);
-    if (!stepped.isDone) return { record: this.#revise(base, cause, stepped, value), cause, effects, messages };
+    const content = cause.source === "caller" ? copyContent(result) : undefined;
+    if (!stepped.isDone)
+      return { record: this.#revise(base, cause, stepped, value), cause, effects, messages, content };
     const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
     return {
       record: this.#revise({ ...base, parked: [] }, cause, stepped, value),

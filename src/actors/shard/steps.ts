@@ -9,6 +9,7 @@ import type { Validated } from "./checks.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { SentEvent } from "./ports.js";
 import type { ActorRecord } from "./record.js";
+import type { Content } from "./views.js";
 
 export type CallType = "create" | "send" | "get" | "explain" | "resume" | "delete";
 
@@ -121,7 +122,10 @@ export interface Step {
 }
 
 /** A step before it is given to its actor. */
-export type Change = Omit<Step, "owner" | "abandoned">;
+export interface Change extends Omit<Step, "owner" | "abandoned"> {
+  /** For the answer to a caller's event. */
+  readonly content?: Content | undefined;
+}
 
 export class ActorStep implements Step {
   readonly owner: StepOwner;

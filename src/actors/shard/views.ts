@@ -1,13 +1,29 @@
 /** Builds what callers see from a record. Each view is a fresh copy, and shares nothing with the running machine. */
 import type { StateValue } from "xstate";
 import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
+import { copyIfSmall } from "../../protocol/payload-copy.js";
+import type { StepResult } from "../../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
 import type { ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
-export function viewOf(record: ActorRecord): ActorView {
-  const { value, context, output } = contentOf(record.snapshot);
+export interface Content {
+  readonly value: StateValue;
+  readonly context: unknown;
+  readonly output?: unknown;
+}
+
+const COPY_BYTES_MAX = 4_096;
+
+/** Copies what the caller of a step is to see, which is cheaper than decoding the snapshot. Undefined if that is needed. */
+export function copyContent({ value, context, isDone }: StepResult): Content | undefined {
+  return isDone ? undefined : copyIfSmall({ value, context }, COPY_BYTES_MAX);
+}
+
+/** The view takes over `content`. */
+export function viewOf(record: ActorRecord, content: Content = contentOf(record.snapshot)): ActorView {
+  const { value, context, output } = content;
   const view = {
     id: record.id,
     status: statusOf(record),
@@ -22,7 +38,7 @@ export function viewOf(record: ActorRecord): ActorView {
   return output === undefined ? view : { ...view, output };
 }
 
-export function contentOf(snapshot: Uint8Array): { value: StateValue; context: unknown; output?: unknown } {
+export function contentOf(snapshot: Uint8Array): Content {
   try {
     const { root, isMarked } = decodeSnapshot(snapshot);
     if (!isMarked) return root;

@@ -1,6 +1,6 @@
 /**
  * A durable actor must behave like a plain XState actor. Both run the same random machine and get the same inputs, and
- * the durable one moves to a new owner, and so is restored from storage, before every step.
+ * the durable one either stays in memory, or moves to a new owner, and so is restored from storage, before every step.
  *
  * `FUZZ_RUNS=5000` tries more machines.
  */
@@ -39,7 +39,7 @@ function essence({ status, value, output, context, historyValue = {}, children =
 }
 
 /** Runs one machine both ways, and returns the sources of the durable actor's steps. */
-async function compare(seed: number): Promise<readonly string[]> {
+async function compare(seed: number, isMoved: boolean): Promise<readonly string[]> {
   const rig = new Rig();
   const [plainWorld, world] = [new World(), new World()];
   const plain = createActor(randomMachine(seed, plainWorld), { clock: rig.clock });
@@ -58,8 +58,10 @@ async function compare(seed: number): Promise<readonly string[]> {
     expect(world.log, where).toEqual(plainWorld.log);
     expect(essence(stored as Persisted), where).toEqual(essence(plain.getPersistedSnapshot() as Persisted));
     if (stored.status !== "active") break;
-    await rig.run(shard.close());
-    shard = await rig.host(kind);
+    if (isMoved) {
+      await rig.run(shard.close());
+      shard = await rig.host(kind);
+    }
     await rig.clock.advance(0);
     // A move stops the invocations and starts them again, and does nothing else.
     expect(
@@ -84,14 +86,17 @@ async function compare(seed: number): Promise<readonly string[]> {
   return rig.steps.map(({ source }) => source);
 }
 
-it("agrees with a plain XState actor on random machines, although it is restored before every step", async () => {
+it.for([
+  ["although it is restored before every step", true],
+  ["while it stays in memory", false],
+] as const)("agrees with a plain XState actor on random machines, %s", { timeout: 600_000 }, async ([, isMoved]) => {
   // XState warns of each event for a stopped child.
   using _ = vi.spyOn(console, "warn").mockImplementation(() => {});
   const counts = new Map<string, number>();
   for (let machine = 0; machine < MACHINES; machine++) {
-    for (const source of await compare(TEST_SEED * 100_000 + machine))
+    for (const source of await compare(TEST_SEED * 100_000 + machine, isMoved))
       counts.set(source, (counts.get(source) ?? 0) + 1);
   }
   expect([...counts.keys()].toSorted()).toEqual(["caller", "create", "invocation", "timer"]);
   for (const count of counts.values()) expect(count).toBeGreaterThanOrEqual(MACHINES);
-}, 600_000);
+});
