@@ -15,7 +15,6 @@ import {
   type AnyMachineSnapshot,
   type AnyStateMachine,
   createActor,
-  createEmptyActor,
   type InspectionEvent,
   type Snapshot,
   type StateValue,
@@ -24,19 +23,13 @@ import {
 import { textOf } from "../mishaps.js";
 import { type Effect, type Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
 import { Outline } from "./durable-outline.js";
-import { childOf, isAttached, isRunning, optionsOf, type Pending, statusOf, visitStored } from "./durable-persist.js";
+import { findMember, isAttached, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
+import { restoreTimers, reviveMarkers } from "./durable-restore.js";
 import { TimerTable } from "./durable-timers.js";
-import { activeNodes, afterEventType } from "./fit.js";
+import { activeNodes } from "./fit.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
-import {
-  type ActorPath,
-  type DecodedSnapshot,
-  type Reviver,
-  type StoredReference,
-  toLiveError,
-  unmark,
-} from "./snapshot-codec.js";
+import { type ActorPath, type DecodedSnapshot, type StoredReference } from "./snapshot-codec.js";
 import { StepFailure } from "./step-failure.js";
 
 export interface DurableOptions {
@@ -106,8 +99,8 @@ export class DurableActor implements Tree {
     this.#serial = serial;
     this.#run("restoring", 0, () => {
       const ref = this.#createRoot({ snapshot: root as unknown as Snapshot<unknown> });
-      if (isMarked) this.#revive(root);
-      this.#restoreTimers(root);
+      if (isMarked) reviveMarkers(this.#root as Member, root);
+      restoreTimers(this.#root as Member, root, this.#timers);
       ref.start();
     });
     return this.#takeEffects();
@@ -116,7 +109,7 @@ export class DurableActor implements Tree {
   /** @throws StepFailure */
   step(input: StepInput, nowMs: number): StepResult {
     this.#run("stepping", nowMs, () => {
-      if (input.type === "event") this.#deliver(this.#find(input.path ?? []), input.event);
+      if (input.type === "event") this.#deliver(findMember(this.#root, input.path ?? []), input.event);
       else if (input.type === "report") this.#report(input.serial, input.report);
       else {
         const timer = this.#timers.take(input.serial);
@@ -236,18 +229,12 @@ export class DurableActor implements Tree {
     };
     members.set(ref, member);
     ref.logic = logic;
-    const { send } = ref;
+    const send = ref.send.bind(ref);
     ref.send = (event: AnyEventObject) => (this.#mode === "idle" ? this.#options.send(path, event) : send(event));
     if (parent !== undefined) return void (this.#children ??= new Set()).add(member);
     this.#root = member;
     ref.system.scheduler = this.#timers;
     if (this.#options.node !== undefined) bindHost(ref.system, this.#options.node);
-  }
-
-  #find(path: ActorPath): Member | undefined {
-    let member = this.#root;
-    for (const id of path) member &&= childOf(member, id);
-    return member;
   }
 
   #deliver(member: Member | undefined, event: AnyEventObject): void {
@@ -324,42 +311,6 @@ export class DurableActor implements Tree {
     if (member?.tree.name !== this.name) return undefined;
     return { path: member.path, isStopped: member.isStopped || !isAttached(member) };
   };
-
-  /** The live snapshots share their contexts with the stored form. Other fields are copied to them. */
-  #revive(root: DecodedSnapshot["root"]): void {
-    const reviver: Reviver = { reference: (reference) => this.#resolve(reference), error: toLiveError };
-    const seen = new Set<object>();
-    visitStored(root, (stored, path) => {
-      const live = this.#find(path)?.ref.getSnapshot() as Record<string, unknown> | undefined;
-      for (const field of ["context", "input", "output", "error"]) {
-        if (live?.[field] !== undefined) live[field] = unmark(live[field], reviver, seen);
-      }
-      if (stored.timers !== undefined) unmark(stored.timers, reviver, seen);
-    });
-  }
-
-  #resolve({ path, isStopped }: StoredReference): AnyActorRef {
-    const found = isStopped ? undefined : this.#find(path);
-    if (found !== undefined) return found.ref;
-    const ref = Object.assign(createEmptyActor(), { id: path.at(-1) ?? "" });
-    ref.stop();
-    members.set(ref, { ...(this.#root as Member), ref, path, parent: this.#root, type: "reducer", isStopped: true });
-    return ref;
-  }
-
-  #restoreTimers(root: DecodedSnapshot["root"]): void {
-    visitStored(root, ({ timers = [] }, path) => {
-      for (const timer of timers) {
-        const source = this.#find(path)?.ref;
-        const target = timer.state === undefined ? this.#find(timer.target)?.ref : source;
-        if (source === undefined || target === undefined) throw new Error("a timer is addressed to a missing child");
-        const event = timer.state === undefined ? timer.event : { type: afterEventType(timer) };
-        const id = timer.state === undefined ? timer.id : event.type;
-        const serial = timer.serial ?? this.nextSerial();
-        this.#timers.add({ serial, source, target, event, id, dueAtMs: Math.ceil(timer.dueAtMs) });
-      }
-    });
-  }
 }
 
 /** A history target can make XState enter a state that it has not left. The new invocation then replaces the old one. */

@@ -40,11 +40,17 @@ export function statusOf(ref: AnyActorRef): Snapshot<unknown>["status"] {
 }
 
 /** Returns a child of an active machine. The children of a machine that has ended count as stopped. */
-export function childOf(parent: Member, id: string): Member | undefined {
+function childOf(parent: Member, id: string): Member | undefined {
   if (parent.type !== "machine") return undefined;
   const { status, children } = parent.ref.getSnapshot() as AnyMachineSnapshot;
   const child = (children as Readonly<Record<string, AnyActorRef | undefined>> | undefined)?.[id];
   return status === "active" && child !== undefined ? members.get(child) : undefined;
+}
+
+export function findMember(root: Member | undefined, path: ActorPath): Member | undefined {
+  let member = root;
+  for (const id of path) member &&= childOf(member, id);
+  return member;
 }
 
 /** Whether the actor can be reached from the top machine, and so is stored. */

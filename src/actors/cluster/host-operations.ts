@@ -9,7 +9,8 @@ import { decodePayload } from "../../protocol/payload.js";
 import { describeMachine } from "../../statechart/describe.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
-import type { MessageBatch, SentEvent, Shard } from "../shard/ports.js";
+import type { MessageBatch, Shard } from "../shard/ports.js";
+import type { SentEvent } from "../shard/steps.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
 import type {

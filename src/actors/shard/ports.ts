@@ -6,6 +6,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { ShardStore } from "../state/state.js";
+import type { SentEvent } from "./steps.js";
 import type { Tracing } from "./tracing.js";
 
 /**
@@ -43,13 +44,6 @@ export interface Shard {
   close(): Promise<void>;
   /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
   abort(reason: string): void;
-}
-
-export interface SentEvent {
-  readonly event: unknown;
-  readonly key?: string | undefined;
-  /** The headers of the caller's trace. */
-  readonly meta?: Meta | undefined;
 }
 
 export interface ShardEnd {

@@ -17,11 +17,11 @@ import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
 import { guardObserver } from "./observer.js";
 import { Outbox } from "./outbox.js";
-import type { MessageBatch, SentEvent, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
+import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
 import type { Resident, ResidentPort } from "./resident.js";
 import { Residents } from "./residents.js";
-import { Call, type Input, isCall } from "./steps.js";
+import { Call, type Input, isCall, type SentEvent } from "./steps.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 

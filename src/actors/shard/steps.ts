@@ -7,9 +7,15 @@ import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../kind/views.js";
 import type { Validated } from "./checks.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
-import type { SentEvent } from "./ports.js";
 import type { ActorRecord } from "./record.js";
 import type { Content } from "./views.js";
+
+export interface SentEvent {
+  readonly event: unknown;
+  readonly key?: string | undefined;
+  /** The headers of the caller's trace. */
+  readonly meta?: Meta | undefined;
+}
 
 export type CallType = "create" | "send" | "get" | "explain" | "resume" | "delete";
 
