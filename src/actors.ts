@@ -6,7 +6,7 @@ export { sendToActor } from "./actors/kind/send-to-actor.js";
 export { logActors } from "./actors/state/log/log-actors.js";
 export { actorLogNames } from "./actors/state/log/names.js";
 export { postgresActors } from "./actors/state/postgres/postgres-actors.js";
-export { ActorError } from "./errors.js";
+export { ActorError, StateManagerError } from "./errors.js";
 export type {
   ActorCallOptions,
   ActorCheck,

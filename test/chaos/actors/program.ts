@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { setTimeout as after } from "node:timers/promises";
 import { createClient, createNode, memberPath, memoryLog, pool, stopOnSignals } from "fractal-tree";
-import { actors, logActors, postgresActors } from "fractal-tree/actors";
+import { actors, logActors, postgresActors, StateManagerError } from "fractal-tree/actors";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { hosting } from "fractal-tree/services";
 import { EVENTS_PER_TIMER, kindsOf, type Tally } from "./kinds.js";
@@ -67,9 +67,15 @@ async function host(): Promise<void> {
   node.on("node.fenced", () => {});
   stopOnSignals(node);
   await node.start();
-  await actors(node).host([account, ledger], { state });
+  // PostgreSQL may be down just now. A host that a supervisor or an orchestrator runs would be started again.
+  while (!(await actors(node).host([account, ledger], { state }).catch(unlessUnavailable))) await after(200);
   await tell({});
   await node.ended;
+}
+
+function unlessUnavailable(error: unknown): null {
+  if (error instanceof StateManagerError) return null;
+  throw error;
 }
 
 class Gateway {
