@@ -138,6 +138,15 @@ describe("a caller", () => {
     await expect(handle.until("idle")).rejects.toMatchObject({ code: "MACHINE_NOT_RUNNING" });
   });
 
+  it("rejects an event for a finished machine as not running, while its node stops and afterwards", async () => {
+    const { plant, handle } = await pumpAt();
+    const notRunning = { code: "MACHINE_NOT_RUNNING", message: expect.stringMatching(/"retired"|"done"/) };
+    await handle.send({ type: "retire" });
+    await expect(handle.send({ type: "retire" })).rejects.toMatchObject(notRunning);
+    await eventually(() => expect(plant.whichChildren()).toMatchObject([{ state: "stopped" }]));
+    await expect(handle.send({ type: "retire" })).rejects.toMatchObject(notRunning);
+  });
+
   it.each([
     ["machine", { machine: pump }],
     ["start", { start: ({ path, transport }: StartContext) => createNode({ path, transport, machine: pump }) }],

@@ -47,6 +47,8 @@ export interface MachineHandle<Machine extends AnyStateMachine = AnyStateMachine
 
 /** How long the machine's node holds a question before it answers that nothing has changed, in milliseconds. */
 const POLL_MS = 5_000;
+/** How long a failed `send` may take to find out whether the machine has ended, in milliseconds. */
+const PROBE_MS = 500;
 const RETRY_MIN_MS = 10;
 const RETRY_MAX_MS = 500;
 
@@ -96,8 +98,27 @@ async function send(endpoint: Endpoint, path: string, event: unknown, options?: 
   try {
     return await endpoint.call(path, machineContract.send, event, options);
   } catch (error) {
-    throw translated(path, error);
+    throw (await whyNotRunning(endpoint, path, error, options)) ?? translated(path, error);
   }
+}
+
+/** The tree says only that a node is unavailable. The node or its parent knows whether the machine has ended. */
+async function whyNotRunning(
+  endpoint: Endpoint,
+  path: string,
+  cause: unknown,
+  options?: PathCallOptions,
+): Promise<MachineError | null> {
+  if (!["UNAVAILABLE", "DRAINING"].includes(codeOf(cause)) || propertyOf(cause, "status") !== "notStarted") return null;
+  const question = { boot: "", after: 0, watcher: "", waitMs: 0 };
+  const within = {
+    timeoutMs: Math.min(options?.timeoutMs ?? Infinity, PROBE_MS),
+    ...(options?.signal && { signal: options.signal }),
+  };
+  const answer = await endpoint.call(path, FOLLOW_MACHINE, question, within).catch(() => null);
+  const view = answer?.views.at(-1);
+  if (view !== undefined && (view.status === "done" || view.status === "error")) return endedIn(path, view, cause);
+  return answer?.absence?.isGone === true ? gone(path, cause) : null;
 }
 
 async function get(endpoint: Endpoint, path: string, options: WaitOptions): Promise<MachineView> {
@@ -137,9 +158,17 @@ async function untilAccepted(
   }
 }
 
-function endedIn(path: string, view: MachineView): MachineError {
+function endedIn(path: string, view: MachineView, cause?: unknown): MachineError {
   const problem = `it has ended with the status "${view.status}" in the state ${JSON.stringify(view.value)}`;
-  return new MachineError("MACHINE_NOT_RUNNING", path, problem);
+  return notRunning(path, problem, cause);
+}
+
+function gone(path: string, cause?: unknown): MachineError {
+  return notRunning(path, "its node has ended and is not restarted", cause);
+}
+
+function notRunning(path: string, problem: string, cause: unknown): MachineError {
+  return new MachineError("MACHINE_NOT_RUNNING", path, problem, cause === undefined ? {} : { cause });
 }
 
 /** Fetches views whether or not the consumer keeps up, because the node forgets them when it ends. */
@@ -198,8 +227,7 @@ class Follower implements Disposable {
       const views = await this.#ask(question);
       const [first, ...others] = views ?? [];
       if (first !== undefined) return [first, ...others];
-      if (this.isGone)
-        throw new MachineError("MACHINE_NOT_RUNNING", this.#path, "its node has ended and is not restarted");
+      if (this.isGone) throw gone(this.#path);
       if (views === null) await sleep(this.#endpoint.clock, retryMs, signal);
       retryMs = views === null ? Math.min(2 * retryMs, RETRY_MAX_MS) : RETRY_MIN_MS;
     }
