@@ -7,7 +7,7 @@ import { WrongStateError } from "../errors.js";
 import { textOf } from "../mishaps.js";
 import { sourceName } from "../statechart/describe.js";
 import { activeStates } from "../statechart/view.js";
-import { eventText, handledEvents, innermostText, stateText } from "./charts.js";
+import { eventText, handledEvents, innermostText, sentText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
 import { param, WINDOW } from "./params.js";
 import { payload, shownError } from "./payloads.js";
@@ -111,8 +111,14 @@ export const ACTOR_ACTIONS = {
     {
       check: (source, { kind, id }) => existing(source, kind, id),
       async run(source, { kind, id, type, data }) {
-        const { value } = await handleOf(source, kind).send(id, eventOf(type, data), source.within);
-        return { effect: `${kind} ${id} has processed ${type}, and its state is ${stateText(value)}` };
+        const handle = handleOf(source, kind);
+        // The chart's host may be down while the actor's is up.
+        const briefly = { ...source.within, timeoutMs: Math.ceil(source.within.timeoutMs / 3) };
+        const [{ value }, chart] = await Promise.all([
+          handle.send(id, eventOf(type, data), source.within),
+          handle.describe(briefly).catch(() => null),
+        ]);
+        return { effect: sentText(`${kind} ${id}`, type, value, chart) };
       },
     },
   ),

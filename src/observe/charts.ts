@@ -1,6 +1,6 @@
 /** Words for the states and events of users' machines, for nodes and durable actors alike. It runs in browsers, too. */
 import type { StateValue } from "xstate";
-import type { MachineChart } from "../statechart/describe.js";
+import { hasTransitionFor, type MachineChart } from "../statechart/describe.js";
 import { activeStates } from "../statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
@@ -27,4 +27,11 @@ export function eventText(chart: MachineChart | null, type: string): string {
 export function handledEvents(chart: MachineChart, value: StateValue): string[] {
   const active = new Set(["", ...activeStates(value)]);
   return chart.events.filter((type) => chart.transitions.some(({ from, event }) => event === type && active.has(from)));
+}
+
+/** What an operator is told after sending an event. A type that no state handles is probably misspelt. */
+export function sentText(receiver: string, type: string, value: StateValue, chart: MachineChart | null): string {
+  const state = `its state is ${stateText(value)}`;
+  if (chart === null || hasTransitionFor(chart, type)) return `${receiver} has processed ${type}, and ${state}`;
+  return `${receiver} has ignored ${type}, which no state of its machine handles, and ${state}`;
 }

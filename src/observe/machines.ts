@@ -5,7 +5,7 @@ import { machineAt } from "../node/machine/machine-at.js";
 import { type DetailQuestion, MACHINE_DETAIL, type MachineDetail } from "../node/machine/operations.js";
 import type { MachineChart } from "../statechart/describe.js";
 import { activeStates, type MachineView } from "../statechart/view.js";
-import { eventText, handledEvents, stateText } from "./charts.js";
+import { eventText, handledEvents, sentText, stateText } from "./charts.js";
 import { windowOf } from "./lists.js";
 import { param, WINDOW } from "./params.js";
 import { payload } from "./payloads.js";
@@ -67,13 +67,15 @@ export const MACHINE_READINGS = {
 
 export const MACHINE_ACTIONS = {
   "machine.send": action({ path: param.path, ...EVENT }, async ({ endpoint, within }, { path, type, data }) => {
-    const processed = `${path} has processed ${type}`;
+    const event = eventOf(type, data);
+    // Read first, because the event may end the node.
+    const detail = await readMachine({ endpoint, within }, path, BEGINNING).catch(() => null);
     try {
-      const { value } = await machineAt(endpoint, path).send(eventOf(type, data), within);
-      return { effect: `${processed}, and its state is ${stateText(value)}` };
+      const { value } = await machineAt(endpoint, path).send(event, within);
+      return { effect: sentText(path, type, value, detail?.chart ?? null) };
     } catch (error) {
       if (codeOf(error) !== "MACHINE_VIEW_NOT_SENDABLE") throw error;
-      return { effect: processed };
+      return { effect: `${path} has processed ${type}` };
     }
   }),
 };

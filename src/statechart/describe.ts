@@ -149,3 +149,13 @@ function nameOf(value: unknown, property: string): string {
   if (typeof name !== "string" || ["", property, "entry", "exit"].includes(name)) return "inline";
   return name.replace(/^xstate\./, "");
 }
+
+/** Whether a transition's event, which may end with a wildcard, matches this event type. */
+export function handles(descriptor: string, type: string): boolean {
+  return descriptor === type || (descriptor.endsWith("*") && `${type}.`.startsWith(descriptor.slice(0, -1)));
+}
+
+/** Whether any state of the machine handles this event type. */
+export function hasTransitionFor({ transitions }: MachineChart, type: string): boolean {
+  return transitions.some(({ event }) => handles(event, type));
+}

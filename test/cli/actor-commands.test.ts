@@ -80,6 +80,7 @@ test("actor sends an event, counts by state, and lists more than one page", asyn
   await Promise.all(ids.map((id) => orders.create(id)));
   expect(await cli('actor send order o-100 pay {"cents":5}')).toContain("its state is paid");
   expect((await orders.get("o-100"))?.context).toEqual({ cents: 5 });
+  expect(await cli("actor send order o-101 pya")).toContain("has ignored pya, which no state of its machine handles");
   expect(await cli("actor kinds")).toMatch(/order +1 +203 +0 +0 +paid 1, unpaid 202\n/);
   const listed = JSON.parse(await cli("actor list order --state unpaid --limit 500 --json")) as { id: string }[];
   expect(listed.map(({ id }) => id)).toEqual(ids.slice(1));
@@ -146,6 +147,7 @@ test.each(["list ordre", "dead-letters ordre", "explain ordre o-1", "send ordre 
 
 test("machine explains a node, sends it an event, and lists it", async () => {
   expect(await cli("machine explain shop.till")).toMatch(/is active in the state unpaid[^]*timer: after .* in unpaid/);
+  expect(await cli("machine send shop.till pya")).toContain("has ignored pya, which no state of its machine handles");
   expect(await cli('machine send shop.till pay {"cents":5}')).toContain("its state is paid");
   expect(await cli("machine list")).toMatch(/shop\.till +order +active +paid/);
 });

@@ -8,7 +8,7 @@ import type { ActorView } from "../../actors/kind/views.js";
 import { validateEvent } from "../../actors/shard/checks.js";
 import { InvalidOptionError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
-import { describeMachine } from "../../statechart/describe.js";
+import { describeMachine, handles, hasTransitionFor } from "../../statechart/describe.js";
 import type { Model } from "../../statechart/model/graph.js";
 import type { PlainRun } from "../../statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../statechart/view.js";
@@ -166,9 +166,9 @@ export class ActorModel implements Model<Visit, Step> {
 
   /** A sample with a misspelled type would never be sent, and the test would pass without it. */
   #assertHandled(event: AnyEventObject): void {
-    const { transitions, events } = describeMachine(this.kind.machine);
-    if (transitions.some((transition) => handles(transition.event, event.type))) return;
-    const rule = `samples of the events that the machine handles (${events.join(", ")})`;
+    const chart = describeMachine(this.kind.machine);
+    if (hasTransitionFor(chart, event.type)) return;
+    const rule = `samples of the events that the machine handles (${chart.events.join(", ")})`;
     throw new InvalidOptionError("events", event, rule, `but no state handles ${JSON.stringify(event.type)}`);
   }
 
@@ -179,10 +179,6 @@ export class ActorModel implements Model<Visit, Step> {
       return { type: "send", event, validated: validated instanceof Promise ? event : validated };
     throw new InvalidOptionError("events", event, "samples that pass the kind's schema", `but ${validated}`);
   }
-}
-
-function handles(descriptor: string, type: string): boolean {
-  return descriptor === type || (descriptor.endsWith("*") && `${type}.`.startsWith(descriptor.slice(0, -1)));
 }
 
 /** Whether the step's error has ended the machine. An `onError` that throws ends it with another error. */
