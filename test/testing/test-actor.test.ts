@@ -310,6 +310,13 @@ describe("an invocation without onError", () => {
     expect(path).toMatch(/^charge fails[^→]*→ wait 1 d → charge fails[^→]*→ resume$/);
   });
 
+  it("counts its attempts on after resume, so that it can fail until the pause and then succeed", async () => {
+    const outcomes = (_: never, attempt: number) => [attempt <= 2 ? { error } : { output: undefined }];
+    expect(
+      await runAll(paymentOf({ invoke: charge }, { maxAttempts: 2 }), { invocations: { charge: outcomes } }),
+    ).toEqual([`${FAILS} → wait 1 s → ${FAILS} → resume → charge resolves`]);
+  });
+
   it("is retried in a child machine, unless the parent has onError", async () => {
     const src = createMachine({ invoke: { id: "charge", src: fromPromise(unreachable) } });
     const options = { invocations: { charge: [{ error }] } };

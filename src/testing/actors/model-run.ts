@@ -35,7 +35,8 @@ export class ModelRun {
   readonly plain: PlainRun;
   readonly #policy: RetryPolicy;
   readonly #failed = new Map<StandIn, { readonly failures: number; readonly retryAtMs: number }>();
-  readonly #resumed = new Set<StandIn>();
+  /** The invocations that have paused the actor, with their failures until then. */
+  readonly #resumed = new Map<StandIn, number>();
   #pausedBy: StandIn | null = null;
   #nowMs = 0;
 
@@ -52,7 +53,15 @@ export class ModelRun {
   get running(): readonly RunningInvocation[] {
     return this.plain.invocations.flatMap((standIn) => {
       const { failures = 0, inMs = 0 } = this.#retryOf(standIn) ?? {};
-      return inMs > 0 ? [] : [{ standIn, attempt: failures + 1, wasResumed: this.#resumed.has(standIn) }];
+      return inMs > 0
+        ? []
+        : [
+            {
+              standIn,
+              attempt: (this.#resumed.get(standIn) ?? 0) + failures + 1,
+              wasResumed: this.#resumed.has(standIn),
+            },
+          ];
     });
   }
 
@@ -70,7 +79,7 @@ export class ModelRun {
   /** All that decides how the retries go on. */
   describeRetries(): unknown {
     const invocations = this.plain.invocations.filter((each) => this.#failed.has(each) || this.#resumed.has(each));
-    const describe = (each: StandIn): unknown => [this.#retryOf(each), this.#isHealthy(each), this.#resumed.has(each)];
+    const describe = (each: StandIn): unknown => [this.#retryOf(each), this.#isHealthy(each), this.#resumed.get(each)];
     return [this.isPaused, invocations.map((each) => [identityOf(each), describe(each)])];
   }
 
@@ -102,7 +111,7 @@ export class ModelRun {
   }
 
   #resume(): void {
-    if (this.#pausedBy !== null) this.#resumed.add(this.#pausedBy);
+    if (this.#pausedBy !== null) this.#resumed.set(this.#pausedBy, this.#failed.get(this.#pausedBy)?.failures ?? 0);
     this.#pausedBy = null;
     this.#failed.clear();
   }

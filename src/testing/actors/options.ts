@@ -33,7 +33,7 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
   /**
    * What each promise, callback or observable may do, by its name in `actors`. The real logic never runs. Inline logic
    * has the `id` of its `invoke` as its name, or else the key of its state. An error that no `onError` handles is
-   * retried, and pauses the actor after the last attempt. The first `attempt` is 1.
+   * retried, and pauses the actor after the last attempt. `attempt` counts from 1, and goes on after `resume`.
    */
   readonly invocations?: Readonly<
     Record<string, readonly InvocationOutcome[] | ((input: never, attempt: number) => readonly InvocationOutcome[])>
