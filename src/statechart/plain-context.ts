@@ -30,7 +30,11 @@ function copyOf(value: object, copyPart: (part: unknown) => unknown): unknown {
   }
   if (!isError(value)) return value;
   const code = propertyOf(value, "code");
-  return { name: value.name, message: value.message, ...(typeof code === "string" && { code }) };
+  return {
+    name: value.name,
+    message: value.message,
+    ...((typeof code === "string" || Number.isFinite(code)) && { code }),
+  };
 }
 
 /** Whether the value holds a function or an object with state of its own, such as a socket, a `Map` or a class instance. */

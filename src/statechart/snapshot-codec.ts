@@ -4,6 +4,7 @@
  */
 import { types } from "node:util";
 import type { StoredError } from "../../machines/state/stored-error.js";
+import { propertyOf } from "../mishaps.js";
 import { decodePayload } from "../protocol/payload.js";
 import { PayloadEncoder, type Surround } from "../protocol/payload-encoder.js";
 import { toStoredError } from "../protocol/stored-error.js";
@@ -30,9 +31,15 @@ export interface StoredReference {
   readonly isStopped: boolean;
 }
 
+/** An error in a context, as it is stored. */
+export interface ContextError extends Omit<StoredError, "code" | "cause"> {
+  readonly code?: string | number;
+  readonly cause?: ContextError;
+}
+
 export interface Reviver {
   reference(reference: StoredReference): unknown;
-  error(error: StoredError): unknown;
+  error(error: ContextError): unknown;
 }
 
 type Fields = Record<string, unknown>;
@@ -102,10 +109,20 @@ function markObject(value: object, locate: Locate, markPart: (part: unknown) => 
   }
   // A DOMException, such as the reason of an aborted signal, is no native error.
   if (types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]") {
-    return { [MARKER]: "error", value: toStoredError(value) };
+    return { [MARKER]: "error", value: withNumericCodes(toStoredError(value), value) };
   }
   const reference = locate(value);
   return reference === undefined ? value : { [MARKER]: "actor", value: reference };
+}
+
+/** `toStoredError` makes each code a string. A machine may compare one with a number, as those of gRPC and MongoDB are. */
+function withNumericCodes(stored: StoredError, error: unknown): ContextError {
+  const code = propertyOf(error, "code");
+  return {
+    ...stored,
+    ...(Number.isFinite(code) && { code: code as number }),
+    ...(stored.cause !== undefined && { cause: withNumericCodes(stored.cause, propertyOf(error, "cause")) }),
+  };
 }
 
 /** Replaces the markers in a decoded value. Arrays and objects are changed in place; other objects are left alone. */
@@ -113,7 +130,7 @@ export function unmark(value: unknown, reviver: Reviver, seen = new Set<object>(
   if (typeof value !== "object" || value === null || seen.has(value)) return value;
   if (!Array.isArray(value) && !isPlainPrototype(Object.getPrototypeOf(value))) return value;
   const { [MARKER]: type, value: inner } = value as Fields;
-  if (type === "error") return reviver.error(inner as StoredError);
+  if (type === "error") return reviver.error(inner as ContextError);
   if (type === "actor") return reviver.reference(inner as StoredReference);
   const fields = (type === "data" ? inner : value) as Fields;
   seen.add(fields);
@@ -131,6 +148,6 @@ export const AS_PLAIN_DATA: Reviver = {
 };
 
 /** Returns an `Error` with the stored name, message, code, stack and cause. Its class is not restored. */
-export function toLiveError({ message, cause, ...fields }: StoredError): Error {
+export function toLiveError({ message, cause, ...fields }: ContextError): Error {
   return Object.assign(new Error(message, cause && { cause: toLiveError(cause) }), fields);
 }

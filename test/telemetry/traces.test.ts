@@ -7,7 +7,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { createMachine, fromCallback, fromPromise, setup } from "xstate";
+import { assign, createMachine, fromCallback, fromPromise, setup } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { type Commands, createNode, machineAt, memoryTransport, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
@@ -148,6 +148,23 @@ test("a trace follows an actor's actions, invocations and retries, and is linked
     "fractal_tree.machine.event": "pay",
     "fractal_tree.machine.state": "paying",
   });
+});
+
+test("each failed attempt of an actor's timer is a failed span, and a resumption is in its caller's trace", async () => {
+  const actions = assign(() => {
+    throw new Error("out of order");
+  });
+  const alarm = actorKind("alarm", createMachine({ after: { 10: { actions } } }), { retry: { maxAttempts: 2 } });
+  const { world, shop, a } = await measuredTree(openTelemetryTraces());
+  await world.settle(actors(a).host([alarm]));
+  await world.settle(actors(shop).of(alarm).create("a"));
+  await world.run(10_000);
+  const failed = exporter.getFinishedSpans().filter(({ status }) => status.code === SpanStatusCode.ERROR);
+  expect(failed.map(({ name, status }) => `${name}: ${status.message}`)).toEqual(
+    Array(2).fill("event alarm: out of order"),
+  );
+  await world.settle(actors(shop).of(alarm).resume("a", { discard: true }));
+  expect(ways()).toContain("call actor.alarm.resume > event alarm");
 });
 
 test("an event that an actor has applied before gets no second span", async () => {

@@ -45,7 +45,7 @@ const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
   create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
   get: (shard, id) => shard.get(id),
   explain: (shard, id) => shard.explain(id),
-  resume: (shard, id, { event: discard, key }) => shard.resume(id, { discard: discard === true }, key),
+  resume: (shard, id, { event: discard, key, meta }) => shard.resume(id, { discard: discard === true }, key, meta),
   delete: (shard, id, { key }) => shard.delete(id, key),
 };
 

@@ -9,7 +9,7 @@ import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../stat
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { ActorKind } from "../kind/actor-kind.js";
-import { isStorableName } from "../state/names.js";
+import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 import type { IndexValue, StoredActor } from "../state/state.js";
 import { type ActorRecord, ROW_FORMAT } from "./record.js";
 import { NONE } from "./short-lived.js";
@@ -120,7 +120,10 @@ function indexOf({ settings }: ActorKind, { value, context }: StepResult): Reado
     const [name] =
       fields.find(([key, field]) => !isStorableName(key) || key === "__proto__" || !isIndexValue(field)) ?? [];
     if (name !== undefined) {
-      throw new StepFailure("notStorable", `index.${name} must be a short string, a finite number, a boolean or null`);
+      throw new StepFailure(
+        "notStorable",
+        `index.${name} must be a string of at most ${NAME_BYTES_MAX} bytes without NUL, a finite number, a boolean or null`,
+      );
     }
     if (fields.length > INDEX_FIELDS_MAX)
       throw new StepFailure("tooLarge", `index has over ${INDEX_FIELDS_MAX} fields`);

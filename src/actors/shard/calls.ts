@@ -72,7 +72,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   if (head === null) return notFound(kind, id);
   if (call.type === "resume") {
     if (head.pause?.cause === "snapshot") return rejection("ACTOR_PAUSED", `it stays paused: ${head.pause.reason}`);
-    return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true));
+    return head.pause === null ? {} : checked("its resumption", stepper.resumption(call.argument === true, call.meta));
   }
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);

@@ -30,7 +30,7 @@ export interface Shard {
   get(id: string): Promise<ActorView | null>;
   explain(id: string): Promise<ActorExplanation>;
   /** Continues a paused actor. With `discard`, the timer or message that paused it is dropped first. */
-  resume(id: string, options?: { readonly discard?: boolean }, key?: string): Promise<ActorView>;
+  resume(id: string, options?: { readonly discard?: boolean }, key?: string, meta?: Meta): Promise<ActorView>;
   /** Resolves with whether the actor existed. */
   delete(id: string, key?: string): Promise<boolean>;
   /** Stores messages from another shard. Resolves with the highest sequence number now stored from that source. */

@@ -95,8 +95,8 @@ class OwnedShard implements Shard {
     return withUndelivered(explanation, this.#outbox.undeliveredOf(id));
   }
 
-  resume(id: string, options: { readonly discard?: boolean } = {}, key?: string): Promise<ActorView> {
-    return this.#submit(id, new Call("resume", { event: options.discard, key }));
+  resume(id: string, options: { readonly discard?: boolean } = {}, key?: string, meta?: Meta): Promise<ActorView> {
+    return this.#submit(id, new Call("resume", { event: options.discard, key, meta }));
   }
 
   delete(id: string, key?: string): Promise<boolean> {

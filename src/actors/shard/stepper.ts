@@ -32,7 +32,7 @@ import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
 import { NONE } from "./short-lived.js";
 import { type Arrival, Cause, type Change, type Input } from "./steps.js";
-import { afterFailure, type Failing, reportFailure, reportPause } from "./supervision.js";
+import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
 import { contentOf, copyContent } from "./views.js";
 
 export interface StepperPort {
@@ -126,11 +126,11 @@ export class Stepper {
   }
 
   /** Ends a pause whose cause is not the snapshot. */
-  resumption(isDiscarding: boolean): Change | StepFailure {
+  resumption(isDiscarding: boolean, meta: Meta | undefined): Change | StepFailure {
     const head = this.#head as ActorRecord;
     const { cause: failed, serial = 0 } = head.pause ?? {};
     const base = { ...head, pause: null, retries: [] };
-    const cause = runtimeCause("resumed");
+    const cause = runtimeCause("resumed", meta);
     if (isDiscarding && failed === "timer")
       return this.attempt({ type: "timer", serial, isDiscarded: true }, cause, base);
     const discarded = isDiscarding && failed === "message" ? 1 : 0;
@@ -159,10 +159,11 @@ export class Stepper {
     const event = report.type === "event" ? report.event : snapshotEvent(invocation.path.at(-1) ?? "", report.snapshot);
     const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
+    const step = new Cause("invocation", event, meta);
     const change = isOverloaded
       ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
-      : this.attempt({ type: "report", serial, report }, new Cause("invocation", event, meta), base);
-    if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name }, change, input);
+      : this.attempt({ type: "report", serial, report }, step, base);
+    if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, change, input);
     else this.add({ ...change, input });
   }
 
@@ -188,18 +189,19 @@ export class Stepper {
     this.#isMisfit = true;
     if (head.pause?.reason === reason) return;
     const pause = { cause: "snapshot", reason, atMs: wholeNowMs(this.#context), error: null, serial: 0 } as const;
-    this.#pause({ ...head, pause }, undefined);
+    this.add(this.#pausing({ ...head, pause }));
   }
 
-  #pause(paused: ActorRecord, input: Input | undefined): void {
-    const cause = runtimeCause("paused");
-    this.add({ input, record: this.#revise(paused, cause), cause, done: () => reportPause(this.#context, paused) });
+  #pausing(paused: ActorRecord, meta?: Meta): Change {
+    const cause = runtimeCause("paused", meta);
+    return { record: this.#revise(paused, cause), cause, done: () => reportPause(this.#context, paused) };
   }
 
   #fireTimer(): void {
     const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
-    const change = this.attempt({ type: "timer", serial }, new Cause("timer", { type }, undefined, dueAtMs)); // SP2
-    if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type }, change, undefined);
+    const step = new Cause("timer", { type }, undefined, dueAtMs);
+    const change = this.attempt({ type: "timer", serial }, step); // SP2
+    if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type, step }, change, undefined);
     else this.add(change);
   }
 
@@ -211,13 +213,10 @@ export class Stepper {
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
-    const change = this.attempt(
-      { type: "event", event },
-      new Cause("message", event, isMeta(meta) ? meta : undefined),
-      base,
-    );
+    const step = new Cause("message", event, isMeta(meta) ? meta : undefined);
+    const change = this.attempt({ type: "event", event }, step, base);
     if (change instanceof StepFailure)
-      this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type }, change, undefined);
+      this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type, step }, change, undefined);
     else this.add(change);
   }
 
@@ -233,8 +232,15 @@ export class Stepper {
     // The machine was dropped, but the snapshot could not be restored: the actor is paused already.
     if (this.#isMisfit) return this.add({ input });
     const record = afterFailure(this.#context, this.#head as ActorRecord, failing, failure);
-    if (record.pause !== null) this.#pause(record, input);
-    else this.add({ input, record, done: () => reportFailure(this.#context, this.#id, failing, failure) });
+    const change: Change =
+      record.pause === null
+        ? { record, done: () => reportFailure(this.#context, this.#id, failing, failure) }
+        : this.#pausing(record, failing.step.meta);
+    const done = (): void => {
+      traceFailure(this.#context, this.#id, failing, failure);
+      change.done?.();
+    };
+    this.add({ ...change, input, done });
   }
 
   #whyNotParked(data: Uint8Array): string | null {
@@ -314,8 +320,8 @@ export class Stepper {
   }
 }
 
-function runtimeCause(type: "migrated" | "paused" | "resumed"): Cause {
-  return new Cause("runtime", { type });
+function runtimeCause(type: "migrated" | "paused" | "resumed", meta?: Meta): Cause {
+  return new Cause("runtime", { type }, meta);
 }
 
 /** The event that XState gives the parent for this snapshot of a child. */

@@ -8,12 +8,15 @@ import type { StepFailure } from "../../statechart/step-failure.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import type { ActorRecord } from "./record.js";
+import type { Cause } from "./steps.js";
 
 export interface Failing {
   readonly cause: "timer" | "message" | "invocation";
   readonly serial: number;
   /** The event's type, or the invocation's name. */
   readonly name: string;
+  /** What the machine was given. For an invocation that has failed by itself, that is its error event. */
+  readonly step: Cause;
 }
 
 /** Each retry is stored with the actor, so it keeps only the beginning of the error. */
@@ -60,8 +63,20 @@ function errorOf(failure: StepFailure): StoredError {
   return { ...Object.fromEntries(fields), message: shortened(message) };
 }
 
-function describe({ cause, name }: Failing): string {
-  return `the ${cause} ${shortened(name, 100)}`;
+function describe(failing: Failing): string {
+  const { cause, name, step } = failing;
+  const what = `the ${cause} ${shortened(name, 100)}`;
+  if (cause !== "invocation" || isInvocationError(failing)) return what;
+  return `the step for ${step.event.type.startsWith("xstate.done.") ? "the result" : "an event"} of ${what}`;
+}
+
+function isInvocationError({ step }: Failing): boolean {
+  return step.event.type.startsWith("xstate.error.");
+}
+
+/** An invocation that has failed by itself has a failed span already. */
+export function traceFailure({ tracing }: ShardContext, id: string, failing: Failing, failure: StepFailure): void {
+  if (!isInvocationError(failing)) tracing?.failedStep(id, failing.step, failure.thrown ?? failure);
 }
 
 export function reportFailure(context: ShardContext, id: string, failing: Failing, failure: StepFailure): void {

@@ -23,25 +23,33 @@ export class Tracing {
 
   /** Calls `runEffects` within the span of a committed step, and gives it the headers that continue the trace. */
   step(record: ActorRecord, cause: Cause, nowMs: number, runEffects: (meta: Meta | null) => void): void {
-    const { source, event, meta = null } = cause;
-    const measured = this.#instruments.begin({
-      kind: source === "message" ? "actorMessage" : "actorStep",
-      name: this.#kind,
-      path: this.#path,
-      about: `${this.#kind}/${record.id}`,
-      meta,
-      event: event.type,
-      queuedMs: Math.max(0, nowMs - record.updatedAtMs),
-    });
-    if (measured === undefined) return runEffects(meta);
+    const measured = this.#beginStep(record.id, cause, Math.max(0, nowMs - record.updatedAtMs));
+    if (measured === undefined) return runEffects(cause.meta ?? null);
     measured.run(() => runEffects(measured.meta));
     measured.end({ status: "completed", states: innermostStates(record) });
+  }
+
+  /** Records a step that has no caller to fail, once its failure is committed. */
+  failedStep(id: string, cause: Cause, thrown: unknown): void {
+    this.#beginStep(id, cause, 0)?.fail(thrown);
   }
 
   /** Begins the span of one attempt of an invocation.  */
   invocation(id: string, name: string, attempt: number, meta: Meta | null): Measured | undefined {
     const about = `${this.#kind}/${id}`;
     return this.#instruments.begin({ kind: "invocation", name, path: this.#path, about, meta, attempt });
+  }
+
+  #beginStep(id: string, { source, event, meta }: Cause, queuedMs: number): Measured | undefined {
+    return this.#instruments.begin({
+      kind: source === "message" ? "actorMessage" : "actorStep",
+      name: this.#kind,
+      path: this.#path,
+      about: `${this.#kind}/${id}`,
+      meta: meta ?? null,
+      event: event.type,
+      queuedMs,
+    });
   }
 }
 

@@ -127,6 +127,35 @@ describe("an invocation", () => {
     expect(new Set(runs.map(({ idempotencyKey }) => idempotencyKey)).size).toBe(1);
   });
 
+  it("is not said to have failed if the step for its result has", async () => {
+    const rig = new Rig();
+    const { kind, runs } = payment();
+    const shard = await rig.host(kind);
+    await rig.run(shard.create("p", undefined));
+    for (let attempt = 0; attempt < 3; attempt++) {
+      runs[attempt]?.resolve(new Map());
+      await rig.clock.advance(5_000);
+    }
+    expect(rig.incidents).toEqual([
+      expect.stringContaining("the step for the result of the invocation charge failed 3 times"),
+    ]);
+  });
+
+  it("keeps the numeric codes of its error in the context, also after a move", async () => {
+    const rig = new Rig();
+    const onError = { target: "late", actions: assign(({ event }) => ({ error: event["error"] })) };
+    const { kind: plain, runs } = payment({ onError });
+    const look = assign(({ context }) => ({ codes: [context["error"].code, context["error"].cause.code] }));
+    const kind = actorKind("payment", createMachine({ ...plain.machine.config, on: { look: { actions: look } } }));
+    await rig.run((await rig.host(kind)).create("p", undefined));
+    runs[0]?.reject(
+      Object.assign(new Error("declined", { cause: Object.assign(new Error("grpc"), { code: 0 }) }), { code: 402 }),
+    );
+    await rig.clock.advance(1);
+    const { context } = await rig.run((await rig.host(kind)).send("p", { type: "look" }));
+    expect(context).toEqual({ error: { name: "Error", message: "declined", code: 402 }, codes: [402, 0] });
+  });
+
   it("pauses its actor at once if its error is final", async () => {
     const rig = new Rig();
     const { kind, runs } = payment();
