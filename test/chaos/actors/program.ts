@@ -1,7 +1,15 @@
 /** A process of the actors' chaos run: the root, a host, or the gateway that sends events and accounts for them. */
 import { once } from "node:events";
 import { setTimeout as after } from "node:timers/promises";
-import { createClient, createNode, memberPath, memoryLog, pool, stopOnSignals } from "fractal-tree";
+import {
+  createClient,
+  createNode,
+  memberPath,
+  memoryLog,
+  pool,
+  stopOnSignals,
+  TransportUnavailableError,
+} from "fractal-tree";
 import { actors, logActors, postgresActors, StateManagerError } from "fractal-tree/actors";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { hosting } from "fractal-tree/services";
@@ -44,7 +52,7 @@ const READ_MIN_MS = 10_000;
 const { role, servers, connectionString, version, eventsPerSecond, patienceMs } = JSON.parse(
   process.argv[2] ?? "",
 ) as Role;
-const transport = await connectNats({ servers: [...servers], tree: "actors" });
+const transport = await untilReachable(() => connectNats({ servers: [...servers], tree: "actors" }));
 const common = { transport, detection: "fast" } as const;
 const { account, ledger } = kindsOf(version);
 const tell = (message: object): Promise<unknown> => new Promise((resolve) => void process.send?.(message, resolve));
@@ -67,15 +75,21 @@ async function host(): Promise<void> {
   node.on("node.fenced", () => {});
   stopOnSignals(node);
   await node.start();
-  // PostgreSQL may be down just now. A host that a supervisor or an orchestrator runs would be started again.
-  while (!(await actors(node).host([account, ledger], { state }).catch(unlessUnavailable))) await after(200);
+  await untilReachable(() => actors(node).host([account, ledger], { state }));
   await tell({});
   await node.ended;
 }
 
-function unlessUnavailable(error: unknown): null {
-  if (error instanceof StateManagerError) return null;
-  throw error;
+/** A server may be down just when a process starts. Its platform would start the process again. */
+async function untilReachable<Value>(start: () => Promise<Value>): Promise<Value> {
+  for (;;) {
+    try {
+      return await start();
+    } catch (error) {
+      if (!(error instanceof StateManagerError || error instanceof TransportUnavailableError)) throw error;
+      await after(200);
+    }
+  }
 }
 
 class Gateway {
