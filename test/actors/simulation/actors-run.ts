@@ -19,8 +19,8 @@ import { Workload } from "./workload.js";
 const ACTS = 32;
 /** How long anything may take once the faults have ended. It is less than the minute after which a shard purges keys. */
 const CALM_MS = 40_000;
-/** By when every shard that has an owner has purged its keys. */
-const PURGE_MS = 65_000;
+/** A shard purges its keys a minute after its claim. It may still move when a host that was stopping starts again. */
+const PURGE_MS = 65_000 + CALM_MS;
 /** How many events are sent to see that they pass neither the root nor wait for a failing actor. */
 const PROBES = 12;
 const PROBE_ROUNDS = 6;
