@@ -83,7 +83,9 @@ async function compare(seed: number, isMoved: boolean): Promise<readonly string[
   }
   shard.abort("the machine is checked");
   plain.stop();
-  return rig.steps.map(({ source }) => source);
+  // Each rig lives until the test ends, and a long run has thousands.
+  rig.commits.length = 0;
+  return rig.steps.splice(0).map(({ source }) => source);
 }
 
 it.for([
