@@ -5,7 +5,7 @@
  * `FUZZ_RUNS=5000` tries more machines.
  */
 import { expect, it, vi } from "vitest";
-import { createActor } from "xstate";
+import { createActor, type InspectionEvent } from "xstate";
 import { actorKind } from "../../../src/actors/kind/actor-kind.js";
 import { fromRow } from "../../../src/actors/shard/record.js";
 import type { StoredActor } from "../../../src/actors/state/state.js";
@@ -17,6 +17,8 @@ import { Rig } from "./rig.js";
 
 const MACHINES = Number(process.env["FUZZ_RUNS"] ?? 30);
 const STEPS = 30;
+/** A rare machine loops for ever, which plain XState does not notice. Its comparison ends there. */
+const MICROSTEPS_MAX = 20_000;
 
 interface Persisted {
   readonly status: string;
@@ -42,7 +44,14 @@ function essence({ status, value, output, context, historyValue = {}, children =
 async function compare(seed: number, isMoved: boolean): Promise<readonly string[]> {
   const rig = new Rig();
   const [plainWorld, world] = [new World(), new World()];
-  const plain = createActor(randomMachine(seed, plainWorld), { clock: rig.clock });
+  let microsteps = 0;
+  const isEndless = (): boolean => microsteps > MICROSTEPS_MAX;
+  const inspect = ({ type }: InspectionEvent): void => {
+    if (type === "@xstate.microstep") microsteps++;
+    if (type === "@xstate.microstep" && isEndless()) throw new Error("an endless loop");
+  };
+  const plain = createActor(randomMachine(seed, plainWorld), { clock: rig.clock, inspect });
+  plain.subscribe({ error: () => {} });
   plain.on("*", (event) => plainWorld.log.push(`emits ${JSON.stringify(event)}`));
   const onEmit = (event: unknown): unknown => world.log.push(`emits ${JSON.stringify(event)}`);
   const kind = actorKind("random", randomMachine(seed, world), { onEmit });
@@ -51,7 +60,7 @@ async function compare(seed: number, isMoved: boolean): Promise<readonly string[
   let shard = await rig.host(kind);
   plain.start();
   await rig.run(shard.create("r", undefined));
-  for (let step = 0; step <= STEPS; step++) {
+  for (let step = 0; step <= STEPS && !isEndless(); step++) {
     const [row] = await (await rig.store(kind)).scan({ limit: 1 });
     const stored = decodeSnapshot(fromRow(row as StoredActor).snapshot).root;
     const where = `seed ${seed}, step ${step}`;
@@ -77,7 +86,11 @@ async function compare(seed: number, isMoved: boolean): Promise<readonly string[
     else {
       const event = { type: EVENTS[number % EVENTS.length] as string };
       plain.send(event);
-      await rig.run(shard.send("r", event));
+      const error: unknown = await rig.run(shard.send("r", event)).then(
+        () => null,
+        (thrown: unknown) => thrown,
+      );
+      expect(error, where).toEqual(isEndless() ? expect.objectContaining({ code: "ACTOR_ENDLESS_LOOP" }) : null);
     }
     await rig.clock.advance(0);
   }
