@@ -1,7 +1,7 @@
 /** Words for the states and events of users' machines, for nodes and durable actors alike. It runs in browsers, too. */
 import type { StateValue } from "xstate";
 import { hasTransitionFor, type MachineChart } from "../statechart/describe.js";
-import { activeStates } from "../statechart/view.js";
+import { activeStates, innermostStates } from "../statechart/view.js";
 
 /** The innermost active states: `paid.packing`, or `lamp.on, fan.off` for parallel states. */
 export function stateText(value: StateValue): string {
@@ -10,7 +10,7 @@ export function stateText(value: StateValue): string {
 
 /** As `stateText`, for the paths of all active states. */
 export function innermostText(paths: readonly string[]): string {
-  return paths.filter((path) => !paths.some((other) => other.startsWith(`${path}.`))).join(", ");
+  return innermostStates(paths).join(", ");
 }
 
 /** An event's type, or for one of XState's own events what it means: `after 30 d in unpaid`. */

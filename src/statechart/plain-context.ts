@@ -52,7 +52,7 @@ export function holdsLiveObject(value: unknown, seen = new Set<object>(), depth 
 }
 
 /** A DOMException, such as the reason of an aborted signal, is no native error. */
-function isError(value: object): value is Error {
+export function isError(value: object): value is Error {
   return types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]";
 }
 

@@ -2,7 +2,6 @@
  * Converts stored snapshots to bytes and back, with the payload codec. Two kinds of value that the codec rejects are
  * common in a context, and are stored as markers: references to actors of the same tree, and errors.
  */
-import { types } from "node:util";
 import type { StoredError } from "../../machines/state/stored-error.js";
 import { propertyOf } from "../mishaps.js";
 import { decodePayload } from "../protocol/payload.js";
@@ -10,6 +9,7 @@ import { PayloadEncoder, type Surround } from "../protocol/payload-encoder.js";
 import { toStoredError } from "../protocol/stored-error.js";
 import { survey } from "../protocol/well-formed.js";
 import { isBytes, isPlainPrototype } from "../realms.js";
+import { isError } from "./plain-context.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 
@@ -107,8 +107,7 @@ function markObject(value: object, locate: Locate, markPart: (part: unknown) => 
     const fields = Object.fromEntries(Object.entries(value).map(([name, part]) => [name, markPart(part)]));
     return MARKER in fields ? { [MARKER]: "data", value: fields } : fields;
   }
-  // A DOMException, such as the reason of an aborted signal, is no native error.
-  if (types.isNativeError(value) || Object.prototype.toString.call(value) === "[object DOMException]") {
+  if (isError(value)) {
     return { [MARKER]: "error", value: withNumericCodes(toStoredError(value), value) };
   }
   const reference = locate(value);

@@ -33,6 +33,11 @@ export function activeStates(value: StateValue, parents: readonly string[] = [])
   ]);
 }
 
+/** Keeps those paths of active states that have no active child: `paid.shipped`, but not `paid`. */
+export function innermostStates(paths: readonly string[]): string[] {
+  return paths.filter((path) => !paths.some((other) => other.startsWith(`${path}.`)));
+}
+
 /** Lists the paths that must all be active for `state` to match. A string is a path already, such as `paid.shipped`. */
 export function wantedStates(state: StateValue): string[] {
   return typeof state === "string" ? [state] : activeStates(state);

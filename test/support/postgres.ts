@@ -62,7 +62,7 @@ async function startServer(programs: string, folder: string): Promise<ChildProce
   const args = ["-D", join(folder, "data"), "-k", folder, ...settings];
   const server = spawn(join(programs, "postgres"), args, { ...serverUser() });
   for await (const line of createInterface({ input: server.stderr })) if (line.includes("is ready to accept")) break;
-  server.stderr.resume(); // a server whose log nobody reads stands still
+  server.stderr.resume(); // the server blocks if its log is not read
   return server;
 }
 

@@ -5,9 +5,9 @@
 import type { Instruments, Measured } from "../../node/options/instruments.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
+import { innermostStates } from "../../statechart/view.js";
 import type { ActorRecord } from "./record.js";
 import type { Cause } from "./steps.js";
-import { innermostStates } from "./views.js";
 
 export class Tracing {
   readonly #instruments: Instruments;
@@ -26,7 +26,7 @@ export class Tracing {
     const measured = this.#beginStep(record.id, cause, Math.max(0, nowMs - record.updatedAtMs));
     if (measured === undefined) return runEffects(cause.meta ?? null);
     measured.run(() => runEffects(measured.meta));
-    measured.end({ status: "completed", states: innermostStates(record) });
+    measured.end({ status: "completed", states: innermostStates(record.states) });
   }
 
   /** Records a step that has no caller to fail, once its failure is committed. */

@@ -4,6 +4,7 @@ import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { copyIfSmall } from "../../protocol/payload-copy.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
+import { innermostStates } from "../../statechart/view.js";
 import type { ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
@@ -92,13 +93,9 @@ export function withUndelivered(
   return { ...explanation, summary, undelivered };
 }
 
-export function innermostStates({ states }: ActorRecord): readonly string[] {
-  return states.filter((state) => !states.some((other) => other.startsWith(`${state}.`)));
-}
-
 function summaryOf(record: ActorRecord): string {
   const { pause, timers, invocations, retries } = record;
-  const leaves = innermostStates(record);
+  const leaves = innermostStates(record.states);
   const where = leaves.length === 0 ? "" : ` in ${leaves.join(", ")}`;
   if (record.isDone) return `It has finished${where}.`;
   if (pause !== null) return `It is paused${where}: ${pause.reason}`;

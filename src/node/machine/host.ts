@@ -12,7 +12,7 @@ import { sendableText } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { EndlessLoopError } from "../../statechart/loop-bounds.js";
 import { PlainActor, type PlainStep } from "../../statechart/plain-actor.js";
-import { activeStates, eventProblem, type MachineView } from "../../statechart/view.js";
+import { activeStates, eventProblem, innermostStates, type MachineView } from "../../statechart/view.js";
 import { isDependencyDown } from "../../supervision/exit.js";
 import { onDrain } from "../core/background-work.js";
 import { untilTrue } from "../ending/shutdown.js";
@@ -144,8 +144,7 @@ export class MachineHost {
   }
 
   #innermostStates(): string[] {
-    const paths = activeStates(this.#history.latest?.view.value ?? {});
-    return paths.filter((path, index) => paths[index + 1]?.startsWith(`${path}.`) !== true);
+    return innermostStates(activeStates(this.#history.latest?.view.value ?? {}));
   }
 
   #apply(event: AnyEventObject): MachineView {
