@@ -84,6 +84,8 @@ test("a root of the previous release says that it has no schedules, and leaves t
   const previous = await startRoot(await loadRelease("previous"));
   await expect(schedules(app).list()).rejects.toMatchObject({ reason: "ROOT_TOO_OLD" });
   await expect(schedules(app).declare("report", options)).rejects.toThrow("upgrade the root");
+  // On a fast machine all of the above ends before the first tick, and the next root would have none to catch up on.
+  await expect.poll(() => Date.now()).toBeGreaterThan((nextMs ?? NaN) + EVERY_MS);
   await previous.stop();
 
   await using _ = await startRoot(current);
