@@ -16,6 +16,7 @@ import {
   type NodeStateEvent,
   type StartContext,
 } from "../../src/index.js";
+import { FOLLOW_MACHINE, type StepCursor } from "../../src/node/machine/operations.js";
 import { SimulatedClock } from "../../src/testing/index.js";
 import { eventually } from "../support/eventually.js";
 
@@ -158,6 +159,23 @@ describe("a caller", () => {
     await ended;
     expect(seen.map(({ status }) => status)).toEqual(["active", "stopped"]);
     await expect(handle.until("idle")).rejects.toMatchObject({ code: "MACHINE_NOT_RUNNING" });
+  });
+
+  it("gets the last view of a node that stops while the watcher is between two requests", async () => {
+    const clock = new SimulatedClock();
+    const start = ({ path, transport }: StartContext) => createNode({ path, transport, clock, machine: pump });
+    const children = [{ id: "pump", start }];
+    const plant = createNode({ path: "plant", transport: memoryTransport({ clock }), clock, children });
+    const shortly = async <Result>(work: Promise<Result>): Promise<Result> =>
+      (await Promise.all([work, clock.advance(100)]))[0];
+    const follow = (cursor: StepCursor) =>
+      shortly(plant.call("plant.pump", FOLLOW_MACHINE, { ...cursor, watcher: "slow", waitMs: 1_000 }));
+    await shortly(plant.start());
+    const { boot, after } = await follow({ boot: "", after: 0 });
+    const terminated = plant.terminateChild("pump");
+    await clock.advance(200);
+    expect((await follow({ boot, after })).views).toMatchObject([{ status: "stopped" }]);
+    await shortly(terminated.then(() => plant.stop()));
   });
 
   it("keeps watching a machine that is restarted with its sibling", async () => {

@@ -5,6 +5,7 @@
  * MHO2. An unhandled error fails the node. A node that recovers by itself starts the machine again from its input.
  * MHO3. A final state stops the node, which its supervisor sees as a normal exit.
  * MHO4. In an orderly stop the machine first gets the events that the node has accepted.
+ * MHO5. The node waits up to a second for a watcher that is between two requests, so that it gets the last view.
  */
 import type { AnyEventObject } from "xstate";
 import { codeOf, textOf, toError } from "../../mishaps.js";
@@ -50,6 +51,7 @@ export class MachineHost {
     onDrain(node, async () => {
       await this.#until(() => this.#runtime.work.executor.size === 0); // MHO4
       this.#actor?.stop();
+      await this.#until(() => this.#history.isDelivered); // MHO5
     });
   }
 
@@ -96,7 +98,7 @@ export class MachineHost {
   }
 
   async #exit({ view, thrown }: PlainStep): Promise<void> {
-    await this.#until(() => this.#history.isDelivered);
+    await this.#until(() => this.#history.isDelivered); // MHO5
     if (this.#runtime.phase !== "running") return;
     if (view.status === "done") return this.#node.stop({ reason: "the machine reached a final state" }); // MHO3
     const code = codeOf(thrown).slice(0, CODE_LENGTH_MAX).toWellFormed() || "MACHINE_CRASHED";
