@@ -36,7 +36,9 @@ function testOrder(open: OpenBackend): void {
     const { flows, another } = await openStage(open, { runsMax: 0 }, { clock });
     const begun: string[] = [];
     await flows.start(sequential({ id: "nap", sleep: 1_500_000 }, "a"), { id: "timer" });
-    for (const id of ["z", "y"]) await flows.start(parallel("a"), { id });
+    await flows.start(parallel("a"), { id: "z" });
+    clock.skip(1_000); // runs that become ready in the same millisecond have no order
+    await flows.start(parallel("a"), { id: "y" });
     clock.skip(HOUR);
     const worker = await another("worker", { runsMax: 1, executors: { a: ({ runId }) => void begun.push(runId) } });
     await Promise.all(["z", "y", "timer"].map((id) => worker.result(id)));
