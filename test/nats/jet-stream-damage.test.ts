@@ -41,6 +41,19 @@ async function damage(server: NatsServer, n: number): Promise<void> {
   await eventually(async () => expect((await fetch(`${server.monitoringUrl}/healthz`)).status).toBe(200));
 }
 
+/** Removes the first records. The stream's leader answers before the other servers have applied the purge. */
+async function purgeEveryCopy({ servers }: NatsCluster, transport: Transport): Promise<void> {
+  const seq = 10;
+  await ask(transport, `STREAM.PURGE.${STREAM}`, { seq });
+  for (const { monitoringUrl } of servers) {
+    await eventually(async () =>
+      expect(await (await fetch(`${monitoringUrl}/jsz?accounts=true&streams=true`)).json()).toMatchObject({
+        account_details: [{ stream_detail: [{ name: STREAM, state: { first_seq: seq } }] }],
+      }),
+    );
+  }
+}
+
 async function expectWhole(log: Log): Promise<void> {
   await using election = elect("x", { log });
   const term = await leads(election);
@@ -73,8 +86,8 @@ it("reads the whole log when the damaged copy is that of the stream's leader", a
 });
 
 it("reports damage only when every copy lacks the records, and does not advise deleting", async () => {
-  const { transport, log } = await filledCluster();
-  await ask(transport, `STREAM.PURGE.${STREAM}`, { seq: 10 });
+  const { cluster, transport, log } = await filledCluster();
+  await purgeEveryCopy(cluster, transport);
   const error: unknown = await leads(elect("x", { log })).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ code: "LOG_DAMAGED", message: expect.stringContaining("on n0, n1, n2") });
   expect(String(error)).not.toContain("delete");
@@ -83,7 +96,7 @@ it("reports damage only when every copy lacks the records, and does not advise d
 it("waits for a copy that is out of reach", async () => {
   const warned = warnings();
   const { cluster, transport, log } = await filledCluster();
-  await ask(transport, `STREAM.PURGE.${STREAM}`, { seq: 10 });
+  await purgeEveryCopy(cluster, transport);
   await cluster.servers[2]?.kill("SIGTERM");
   const outcome = leads(elect("x", { log })).catch((thrown: unknown) => thrown);
   await eventually(() => expect(warned()).toMatch(/waits for a complete copy.* on n0, n1; .*delete nothing/));
