@@ -7,6 +7,7 @@ import type { Readable } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";
 import { createClient } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
+import { inspectRaftFolder } from "../../src/raft.js";
 import { stores } from "../../src/services.js";
 import { scratchFolder } from "../raft/folders.js";
 import { eventually } from "../support/eventually.js";
@@ -168,7 +169,11 @@ it("recovers a cluster that lost two of three disks under load", async () => {
   const { path, json, serveCluster, killAll, load } = await setUp();
   const first = await json("raft", "init", "--dir", path("a"), "--member", "a", "--members", "a,b,c");
   await serveCluster(first.cluster, "");
-  await load.during(killAll);
+  await load.during(async () => {
+    // The members a and c are a majority, so acknowledged writes say nothing about how far b is.
+    await eventually(async () => expect((await inspectRaftFolder(path("b"))).logs[0]?.rows).toBeGreaterThan(20));
+    await killAll();
+  });
   for (const lost of ["a", "c"]) rmSync(path(lost), { recursive: true });
 
   const wal = readFileSync(path("b/wal"));
