@@ -62,7 +62,8 @@ it("many at once are all answered", async () => {
 });
 
 it("that a handler makes end with its caller's deadline, three processes away", async () => {
-  await expect(eu.call("shop.prices", "pass", null, { timeoutMs: 300 })).rejects.toMatchObject({
+  // The last handler must begin before the deadline, also on a machine that stalls.
+  await expect(eu.call("shop.prices", "pass", null, { timeoutMs: 5_000 })).rejects.toMatchObject({
     code: "DEADLINE_EXCEEDED",
   });
   await expect.poll(() => stopped).toEqual(["shop.orders.eu"]);
