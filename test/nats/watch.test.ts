@@ -47,7 +47,10 @@ function node(path: string): Node {
 
 test("a subtree that is shut down ends from below", async () => {
   await startTree();
-  using watching = watchNode({ transport: await connection(), path: "shop", subtree: true });
+  const transport = await connection();
+  using watching = watchNode({ transport, path: "shop", subtree: true });
+  // The server must know the watcher's subscription before the first end is published on another connection.
+  await settled({ publisher: transport, subscriber: transport });
   const ends: NodeEnd[] = [];
   const all = (async () => {
     for await (const end of watching) if (ends.push(end) === 3) return;
