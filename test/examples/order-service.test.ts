@@ -19,6 +19,8 @@ for (const file of await readdir(EXAMPLE)) SOURCES.set(file, await readFile(new 
 
 type Edit = readonly [from: string, to: string];
 const SHORT_TIMER: Edit = ['.sleep("coolOff", DAY,', '.sleep("coolOff", 2_000,'];
+/** Keeps the nightly schedule from sending a second report during the test. Berlin is one or two hours ahead of UTC. */
+const DISTANT_TICK: Edit = ['cron: "30 2 * * *"', `cron: "30 ${(new Date().getUTCHours() + 12) % 24} * * *"`];
 /** The new definition sends the confirmation to another address, so each email shows which version its run had. */
 const NEW_STEP: Edit = ['input: variable("email")', 'input: "v2@example.org"'];
 
@@ -132,7 +134,10 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
   const provider = await startProvider();
   const treeEnv = { NATS_URL: nats.url, FRACTAL_TREE_NAME: "shop", FRACTAL_TREE_HTTP_PORT: "0" };
   const env = { ...treeEnv, DATABASE_URL: postgres.connectionString, PROVIDER_URL: provider.url };
-  const [v1, v2] = [await release("v1", SHORT_TIMER), await release("v2", SHORT_TIMER, NEW_STEP)];
+  const [v1, v2] = [
+    await release("v1", SHORT_TIMER, DISTANT_TICK),
+    await release("v2", SHORT_TIMER, DISTANT_TICK, NEW_STEP),
+  ];
   const root = start([MAIN, "serve"], treeEnv);
   let service = await startService(v1, env);
 
