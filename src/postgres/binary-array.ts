@@ -16,12 +16,16 @@ const FIRST_BYTES = 256;
 export class BinaryArray {
   readonly #type: number;
   readonly #columns: number | null;
-  #bytes: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
+  #bytes: Buffer;
   #at: number;
   #count = 0;
 
-  /** With `columns`, the array has two dimensions, and SQL reads it as `array[row][column]`. */
-  constructor(type: keyof typeof ELEMENT_TYPES, columns: number | null = null) {
+  /**
+   * With `columns`, the array has two dimensions, and SQL reads it as `array[row][column]`. The buffer grows beyond
+   * `expectedBytes` if it must.
+   */
+  constructor(type: keyof typeof ELEMENT_TYPES, columns: number | null = null, expectedBytes = 0) {
+    this.#bytes = Buffer.allocUnsafe(FIRST_BYTES + expectedBytes);
     this.#type = ELEMENT_TYPES[type];
     this.#columns = columns;
     this.#at = columns === null ? 20 : 28;

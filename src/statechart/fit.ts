@@ -10,6 +10,8 @@ import { isStateValue, statePath } from "./view.js";
 type Stored = StoredSnapshot<unknown>;
 
 const pathsByState = new WeakMap<AnyStateNode, string>();
+/** For a state without parallel regions above it: the paths of all states that are active with it. */
+const pathsByLeaf = new WeakMap<AnyStateNode, readonly string[]>();
 const statesByMachine = new WeakMap<AnyStateMachine, ReadonlyMap<string, AnyStateNode>>();
 
 /** The type of the event that an `after` timer sends, which is also the timer's id. */
@@ -29,9 +31,16 @@ export function activeNodes(
   return found;
 }
 
-/** As `activeStates`, for a value that fits. Each state's path is computed once. */
+/** As `activeStates`, for a value that fits. Each state's path is computed once, and actors in one state share a list. */
 export function activePaths(machine: AnyStateMachine, value: StateValue): readonly string[] {
-  return activeNodes(machine.root, value).slice(1).map(pathOf);
+  const nodes = activeNodes(machine.root, value);
+  const leaf = nodes.at(-1) as AnyStateNode;
+  const isChain = leaf.path.length === nodes.length - 1;
+  let paths = isChain ? pathsByLeaf.get(leaf) : undefined;
+  if (paths !== undefined) return paths;
+  paths = nodes.slice(1).map(pathOf);
+  if (isChain) pathsByLeaf.set(leaf, paths);
+  return paths;
 }
 
 function pathOf(node: AnyStateNode): string {

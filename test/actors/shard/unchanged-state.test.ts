@@ -35,6 +35,18 @@ it("stores the same bytes as an actor that is restored before each step", () => 
   }
 });
 
+it("lists the active states of each region, also for actors that share their last state", () => {
+  const statesAfter = (type: string) => {
+    const actor = newActor();
+    actor.create(undefined, 0);
+    return actor.step({ type: "event", event: { type } }, 0).states;
+  };
+  expect(["ignored", "open"].map(statesAfter)).toEqual([
+    ["door", "door.shut", "lamp", "lamp.off"],
+    ["door", "door.open", "lamp", "lamp.off"],
+  ]);
+});
+
 it("never stores a context that is nested too deeply to be read", () => {
   const outcomes = new Set<string>();
   for (let depth = 50; depth < 140; depth++) {

@@ -22,7 +22,7 @@ const FENCED = { status: "fenced" } as const;
 const GROUP_BYTES = 4_000_000;
 const ROW_BYTES = 200;
 /** Beyond this many actors, two statements are faster than one: the host runs steps while the server writes others. */
-const GROUP_ACTORS = 64;
+const GROUP_ACTORS = 128;
 
 /** The part of a statement that a commit takes; 0 for a commit without changes. */
 export function shareOf(changes: Commit): number {
@@ -40,7 +40,7 @@ export async function writeGroup(
   kind: string,
   group: readonly ShardCommit[],
 ): Promise<CommitOutcome[]> {
-  const rows = new GroupRows();
+  const rows = new GroupRows(group.map(({ changes }) => changes));
   for (const { claim, changes } of group) rows.add(claim.shard, claim.token, changes);
   const written = await sql.write<Answer>("actors_write", [kind, ...rows.toArguments()]);
   if (written.status === "written") return group.map(({ claim }) => outcomeOf(claim.shard, written.row));

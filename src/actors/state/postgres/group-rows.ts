@@ -11,16 +11,39 @@ import { toJson, toJsonList, toText, toTime } from "./encoding.js";
 
 type Rest = { [Part in Exclude<keyof Commit, "actors" | "keys">]?: object[] };
 
+/** A number with its length, or an average text of an actor's row. */
+const CELL_BYTES = 12;
+/** Enough for two UUIDs. */
+const KEY_ROW_BYTES = 80;
+
 export class GroupRows {
   readonly #claims = new BinaryArray("bigint", 2);
-  readonly #texts = new BinaryArray("text", 8);
-  readonly #numbers = new BinaryArray("bigint", 6);
-  readonly #snapshots = new BinaryArray("bytea");
-  readonly #keyTexts = new BinaryArray("text", 2);
-  readonly #keyNumbers = new BinaryArray("bigint", 2);
+  readonly #texts: BinaryArray;
+  readonly #numbers: BinaryArray;
+  readonly #snapshots: BinaryArray;
+  readonly #keyTexts: BinaryArray;
+  readonly #keyNumbers: BinaryArray;
   readonly #rest: Rest = {};
   readonly #bytes: Uint8Array[] = [];
   #offset = 1;
+  /** Those of the last actor. Actors in one state share the list. */
+  #states: readonly string[] | null = null;
+  #statesJson = "";
+
+  /** Reserves space for these commits, each of which is then passed to `add`. */
+  constructor(commits: readonly Commit[]) {
+    let [actors, keys, snapshotBytes] = [0, 0, 0];
+    for (const commit of commits) {
+      actors += commit.actors?.length ?? 0;
+      keys += commit.keys?.length ?? 0;
+      for (const { snapshot } of commit.actors ?? []) snapshotBytes += snapshot.length + CELL_BYTES;
+    }
+    this.#texts = new BinaryArray("text", 8, 8 * CELL_BYTES * actors);
+    this.#numbers = new BinaryArray("bigint", 6, 6 * CELL_BYTES * actors);
+    this.#snapshots = new BinaryArray("bytea", null, snapshotBytes);
+    this.#keyTexts = new BinaryArray("text", 2, KEY_ROW_BYTES * keys);
+    this.#keyNumbers = new BinaryArray("bigint", 2, 2 * CELL_BYTES * keys);
+  }
 
   add(shard: number, token: number, changes: Commit): void {
     const { actors = [], keys = [] } = changes;
@@ -41,11 +64,12 @@ export class GroupRows {
 
   #addActor(shard: number, actor: StoredActor): void {
     const { index, note, wakeAtMs, expiresAtMs } = actor;
+    if (actor.states !== this.#states) this.#statesJson = toJson((this.#states = actor.states));
     this.#texts
       .text(toText(actor.id))
       .text(actor.status)
       .text(toText(actor.version))
-      .text(toJson(actor.states))
+      .text(this.#statesJson)
       .text(toJsonList(actor.tags))
       .text(Object.keys(index).length === 0 ? null : toJson(index))
       .text(note === null ? null : toText(note))
