@@ -13,6 +13,7 @@ import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
 import { onAbort } from "../../shared-listeners.js";
 import { CallQueue } from "./call-queue.js";
+import { LocalSend, type LocalSendPort } from "./local-send.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
 import type { Attempt, Router } from "./router.js";
@@ -29,7 +30,7 @@ const BATCH_MAX = 128;
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
 
-export class ActorCalls implements PendingCallPort {
+export class ActorCalls implements PendingCallPort, LocalSendPort {
   readonly core: NodeCore;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
@@ -58,7 +59,7 @@ export class ActorCalls implements PendingCallPort {
     const pending = new PendingCall(this, call, options);
     this.#size++;
     const queue = this.#queues.get(call.id);
-    if (queue === undefined) void this.#work(call.id, new CallQueue(pending));
+    if (queue === undefined) this.#begin(pending);
     else queue.add(pending); // AQ1
     return pending.answer;
   }
@@ -78,11 +79,48 @@ export class ActorCalls implements PendingCallPort {
     return this.#error(call, "ACTOR_UNAVAILABLE", reason, isUnknown ? "unknown" : "notStarted");
   }
 
+  sent({ shard, pending, queue }: LocalSend, answer: unknown): void {
+    pending.resolve(answer);
+    this.#router.succeeded(shard);
+    this.#leave(shard);
+    if (queue.isEmpty) this.#queues.delete(pending.id);
+    else void Promise.resolve().then(() => this.#work(pending.id, queue));
+  }
+
+  async notSent({ host, shard, pending, queue }: LocalSend, error: unknown): Promise<void> {
+    await Promise.resolve();
+    try {
+      await this.#settle(shard, [pending], { value: [host.failure(shard, error)] });
+    } catch (thrown) {
+      pending.landed(mayHaveRun(thrown));
+      this.#fail(pending, thrown);
+    }
+    this.#leave(shard);
+    await this.#work(pending.id, queue);
+  }
+
+  /** Takes a call to an actor that has no other. */
+  #begin(pending: PendingCall): void {
+    const queue = new CallQueue(pending);
+    this.#queues.set(pending.id, queue);
+    const canBeLocal = pending.operation === "send" && this.#router.local !== null && this.#router.shards > 0;
+    if (!canBeLocal || !this.#sendLocally(pending, queue)) void this.#work(pending.id, queue);
+  }
+
+  /** Spares an event to the caller's own node the request and its promises. Returns false if it needs a request. */
+  #sendLocally(pending: PendingCall, queue: CallQueue): boolean {
+    const shard = shardOf(pending.id, this.#router.shards);
+    const host = this.#router.localOwnerOf(shard);
+    const open = host?.openShard(shard);
+    if (host === null || open === undefined || !this.#tryEnter(this.#windowOf(shard))) return false;
+    new LocalSend(this, host, shard, pending, queue).start(open);
+    return true;
+  }
+
   /** Sends the calls to one actor until none is left. */
   async #work(id: string, queue: CallQueue): Promise<void> {
     const router = this.#router;
     let batchMax = BATCH_MAX;
-    this.#queues.set(id, queue);
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
     while (!queue.isEmpty) {
       const shard = shardOf(id, router.shards);
@@ -114,14 +152,20 @@ export class ActorCalls implements PendingCallPort {
 
   /** Takes a place in the shard's window. Returns null if the request can be sent at once. */
   #enter(shard: number): Promise<void> | null {
+    const window = this.#windowOf(shard);
+    return this.#tryEnter(window) ? this.#router.pauseOf(shard) : new Promise((resolve) => window.waiting.add(resolve));
+  }
+
+  #tryEnter(window: Window): boolean {
+    if (window.inFlight >= Math.max(IN_FLIGHT_PER_SHARD_MIN, IN_FLIGHT_MAX / this.#router.shards)) return false; // AQ4
+    window.inFlight++;
+    return true;
+  }
+
+  #windowOf(shard: number): Window {
     let window = this.#windows.get(shard);
     if (window === undefined) this.#windows.set(shard, (window = { inFlight: 0, waiting: new Set() }));
-    const { waiting } = window;
-    if (window.inFlight >= Math.max(IN_FLIGHT_PER_SHARD_MIN, IN_FLIGHT_MAX / this.#router.shards)) {
-      return new Promise((resolve) => waiting.add(resolve)); // AQ4
-    }
-    window.inFlight++;
-    return this.#router.pauseOf(shard);
+    return window;
   }
 
   #leave(shard: number): void {

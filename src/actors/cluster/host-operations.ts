@@ -10,6 +10,7 @@ import { describeMachine } from "../../statechart/describe.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { MessageBatch, Shard } from "../shard/ports.js";
+import { listOf, withValue } from "../shard/short-lived.js";
 import type { SentEvent } from "../shard/steps.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
@@ -81,6 +82,17 @@ export class HostOperations implements LocalHost {
     }
   }
 
+  openShard(shard: number): Shard | undefined {
+    return this.#keeper.slots.get(shard)?.open?.shard;
+  }
+
+  /** A caller waits for an actor that is too new for this host if a newer host is about to get its shard. */
+  failure(shard: number, error: unknown): ItemResult {
+    if (!(error instanceof ActorError)) throw error;
+    const isPassing = error.code === "ACTOR_TOO_NEW" && this.#keeper.hasNewerHost(shard);
+    return { error: isPassing ? { ...detailsOf(error), code: "ACTOR_UNAVAILABLE" } : detailsOf(error) };
+  }
+
   #apply(operation: ActorOperation, { id, items }: ActorRequest): Promise<Reply<readonly ItemResult[]>> {
     if (!isStorableName(id) || !isList(items) || !items.every(isItem)) throw malformed(operation);
     const number = shardOf(id, this.#store.shards);
@@ -90,8 +102,8 @@ export class HostOperations implements LocalHost {
       key: key ?? undefined,
       meta,
     }));
-    const open = this.#keeper.slots.get(number)?.open;
-    if (open) return this.#replyOf(number, start(open.shard, operation, id, calls));
+    const open = this.openShard(number);
+    if (open) return this.#replyOf(number, start(open, operation, id, calls));
     return this.#inShard(number, async ({ shard }) => {
       return (await this.#replyOf(number, start(shard, operation, id, calls))).value;
     });
@@ -99,21 +111,10 @@ export class HostOperations implements LocalHost {
 
   /** Nearly every request has one item, which is spared the cost of `Promise.all`. */
   #replyOf(shard: number, answers: readonly Promise<unknown>[]): Promise<{ readonly value: readonly ItemResult[] }> {
-    const failed = (error: unknown): ItemResult => this.#failure(shard, error);
+    const failed = (error: unknown): ItemResult => this.failure(shard, error);
     const only = answers.length === 1 ? answers[0] : undefined;
-    if (only !== undefined)
-      return only.then(
-        (value) => ({ value: [{ value }] }),
-        (error: unknown) => ({ value: [failed(error)] }),
-      );
-    return Promise.all(answers.map((answer) => answer.then(ok, failed))).then((value) => ({ value }));
-  }
-
-  /** A caller waits for an actor that is too new for this host if a newer host is about to get its shard. */
-  #failure(shard: number, error: unknown): ItemResult {
-    if (!(error instanceof ActorError)) throw error;
-    const isPassing = error.code === "ACTOR_TOO_NEW" && this.#keeper.hasNewerHost(shard);
-    return { error: isPassing ? { ...detailsOf(error), code: "ACTOR_UNAVAILABLE" } : detailsOf(error) };
+    if (only !== undefined) return only.then(replyWithOne, (error: unknown) => ({ value: [failed(error)] }));
+    return Promise.all(answers.map((answer) => answer.then(withValue, failed))).then(withValue);
   }
 
   async #watch(poll: WatchPoll, call: HostCall): Promise<Reply<unknown>> {
@@ -181,8 +182,8 @@ function start(
   return calls.map((call) => APPLY[operation](shard, id, call));
 }
 
-function ok(value: unknown): ItemResult {
-  return { value };
+function replyWithOne(value: unknown): { readonly value: readonly ItemResult[] } {
+  return withValue(listOf(withValue(value)));
 }
 
 function malformed(operation: HostOperation): InvalidInput {

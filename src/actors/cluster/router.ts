@@ -15,8 +15,9 @@ import { propertyOf, textOf, toError } from "../../mishaps.js";
 import { actorOperation, type KindListing } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import type { Clock } from "../../time/clock.js";
+import type { Shard } from "../shard/ports.js";
 import { askDirectory, inBackground, isTransient } from "./directory-client.js";
-import type { HostOperation, Reply } from "./messages.js";
+import type { HostOperation, ItemResult, Reply } from "./messages.js";
 
 /**
  * The host of this kind on the caller's own node. It is called without the tree, also while the node stops.
@@ -24,6 +25,10 @@ import type { HostOperation, Reply } from "./messages.js";
  */
 export interface LocalHost {
   answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>>;
+  /** The shard, if this host has it open. */
+  openShard(shard: number): Shard | undefined;
+  /** What `answer` gives for a call that the shard has rejected. @throws an error that is no `ActorError` */
+  failure(shard: number, error: unknown): ItemResult;
 }
 
 /** What a host knows of the call that it answers. */
@@ -100,6 +105,12 @@ export class Router {
 
   ownerOf(shard: number): string | null {
     return this.#routes[shard]?.path ?? null;
+  }
+
+  /** The host on the caller's own node, if the shard's route leads there and is not backing off. */
+  localOwnerOf(shard: number): LocalHost | null {
+    const route = this.#routes[shard];
+    return route?.path === this.runtime.core.path && route.pause === null && route.timeouts === 0 ? this.local : null;
   }
 
   /** Why calls to a shard, or to any shard, do not succeed; for people. */

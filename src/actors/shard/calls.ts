@@ -9,7 +9,7 @@ import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import { type Call, Cause, type Change } from "./steps.js";
 import type { UncommittedKeys } from "./uncommitted-keys.js";
-import { type Content, explanationOf, viewOf } from "./views.js";
+import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
 export interface Callee {
@@ -103,9 +103,7 @@ function answerOf(
   content: Content | undefined,
 ): ActorView {
   if (type === "explain") return explanationOf(kind.name, record);
-  const view: ActorView & { isDuplicate?: boolean } = viewOf(record, content);
-  if (type === "create" || type === "send") view.isDuplicate = isDuplicate;
-  return view;
+  return type === "create" || type === "send" ? actorAnswerOf(record, isDuplicate, content) : viewOf(record, content);
 }
 
 /** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */

@@ -6,7 +6,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { ShardStore } from "../state/state.js";
-import type { SentEvent } from "./steps.js";
+import type { Answered, SentEvent } from "./steps.js";
 import type { Tracing } from "./tracing.js";
 
 /**
@@ -26,6 +26,8 @@ export interface Shard {
    * `ACTOR_UNAVAILABLE`. So a repeat of the list, after a lost answer, cannot apply the failed event after them.
    */
   sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[];
+  /** As `send`, without a promise. `caller` gets one outcome, which may come before this returns. */
+  sendFor(caller: Answered, id: string, event: SentEvent): void;
   /** Resolves with null if there is no such actor. */
   get(id: string): Promise<ActorView | null>;
   explain(id: string): Promise<ActorExplanation>;

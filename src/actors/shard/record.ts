@@ -1,5 +1,5 @@
 /** All that is stored of one actor, as an immutable value, and its encoding as a row. */
-import { type Progress, type Retry, storedWakeAtMs } from "../../../machines/actors/progress.js";
+import type { Progress, Retry } from "../../../machines/actors/progress.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { Writer } from "../../protocol/writer.js";
 import { isBytes } from "../../realms.js";
@@ -63,7 +63,7 @@ export class RecordRow implements StoredActor {
   readonly format = ROW_FORMAT;
   readonly snapshot: Uint8Array;
 
-  constructor(record: ActorRecord, doneMs: number | null) {
+  constructor(record: ActorRecord, wakeAtMs: number | null) {
     this.id = record.id;
     this.status = statusOf(record);
     this.version = record.version;
@@ -72,7 +72,7 @@ export class RecordRow implements StoredActor {
     this.tags = record.tags;
     this.index = record.index;
     this.note = record.pause?.reason ?? null;
-    this.wakeAtMs = storedWakeAtMs(record, doneMs);
+    this.wakeAtMs = wakeAtMs;
     this.createdAtMs = record.createdAtMs;
     this.updatedAtMs = record.updatedAtMs;
     this.snapshot = encodeLayout(record);

@@ -1,6 +1,5 @@
 /** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
 import type { AnyEventObject } from "xstate";
-import { nextWakeAtMs, storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { ActorError } from "../../errors.js";
 import { callUser, toError } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
@@ -12,6 +11,7 @@ import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
 import { Invocations } from "./invocations.js";
 import { type ActorRecord, fromRow } from "./record.js";
+import { Revision } from "./revision.js";
 import { NONE } from "./short-lived.js";
 import { Stepper } from "./stepper.js";
 import { ActorStep, type Call, Cause, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
@@ -203,8 +203,8 @@ export class Resident implements StepOwner, Callee {
   #schedule(): void {
     const record = this.#committed;
     const { doneMs } = this.#context.kind.settings;
-    const atMs = record && nextWakeAtMs(record, doneMs);
-    const isStored = record === null || atMs === storedWakeAtMs(record, doneMs);
+    const atMs = record && Revision.nextWakeOf(record, doneMs);
+    const isStored = record === null || atMs === Revision.storedWakeOf(record, doneMs);
     this.#port.setWake(this.id, isStored ? atMs : null);
     if (isStored || atMs === null || this.#port.isClosing()) return this.#alarm?.clear();
     this.#alarm ??= new WallAlarm(this.#context.clock, () => this.#port.post(this.id, { type: "wake" }));

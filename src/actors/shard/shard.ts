@@ -21,7 +21,7 @@ import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./
 import { Receiver } from "./receiver.js";
 import type { Resident, ResidentPort } from "./resident.js";
 import { Residents } from "./residents.js";
-import { Call, type Input, isCall, type SentEvent } from "./steps.js";
+import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 
@@ -74,33 +74,41 @@ class OwnedShard implements Shard {
   }
 
   create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer> {
-    return this.#submit(id, new Call("create", { event: input, key, meta }));
+    return this.#ask(id, "create", { event: input, key, meta });
   }
 
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
-    return this.#submit(id, new Call("send", { event, key }));
+    return this.#ask(id, "send", { event, key });
+  }
+
+  sendFor(caller: Answered, id: string, event: SentEvent): void {
+    this.#submit(id, new Call("send", event, caller));
   }
 
   sendAll(id: string, events: readonly SentEvent[]): Promise<ActorAnswer>[] {
     let last: Call | undefined;
-    return events.map((event) => this.#submit(id, (last = new Call("send", event, last))));
+    return events.map((event) => {
+      const answer = new PromisedAnswer<ActorAnswer>();
+      this.#submit(id, (last = new Call("send", event, answer, last)));
+      return answer.promise;
+    });
   }
 
   get(id: string): Promise<ActorView | null> {
-    return this.#submit(id, new Call("get", { event: undefined }));
+    return this.#ask(id, "get", { event: undefined });
   }
 
   async explain(id: string): Promise<ActorExplanation> {
-    const explanation = await this.#submit<ActorExplanation>(id, new Call("explain", { event: undefined }));
+    const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: undefined });
     return withUndelivered(explanation, this.#outbox.undeliveredOf(id));
   }
 
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string, meta?: Meta): Promise<ActorView> {
-    return this.#submit(id, new Call("resume", { event: options.discard, key, meta }));
+    return this.#ask(id, "resume", { event: options.discard, key, meta });
   }
 
   delete(id: string, key?: string): Promise<boolean> {
-    return this.#submit(id, new Call("delete", { event: undefined, key }));
+    return this.#ask(id, "delete", { event: undefined, key });
   }
 
   async receive(batch: MessageBatch): Promise<number> {
@@ -173,7 +181,13 @@ class OwnedShard implements Shard {
     };
   }
 
-  #submit<Answer>(id: string, call: Call): Promise<Answer> {
+  #ask<Answer>(id: string, type: CallType, event: SentEvent): Promise<Answer> {
+    const answer = new PromisedAnswer<Answer>();
+    this.#submit(id, new Call(type, event, answer));
+    return answer.promise;
+  }
+
+  #submit(id: string, call: Call): void {
     try {
       checkId(id);
       checkKey(call.key);
@@ -184,7 +198,6 @@ class OwnedShard implements Shard {
     } catch (error) {
       call.reject(error);
     }
-    return call.answer as Promise<Answer>;
   }
 
   #admit(id: string): Resident {

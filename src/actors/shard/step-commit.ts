@@ -5,6 +5,7 @@ import { type ShardContext, wholeNowMs } from "./context.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { Numbered, Outbox } from "./outbox.js";
 import { type ActorRecord, RecordRow } from "./record.js";
+import { Revision } from "./revision.js";
 import { listOf, NONE } from "./short-lived.js";
 import type { Step, StepOwner } from "./steps.js";
 
@@ -47,7 +48,7 @@ export class StepCommit implements Commit {
     }
     records.forEach((record, id) => {
       if (record === null) this.deletions.push(id);
-      else this.actors.push(new RecordRow(record, doneMs));
+      else this.actors.push(new RecordRow(record, Revision.storedWakeOf(record, doneMs)));
     });
     this.numbered = port.outbox.number(outgoing, this.counters);
     this.messages = this.numbered.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data }));
@@ -81,14 +82,24 @@ class KeyRow implements StoredKey {
 /** How many of the first steps fit into one commit; at least one. An actor's row counts once, with its latest size. */
 export function countFitting(steps: readonly Step[], stepsMax: number, bytesMax: number): number {
   if (steps.length === 1) return 1;
-  const sizes = new Map<StepOwner | undefined, number>();
+  // If the steps fit with a row for each, it does not matter which of them share an actor.
+  const count = countWithin(steps, stepsMax, bytesMax, null);
+  return count === steps.length || count === stepsMax ? count : countWithin(steps, stepsMax, bytesMax, new Map());
+}
+
+function countWithin(
+  steps: readonly Step[],
+  stepsMax: number,
+  bytesMax: number,
+  sizes: Map<StepOwner | undefined, number> | null,
+): number {
   let bytes = 0;
   let count = 0;
   for (const { owner, record, key, messages = NONE, deadLetters = NONE } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
-      bytes += size - (sizes.get(owner) ?? 0);
-      sizes.set(owner, size);
+      bytes += size - (sizes?.get(owner) ?? 0);
+      sizes?.set(owner, size);
     }
     const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
     if (key !== undefined) bytes += 3 * key.length + idBytes;

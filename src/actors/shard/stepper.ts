@@ -9,10 +9,8 @@ import type { AnyEventObject, StateValue } from "xstate";
 import {
   HEALTHY_MS,
   isInvoked,
-  liveRetries,
   MESSAGE_SERIAL,
   messageAtMs,
-  nextWakeAtMs,
   restartAtMs,
   retryOf,
   timerAtMs,
@@ -30,6 +28,7 @@ import { type ShardContext, wholeNowMs } from "./context.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
+import { Revision } from "./revision.js";
 import { NONE } from "./short-lived.js";
 import { type Arrival, Cause, type Change, type Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
@@ -76,7 +75,7 @@ export class Stepper {
   advance(): void {
     if (this.#head === null) return;
     this.#activate();
-    const wakeAtMs = nextWakeAtMs(this.#head, this.#context.kind.settings.doneMs);
+    const wakeAtMs = Revision.nextWakeOf(this.#head, this.#context.kind.settings.doneMs);
     const nowMs = this.#context.clock.wallNow();
     if (wakeAtMs === null || wakeAtMs > nowMs) return;
     if (this.#head.isDone) return this.add(this.deletion());
@@ -286,7 +285,6 @@ export class Stepper {
     return messages;
   }
 
-  /** Makes the next revision of a record. Its fields are listed, because a spread costs several times as much. */
   #revise(
     base: ActorRecord,
     { source, event }: Cause,
@@ -296,27 +294,7 @@ export class Stepper {
     const updatedAtMs = wholeNowMs(this.#context);
     const { recentEvents } = this.#context.kind.settings;
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
-    const record = {
-      id: base.id,
-      incarnation: base.incarnation,
-      version: stepped.version,
-      revision: base.revision + 1,
-      createdAtMs: base.createdAtMs,
-      updatedAtMs,
-      snapshot: stepped.snapshot,
-      isDone: stepped.isDone,
-      states: stepped.states,
-      tags: stepped.tags,
-      index: stepped.index,
-      timers: stepped.timers,
-      invocations: stepped.invocations,
-      pause: base.pause,
-      retries: base.retries,
-      parked: base.parked,
-      recent,
-    };
-    if (record.retries.length > 0) record.retries = liveRetries(record);
-    return record;
+    return new Revision(base, stepped, updatedAtMs, recent);
   }
 }
 

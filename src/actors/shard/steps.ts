@@ -19,6 +19,22 @@ export interface SentEvent {
 
 export type CallType = "create" | "send" | "get" | "explain" | "resume" | "delete";
 
+/** Takes the outcome of a call. */
+export interface Answered {
+  resolve(answer: unknown): void;
+  reject(error: unknown): void;
+}
+
+/** Takes the outcome of a call as a promise. */
+export class PromisedAnswer<Answer> implements Answered {
+  resolve: (answer: unknown) => void = ignore;
+  reject: (error: unknown) => void = ignore;
+  readonly promise = new Promise<Answer>((resolve, reject) => {
+    this.resolve = resolve as (answer: unknown) => void;
+    this.reject = reject;
+  });
+}
+
 /** A caller's request. */
 export class Call {
   readonly type: CallType;
@@ -29,26 +45,36 @@ export class Call {
   readonly meta: Meta | undefined;
   /** It is applied only if this call has not failed. */
   readonly after: Call | undefined;
-  readonly answer: Promise<unknown>;
   /** An asynchronous schema has not answered yet. */
   isValidating = false;
   /** The storage has reported the key as used. */
   isDuplicate = false;
   /** The outcome of its latest step, or true if it was not admitted. */
   hasFailed = true;
-  resolve: (answer: unknown) => void = ignore;
-  reject: (error: unknown) => void = ignore;
+  /** Null once it has its outcome. */
+  #caller: Answered | null;
 
-  constructor(type: CallType, { event, key, meta }: SentEvent, after?: Call) {
+  constructor(type: CallType, { event, key, meta }: SentEvent, caller: Answered, after?: Call) {
     this.type = type;
     this.argument = event;
     this.key = key;
     this.meta = meta;
     this.after = after;
-    this.answer = new Promise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
+    this.#caller = caller;
+  }
+
+  resolve(answer: unknown): void {
+    this.#takeCaller()?.resolve(answer);
+  }
+
+  reject(error: unknown): void {
+    this.#takeCaller()?.reject(error);
+  }
+
+  #takeCaller(): Answered | null {
+    const caller = this.#caller;
+    this.#caller = null;
+    return caller;
   }
 }
 

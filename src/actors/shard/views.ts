@@ -5,7 +5,7 @@ import { copyIfSmall } from "../../protocol/payload-copy.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
 import { innermostStates } from "../../statechart/view.js";
-import type { ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
+import type { ActorAnswer, ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
 import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
@@ -37,6 +37,13 @@ export function viewOf(record: ActorRecord, content: Content = contentOf(record.
     updatedAtMs: record.updatedAtMs,
   };
   return output === undefined ? view : { ...view, output };
+}
+
+/** As `viewOf`, with `isDuplicate`. The answer is a copy of the literal, for the reason in `short-lived.ts`. */
+export function actorAnswerOf(record: ActorRecord, isDuplicate: boolean, content?: Content): ActorAnswer {
+  const view: ActorView & { isDuplicate?: boolean } = viewOf(record, content);
+  view.isDuplicate = isDuplicate;
+  return { ...(view as ActorAnswer) };
 }
 
 export function contentOf(snapshot: Uint8Array): Content {

@@ -128,6 +128,31 @@ describe("calls", () => {
     expect((await cluster.settle(read))?.context.seen).toEqual(range(300).filter((n) => n !== 7));
   });
 
+  it.each([
+    ["succeeds", { type: "add", n: 0 }, "fulfilled", [0, 1, 2]],
+    ["fails", { type: "fail" }, "rejected", [1, 2]],
+  ] as const)("from the host's own node keep their order behind an event that %s", async (_, first, status, seen) => {
+    const { cluster, node } = await oneHost();
+    const lists = actors(node).of(listKind);
+    await cluster.settle(lists.create("x"));
+    const sends = [lists.send("x", first), ...[1, 2].map((n) => lists.send("x", { type: "add", n }))];
+    const results = await cluster.settle(Promise.allSettled(sends));
+    expect(results).toMatchObject([{ status }, { status: "fulfilled" }, { value: { context: { seen } } }]);
+  });
+
+  it("from the host's own node wait for their turn when thousands go to one shard", async () => {
+    const { cluster, node } = await oneHost();
+    const lists = actors(node).of(listKind);
+    const ids = range(2_500).map(String);
+    await cluster.settle(Promise.all(ids.map((id) => lists.create(id))));
+    const sends = [...ids, "missing"].map((id) => lists.send(id, { type: "add", n: 1 }));
+    const results = await cluster.settle(Promise.allSettled(sends));
+    expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
+      { reason: { code: "ACTOR_NOT_FOUND", id: "missing", outcome: "notStarted" } },
+    ]);
+    expect((await cluster.settle(lists.send("0", { type: "add", n: 2 }))).context.seen).toEqual([1, 2]);
+  });
+
   it("never apply an event that failed after later ones, although its answer was lost", async () => {
     const machine = createMachine({
       context: { seen: [] as string[] },

@@ -181,6 +181,20 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "0 : nextWakeAtMs(progress, doneMs)",
     "0 : nextWakeAtMs(progress, null)",
   ],
+  [
+    "local-not-started",
+    "an event to the caller's own node counts as not started while it is committed",
+    "src/actors/cluster/local-send.ts",
+    "this.pending.isInFlight = true;",
+    "",
+  ],
+  [
+    "stale-wake-time",
+    "a step stores the wake time of the step before it",
+    `${SHARD}/revision.ts`,
+    "isSame ? base.#storedWakeAtMs",
+    "#storedWakeAtMs in base ? base.#storedWakeAtMs",
+  ],
   ["keys-purged-early", "the first purge removes all keys", WRITES, "value: key.expiresAtMs", "value: 0"],
   ["keys-kept", "expired keys are not purged", WRITES, "[KEYS, ACTORS, DEAD_LETTERS]", "[ACTORS, DEAD_LETTERS]"],
   [
