@@ -2,7 +2,7 @@
  * Keeps XState's inspection cheap on Node 20.
  *
  * XState copies each inspection event with a spread, and adds a field. Until that line has seen five shapes of event,
- * V8 11 makes a new hidden class for every copy, which costs a tenth of a durable event. A durable actor's inspector
+ * V8 11 makes a new hidden class for every copy, which takes up to 2 µs of each step. A durable actor's inspector
  * sees at most three shapes, so a small machine shows it all five.
  */
 import { type AnyStateMachine, createActor, createMachine } from "xstate";
