@@ -11,8 +11,10 @@ import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
+import { payloadBytes } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import { CallQueue } from "./call-queue.js";
+import { CallTimeouts } from "./call-timeouts.js";
 import { LocalSend, type LocalSendPort } from "./local-send.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
@@ -32,6 +34,7 @@ const IN_FLIGHT_PER_SHARD_MIN = 8;
 
 export class ActorCalls implements PendingCallPort, LocalSendPort {
   readonly core: NodeCore;
+  readonly timeouts: CallTimeouts;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
   readonly #queues = new Map<string, CallQueue>();
@@ -40,6 +43,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
 
   constructor(router: Router) {
     this.core = router.runtime.core;
+    this.timeouts = new CallTimeouts(this.core.options.clock, this.core.options.commandTimeoutMs);
     this.#router = router;
     onAbort(router.ended, () => {
       for (const queue of this.#queues.values()) queue.rejectAll(router.ended.reason);
@@ -178,7 +182,8 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
 
   #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
     const { id, operation } = batch[0] as PendingCall;
-    const request: ActorRequest = { id, items: batch.map(({ key, data, meta }) => ({ key, data, meta })) }; // AQ2
+    const items = batch.map(({ key, data, meta }) => ({ key, data: payloadBytes(data), meta })); // AQ2
+    const request: ActorRequest = { id, items };
     for (const pending of batch) pending.isInFlight = true;
     return this.#router.attempt(shard, operation, request);
   }

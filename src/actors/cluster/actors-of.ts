@@ -4,7 +4,8 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
 import { flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
-import { encodePayload } from "../../protocol/payload.js";
+import { encodePayload, type Payload } from "../../protocol/payload.js";
+import { PayloadCopy } from "../../protocol/payload-copy.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
@@ -38,6 +39,7 @@ export interface KindClient {
   newKey(): string;
 }
 
+const COPY_BYTES_MAX = 1_024;
 const WAIT = ["timeoutMs", "signal"];
 const WRITE = ["idempotencyKey", ...WAIT];
 const RESUME = ["discard", ...WRITE];
@@ -63,7 +65,7 @@ export class KindHandle implements ActorsOf {
     try {
       checkCall(id, options, WRITE);
       checkEvent(this.kind, id, event);
-      const answer = this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
+      const answer = this.#write<ActorAnswer>("send", id, this.#capture(id, event), options);
       return options.idempotencyKey === undefined ? answer.then(asFirst) : answer;
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
@@ -138,7 +140,7 @@ export class KindHandle implements ActorsOf {
     return await withinWait(router, options, (signal) => untilAnswered(router, 0, "describe", {}, signal));
   }
 
-  #write<Value>(operation: ActorOperation, id: string, data: Uint8Array, options: ActorWriteOptions): Promise<Value> {
+  #write<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorWriteOptions): Promise<Value> {
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     const key = idempotencyKey ?? this.#client.newKey();
@@ -159,6 +161,14 @@ export class KindHandle implements ActorsOf {
     return telemetry.around(activity, (meta) =>
       calls.call({ ...call, meta: meta ?? undefined }, options, this.#queueMax),
     );
+  }
+
+  /** As `#encode`. A copy is cheaper if the event is likely to stay in this process. */
+  #capture(id: string, event: object): Payload {
+    if (this.#client.router.local === null) return this.#encode(id, event, "event");
+    // As a result, it shares no string with the caller: the actor may keep the event's strings for long.
+    const copy = new PayloadCopy(event, "result", COPY_BYTES_MAX);
+    return copy.length <= COPY_BYTES_MAX ? copy : this.#encode(id, copy.value, "event");
   }
 
   /** Encodes at the time of the call, so the caller may change its object afterwards. */

@@ -4,16 +4,22 @@ import type { WaitOptions } from "../../async/deadline.js";
 import type { NodeCore } from "../../node/core/core.js";
 import type { OwnCalls } from "../../node/core/own-calls.js";
 import { abortSignal, delay } from "../../option-checks.js";
+import type { Payload } from "../../protocol/payload.js";
 import type { Timer } from "../../time/clock.js";
+import type { CallTimeouts, Expiring } from "./call-timeouts.js";
 import type { ActorOperation, RequestItem } from "./messages.js";
 
-export interface ActorCall extends RequestItem {
+export interface ActorCall extends Omit<RequestItem, "data"> {
+  /** A small event of a caller that hosts the kind is a copy, which is encoded only if it has to travel. */
+  readonly data: Payload;
   readonly operation: ActorOperation;
   readonly id: string;
 }
 
 export interface PendingCallPort {
   readonly core: NodeCore;
+  /** For the calls without a `timeoutMs` of their own. */
+  readonly timeouts: CallTimeouts;
   /** The error for a call whose time is over. */
   timedOut(pending: PendingCall, timeoutMs: number): Error;
   /** The call is about to be settled. */
@@ -21,11 +27,11 @@ export interface PendingCallPort {
 }
 
 /** It copies the fields of its call, so that no object literal waits for the answer (see `shard/short-lived.ts`). */
-export class PendingCall implements ActorCall {
+export class PendingCall implements ActorCall, Expiring {
   readonly operation: ActorOperation;
   readonly id: string;
   readonly key: string | null;
-  readonly data: Uint8Array;
+  readonly data: Payload;
   readonly meta: ActorCall["meta"];
   readonly answer: Promise<unknown>;
   readonly startedAtMs: number;
@@ -37,10 +43,12 @@ export class PendingCall implements ActorCall {
   /** Its neighbours in its `CallQueue`. */
   previous: PendingCall | null = null;
   next: PendingCall | null = null;
+  earlier: Expiring | null = null;
+  later: Expiring | null = null;
   readonly #port: PendingCallPort;
   /** A node that stops waits for these. */
   readonly #ownCalls: OwnCalls;
-  readonly #timer: Timer;
+  readonly #timer: Timer | undefined;
   readonly #forgetSignal: (() => void) | undefined;
   #resolve: ((value: unknown) => void) | null = null;
   #reject: ((error: unknown) => void) | null = null;
@@ -48,7 +56,7 @@ export class PendingCall implements ActorCall {
   /** @throws InvalidOptionError, the signal's reason */
   constructor(port: PendingCallPort, call: ActorCall, { timeoutMs, signal }: WaitOptions) {
     const { core } = port;
-    const limitMs = timeoutMs === undefined ? core.options.commandTimeoutMs : delay("timeoutMs", timeoutMs);
+    const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
     if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
     this.operation = call.operation;
     this.id = call.id;
@@ -64,7 +72,8 @@ export class PendingCall implements ActorCall {
     this.#port = port;
     this.#ownCalls = core.ownCalls;
     this.#ownCalls.underWay++;
-    this.#timer = core.options.clock.setTimeout(() => this.reject(port.timedOut(this, limitMs)), limitMs);
+    if (limitMs === null) port.timeouts.add(this);
+    else this.#timer = core.options.clock.setTimeout(() => this.expire(limitMs), limitMs);
     this.#forgetSignal = signal && whenAborted(signal, () => this.reject(signal.reason));
   }
 
@@ -72,6 +81,10 @@ export class PendingCall implements ActorCall {
   landed(mayHaveBegun: boolean): void {
     this.isInFlight = false;
     this.mayHaveBegun ||= mayHaveBegun && this.key !== null;
+  }
+
+  expire(limitMs: number): void {
+    this.reject(this.#port.timedOut(this, limitMs));
   }
 
   resolve(value: unknown): void {
@@ -86,7 +99,8 @@ export class PendingCall implements ActorCall {
   #end(settle: ((outcome: unknown) => void) | null, outcome: unknown): void {
     if (settle === null) return;
     this.#resolve = this.#reject = null;
-    this.#port.core.options.clock.clearTimeout(this.#timer);
+    if (this.#timer === undefined) this.#port.timeouts.delete(this);
+    else this.#port.core.options.clock.clearTimeout(this.#timer);
     this.#forgetSignal?.();
     this.#ownCalls.underWay--;
     this.#port.ended(this);

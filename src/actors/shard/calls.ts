@@ -58,7 +58,21 @@ function failedChange(context: ShardContext, callee: Callee, call: Call, error: 
   return { input: call, done: () => void fail(context, callee, call, error) };
 }
 
-function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
+/** Nearly every call is a valid event for an active actor. */
+function changeFor(context: ShardContext, callee: Callee, call: Call): Change | ActorError {
+  const { id, stepper } = callee;
+  const { head } = stepper;
+  const event = call.argument as Validated;
+  const isActive = head !== null && !head.isDone && head.pause === null;
+  if (call.type !== "send" || !isActive || typeof event === "string" || call.after?.hasFailed === true)
+    return otherChange(context, callee, call);
+  const change = stepper.attempt({ type: "event", event }, new Cause("caller", event, call.meta));
+  return change instanceof StepFailure
+    ? failureError(context.kind.name, id, `the event ${event.type}`, change)
+    : change;
+}
+
+function otherChange(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
   const kind = context.kind.name;
   const { head } = stepper;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
@@ -77,9 +91,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
-  if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
-  const change = stepper.attempt({ type: "event", event }, new Cause("caller", event, call.meta));
-  return change instanceof StepFailure ? failureError(kind, id, `the event ${event.type}`, change) : change;
+  return rejection("ACTOR_PAUSED", `it is paused: ${head.pause?.reason}`);
 }
 
 function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFailure {

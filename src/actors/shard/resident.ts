@@ -41,6 +41,8 @@ export class Resident implements StepOwner, Callee {
   readonly keys = new UncommittedKeys();
   /** Monotonic time of its last input. */
   usedAtMs = 0;
+  /** Monotonic time at which it went to the end of the idle actors; null while it is not among them. */
+  queuedAtMs: number | null = null;
   /** While above 0, it stays in memory. */
   holds = 0;
   isLoaded = false;

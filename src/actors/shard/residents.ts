@@ -4,6 +4,8 @@ import { readStorage, type ShardContext } from "./context.js";
 import { Resident, type ResidentPort } from "./resident.js";
 
 const LOAD_SIZE = 256;
+/** The most sweeps within `idleMs`. */
+const SWEEPS = 8;
 
 export class Residents {
   readonly #context: ShardContext;
@@ -48,10 +50,12 @@ export class Residents {
   }
 
   settled(resident: Resident): void {
-    this.#idle.delete(resident);
-    if (!resident.isIdle || this.#context.hasEnded) return;
+    if (!resident.isIdle || this.#context.hasEnded) return this.#dequeue(resident);
     if (!resident.exists) return this.#drop(resident);
     resident.usedAtMs = this.#context.clock.now();
+    if (this.#keepsPlace(resident)) return;
+    this.#idle.delete(resident);
+    resident.queuedAtMs = resident.usedAtMs;
     this.#idle.add(resident);
     if (this.#idle.size > this.#maxAwake) this.#drop(this.#idle.values().next().value as Resident);
     this.#sweepLater(this.#context.kind.settings.idleMs);
@@ -61,6 +65,17 @@ export class Residents {
     if (this.#sweep !== undefined) this.#context.clock.clearTimeout(this.#sweep);
     this.#all.clear();
     this.#idle.clear();
+  }
+
+  /** Well below `maxAwake`, the order matters only to the sweep, which is no more exact than this. */
+  #keepsPlace({ queuedAtMs, usedAtMs }: Resident): boolean {
+    const toleranceMs = this.#context.kind.settings.idleMs / SWEEPS;
+    return queuedAtMs !== null && usedAtMs - queuedAtMs < toleranceMs && this.#all.size <= this.#maxAwake / 2;
+  }
+
+  #dequeue(resident: Resident): void {
+    this.#idle.delete(resident);
+    resident.queuedAtMs = null;
   }
 
   #load(resident: Resident): void {
@@ -84,7 +99,7 @@ export class Residents {
 
   /** An actor that has become busy again returns to the idle ones when it next settles. */
   #drop(resident: Resident): void {
-    this.#idle.delete(resident);
+    this.#dequeue(resident);
     if (!resident.isIdle || this.#all.get(resident.id) !== resident) return;
     this.#all.delete(resident.id);
     resident.halt();
@@ -98,7 +113,7 @@ export class Residents {
       this.#sweep = undefined;
       for (const resident of this.#idle) {
         const leftMs = resident.usedAtMs + idleMs - clock.now();
-        if (leftMs > 0) return this.#sweepLater(Math.max(leftMs, idleMs / 8));
+        if (leftMs > 0) return this.#sweepLater(Math.max(leftMs, idleMs / SWEEPS));
         this.#drop(resident);
       }
     }, delayMs);

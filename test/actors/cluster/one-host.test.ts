@@ -1,7 +1,9 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { assign, createMachine, fromPromise, setup } from "xstate";
 import { actorKind, actors, logActors, sendToActor } from "../../../src/actors.js";
+import { sleep } from "../../../src/async/sleep.js";
 import { createNode, memoryLog, memoryTransport, nodeOperations, type PassingCall } from "../../../src/index.js";
+import { NODE_DEFAULTS } from "../../../src/node/options/defaults.js";
 import { SimulatedClock } from "../../../src/testing/index.js";
 import { Cluster, listKind, listMachine, range } from "./kit.js";
 
@@ -151,6 +153,43 @@ describe("calls", () => {
       { reason: { code: "ACTOR_NOT_FOUND", id: "missing", outcome: "notStarted" } },
     ]);
     expect((await cluster.settle(lists.send("0", { type: "add", n: 2 }))).context.seen).toEqual([1, 2]);
+  });
+
+  it("from the host's own node share nothing with their event, and name a part that cannot be stored", async () => {
+    const { cluster, node } = await oneHost();
+    const lists = actors(node).of(listKind);
+    await cluster.settle(lists.create("x"));
+    const event = { type: "add" as const, n: [1] as never };
+    const sends = [lists.send("x", event), lists.send("x", event)];
+    (event.n as number[]).push(2);
+    expect((await cluster.settle(Promise.all(sends)))[1]?.context.seen).toEqual([[1], [1]]);
+    await expect(lists.send("x", { type: "add", n: new Map() as never })).rejects.toMatchObject({
+      code: "ACTOR_INVALID_EVENT",
+      message: expect.stringContaining("event.n"),
+    });
+  });
+
+  it("without a timeout of their own each wait for commandTimeoutMs, whichever others end before", async () => {
+    const { cluster, client, lists } = await oneHost();
+    await cluster.settle(lists.create("x"));
+    cluster.world.kill("a");
+    const { clock } = client;
+    const stop = new AbortController();
+    const waitedMs = async (afterMs: number, options = {}): Promise<number> => {
+      await sleep(clock, afterMs);
+      const startMs = clock.now();
+      await lists.get(`id-${afterMs}`, options).catch(() => {});
+      return Math.round(clock.now() - startMs);
+    };
+    const waits = [
+      waitedMs(0, { signal: stop.signal }),
+      waitedMs(100),
+      waitedMs(200, { signal: stop.signal }),
+      waitedMs(300),
+    ];
+    void sleep(clock, 500).then(() => stop.abort());
+    const limitMs = NODE_DEFAULTS.commandTimeoutMs;
+    expect(await cluster.settle(Promise.all(waits))).toEqual([500, limitMs, 300, limitMs]);
   });
 
   it("never apply an event that failed after later ones, although its answer was lost", async () => {
