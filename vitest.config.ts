@@ -1,9 +1,22 @@
+import { join } from "node:path";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
+
+/** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
+const RELEASE = [
+  "test/benchmarks/smoke.test.ts",
+  "test/simulation/mutation-runs.test.ts",
+  "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
+  "test/examples/**/*.test.ts",
+  "test/compat/previous-examples.test.ts",
+  "test/package/{docs-tutorial,git-url,tarball}.test.ts",
+];
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
-  "test/{benchmarks,cli,compat,dashboard,examples,nats,package,postgres}/**/*.test.ts",
+  "test/{benchmarks,cli,compat,dashboard,nats,postgres}/**/*.test.ts",
+  "test/package/{pino,required-programs,site}.test.ts",
   "test/supervision/separate-*.test.ts",
   "test/telemetry/traces.test.ts",
   "test/services/tasks/late-result.test.ts",
@@ -18,39 +31,59 @@ const VIRTUAL_TIME: TestProjectInlineConfiguration = {
   test: {
     name: "virtual time",
     include: ["test/**/*.test.ts"],
-    exclude: REAL,
+    exclude: [...REAL, ...RELEASE],
     setupFiles: "test/support/seed-math-random.ts",
     isolate: false, // nothing of ours is global, and to load the modules anew for each file took half of the time
     sequence: { groupOrder: 0 },
   },
 };
 
-const REAL_TIME: TestProjectInlineConfiguration = {
-  extends: true,
-  test: {
-    name: "real time",
-    include: REAL,
-    globalSetup: ["test/support/required-programs.ts", "test/support/programs.ts"],
-    maxWorkers: "200%", // they wait more than they work
-    sequence: { groupOrder: 1 },
-  },
+function realTime(include: string[], exclude: string[] = []): TestProjectInlineConfiguration {
+  return {
+    extends: true,
+    test: {
+      name: "real time",
+      include,
+      exclude,
+      globalSetup: ["test/support/required-programs.ts", "test/support/programs.ts"],
+      maxWorkers: "200%", // they wait more than they work
+      sequence: { groupOrder: 1 },
+    },
+  };
+}
+
+/** The npm scripts build the package and select one of these with `--mode`. */
+const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
+  main: [VIRTUAL_TIME, realTime(REAL, RELEASE)],
+  fast: [VIRTUAL_TIME],
+  release: [realTime(RELEASE)],
 };
 
-/** `--mode fast` runs only what needs no server or browser. */
+/** Without a mode, vitest runs any file that is named, against the sources. */
+const ALL = [VIRTUAL_TIME, realTime([...REAL, ...RELEASE])];
+
 export default defineConfig(({ mode }) => {
   if (mode === "fast") process.env["TEST_WITHOUT_SERVERS"] = "1";
+  const suite = SUITES[mode];
+  const reports = process.env["TEST_REPORTS"];
   return {
     // Outside node_modules, which the demo digests: a run must not change what another one reads.
     cacheDir: ".vitest-cache",
+    plugins: suite === undefined ? [] : [builtSources()],
     test: {
       testTimeout: TEST_LIMIT_MS,
       hookTimeout: TEST_LIMIT_MS,
       expect: { poll: PATIENTLY },
       maxWorkers: "100%",
       setupFiles: "test/support/seed.ts",
+      // `.ci/run` adds up the reports of all its runs.
+      reporters: [
+        "default",
+        ...(reports ? [["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }] as const] : []),
+      ],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
-      projects: mode === "fast" ? [VIRTUAL_TIME] : [VIRTUAL_TIME, REAL_TIME],
+      projects: suite ?? ALL,
     },
   };
 });

@@ -1,11 +1,9 @@
 /** Runs every benchmark with `--smoke`, so that none breaks unnoticed. It asserts that results exist, never a speed. */
-import { join } from "node:path";
-import { beforeAll, describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { BENCHES } from "../../benchmarks/benches.js";
 import { TOPICS } from "../../benchmarks/report-topics.js";
 import type { Row } from "../../benchmarks/rows.js";
-import { withBundledPackage } from "./bundled-package.js";
-import { run } from "./program.js";
+import { runProgram } from "./program.js";
 
 const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);
 
@@ -21,13 +19,8 @@ function dependsOnMachine({ goal, unit }: Row): boolean {
 
 // Benchmarks keep the default failure detection, which a starved machine can trip. A broken benchmark fails every attempt.
 describe("a smoke run", { retry: 2 }, () => {
-  let main = "";
-  beforeAll(async () => {
-    main = join(await withBundledPackage(inject("programs")), "benchmarks/main.js");
-  });
-
   it.each([...BENCHES.keys()])("of %s gives a result for each goal and each published figure", async (name) => {
-    const { code, stdout, stderr } = await run([main, name, "--smoke", "--json"]);
+    const { code, stdout, stderr } = await runProgram(name, "--smoke", "--json");
     expect(code, stderr).toBe(0);
     const rows = JSON.parse(stdout) as readonly Row[];
     expect(rows.filter(({ value }) => Number.isFinite(value))).not.toEqual([]);

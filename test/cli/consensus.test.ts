@@ -1,4 +1,4 @@
-/** Raft's demo and its operator's commands as users run them, and a member as a process of its own. */
+/** The commands of Raft's operator as users run them, and a member as a process of its own. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -10,19 +10,7 @@ import { authorization, openAs, speaker, TREE as tree } from "../nats/permission
 import { scratchFolder } from "../raft/folders.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
-import { processesOf, runCli } from "./run-cli.js";
-
-it("the demo tells people of an election, a replication, a crash and a barrier", async () => {
-  const { stdout } = await runCli(["raft"]);
-  expect(stdout).toMatch(/Election:[^]*Replication:[^]*is killed[^]*has the lock[^]*All three continue[^]*: ok\n$/);
-});
-
-it("the demo kills a real process, and leaves none behind", async () => {
-  const { stdout, pid } = await runCli(["consensus", "--processes", "--json"]);
-  const times = { electionMs: expect.any(Number) as unknown, failoverMs: expect.any(Number) as unknown };
-  expect(JSON.parse(stdout)).toMatchObject({ ok: true, ...times, readAfterCrash: 25, passedBarrier: 3 });
-  expect(await processesOf(pid)).toEqual([]);
-});
+import { runCli } from "./run-cli.js";
 
 it("a verb without its member is a wrong argument", async () => {
   expect((await runCli(["raft", "add", "--tree", "t"], { code: 2 })).stderr).toContain("add needs a member's name");

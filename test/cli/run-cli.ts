@@ -1,12 +1,12 @@
 /** Runs the built `fractal-tree` command as users do. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { promisify } from "node:util";
+import { inject } from "vitest";
 import { PATIENCE_MS } from "../support/patience.js";
 
-export const MAIN = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
+export const MAIN = join(inject("programs"), "dist/src/cli/main.js");
 
 export interface CliRun {
   readonly code: number | null;
@@ -24,8 +24,6 @@ export interface RunningCli {
 }
 
 export function startCli(args: readonly string[], options: { readonly env?: NodeJS.ProcessEnv } = {}): RunningCli {
-  if (!existsSync(MAIN))
-    throw new Error(`${MAIN} is missing: these tests run the built command, npm run build makes it`);
   const child = spawn(process.execPath, [MAIN, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...options.env },

@@ -1,22 +1,9 @@
-/** The simulator finds bugs: a few known ones are switched on, each in a copy of the sources. `npm run simulate -- --mutations` tries all. */
+/** The known bugs of the simulators still fit the sources. */
 import { readFile } from "node:fs/promises";
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { applyEdit } from "./mutations/mutation.js";
-import { MUTATIONS, runMutation } from "./mutations/run-mutations.js";
+import { MUTATIONS } from "./mutations/run-mutations.js";
 import { AGREEMENT_MUTATIONS } from "../services/simulation/mutations/run-mutation.js";
-
-/** Those that are noticed after a few seeds. */
-const QUICK = ["ack-before-run", "epoch-reset-on-restart", "no-retransmission", "restart-after-shutdown"];
-
-describe("the simulator notices", () => {
-  it.each(QUICK)("%s", async (name) => {
-    const mutation = MUTATIONS.find((each) => each.name === name);
-    expect.assert(mutation !== undefined);
-    const { caughtBy } = await runMutation(mutation, { jobs: 1 });
-    expect(caughtBy?.broken).not.toEqual([]);
-    expect(caughtBy?.seed).toBeLessThanOrEqual(mutation.withinSeeds);
-  });
-});
 
 const ALL = [...MUTATIONS, ...AGREEMENT_MUTATIONS];
 

@@ -17,8 +17,9 @@ import {
 } from "../../src/index.js";
 import { realClock } from "../../src/time/real-clock.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { programUrl } from "./program-url.js";
 
-const PROGRAM = new URL("programs/child.mjs", import.meta.url);
+const PROGRAM = programUrl("child.mjs");
 
 /** What the program is told to do. */
 interface Told {

@@ -15,8 +15,9 @@ import {
 } from "../../src/index.js";
 import { logbook } from "../node/kit.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { programUrl } from "./program-url.js";
 
-const PROGRAM = new URL("programs/child.mjs", import.meta.url);
+const PROGRAM = programUrl("child.mjs");
 
 const KINDS: readonly (readonly [string, (data?: object) => Starter])[] = [
   ["a worker thread", (data) => workerThread(PROGRAM, { data })],

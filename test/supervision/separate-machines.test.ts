@@ -5,8 +5,9 @@ import { connectNats } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { programUrl } from "./program-url.js";
 
-const PROGRAM = new URL("programs/machine.mjs", import.meta.url);
+const PROGRAM = programUrl("machine.mjs");
 const within = { timeoutMs: PATIENCE_MS };
 
 test.each([

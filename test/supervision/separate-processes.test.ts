@@ -12,9 +12,10 @@ import { afterEach, expect, test } from "vitest";
 import { childProcess, createNode, memoryTransport, type Node } from "../../src/index.js";
 import { processMark } from "../../src/supervision/starter-mark.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { programUrl } from "./program-url.js";
 
-const PARENT = new URL("programs/parent.mjs", import.meta.url);
-const CHILD = new URL("programs/child.mjs", import.meta.url);
+const PARENT = programUrl("parent.mjs");
+const CHILD = programUrl("child.mjs");
 
 const folders: string[] = [];
 const parents: ChildProcess[] = [];

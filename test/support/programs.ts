@@ -8,9 +8,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { TestProject } from "vitest/node";
+import { bundle, bundlePackage } from "./bundled-package.js";
 
 const PACKAGE = fileURLToPath(new URL("../..", import.meta.url));
 const PROJECT = fileURLToPath(new URL("programs.tsconfig.json", import.meta.url));
+
+/** Programs that import from `src`, not from `fractal-tree`. */
+const SOURCE_PROGRAMS = ["test/nats/processes/candidate.ts", "test/nats/processes/node-process.ts"];
 
 declare module "vitest" {
   export interface ProvidedContext {
@@ -23,13 +27,17 @@ export interface Programs extends AsyncDisposable {
   readonly folder: string;
 }
 
-/** Inside the package, so that programs can import it by its name. */
+/** Inside the package, so that programs find its dependencies. They get `fractal-tree` as a bundle. */
 export async function compilePrograms(): Promise<Programs> {
   const cache = join(PACKAGE, ".vitest-cache");
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, "programs-"));
   const tsc = join(PACKAGE, "node_modules", ".bin", "tsc");
-  await promisify(execFile)(tsc, ["-p", PROJECT, "--outDir", folder]);
+  await Promise.all([
+    promisify(execFile)(tsc, ["-p", PROJECT, "--outDir", folder]),
+    bundlePackage(folder),
+    bundle(SOURCE_PROGRAMS, folder),
+  ]);
   return { folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
 }
 

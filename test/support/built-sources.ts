@@ -1,0 +1,22 @@
+/** A Vite plugin that gives tests the built modules in `dist` when they import from `src` or `machines`. */
+import { dirname, join, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Plugin } from "vitest/config";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+
+/** The dashboard's page is bundled, so `dist` does not have its modules. */
+const BUILT = /^(?:machines|src)\/(?!dashboard\/ui\/).*\.js$/;
+
+/** Node loads the built modules itself, which makes loading and running them much faster than through Vite. */
+export function builtSources(): Plugin {
+  return {
+    name: "built-sources",
+    enforce: "pre",
+    resolveId(specifier, importer) {
+      if (importer === undefined || !specifier.startsWith(".")) return null;
+      const file = relative(ROOT, resolve(dirname(importer), specifier));
+      return BUILT.test(file) ? join(ROOT, "dist", file) : null;
+    },
+  };
+}

@@ -1,0 +1,54 @@
+/**
+ * A bundled copy of the built package for the processes that tests start. Loading the package file by file takes three
+ * times as much CPU, and the tests start hundreds of processes.
+ */
+import { cp, readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { build, type Plugin } from "esbuild";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+
+/** Packages that programs also import themselves, that have a native part, or that are loaded on demand. */
+const EXTERNAL = ["xstate", "msgpackr", "ajv", "pg", "pino", "nats", "@opentelemetry/api"];
+
+/** The bundled CommonJS dependencies load Node's modules with `require`. */
+const REQUIRE =
+  'import { createRequire as makeRequire } from "node:module"; const require = makeRequire(import.meta.url);';
+
+/** Modules that find files next to themselves, such as the dashboard's page, keep looking in the real package. */
+const keepLocations: Plugin = {
+  name: "keep-locations",
+  setup(bundler) {
+    bundler.onLoad({ filter: /\/dist\/src\/.*\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, "utf8"))
+        .replaceAll("import.meta.url", JSON.stringify(pathToFileURL(path).href))
+        .replaceAll("import.meta.dirname", JSON.stringify(dirname(path))),
+    }));
+  },
+};
+
+/** Writes the bundle and a manifest to `folder`, so that `fractal-tree` resolves to the bundle for programs in it. */
+export async function bundlePackage(folder: string): Promise<void> {
+  await cp(join(ROOT, "package.json"), join(folder, "package.json"));
+  const { exports, bin } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as Record<string, object>;
+  await bundle(JSON.stringify([exports, bin]).match(/dist\/[\w/-]+\.js\b/g) ?? [], folder);
+}
+
+/** Bundles files of this checkout, each to the same relative path in `folder`. */
+export async function bundle(entryPoints: string[], folder: string): Promise<void> {
+  await build({
+    absWorkingDir: ROOT,
+    entryPoints,
+    outbase: ".",
+    outdir: folder,
+    chunkNames: "chunks/[name]-[hash]",
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    platform: "node",
+    external: EXTERNAL,
+    banner: { js: REQUIRE },
+    plugins: [keepLocations],
+  });
+}
