@@ -15,14 +15,11 @@ concurrency:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { node: 20, run: verify }
-          - { node: 22, run: test }
-          - { node: 24, run: test }
+        node: [20, 22, 24]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -30,5 +27,8 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
-      - run: npm ci
-      - run: npm run ${{ matrix.run }}
+      - name: Build a current nats-server, which Ubuntu does not package
+        run: |
+          go install github.com/nats-io/nats-server/v2@latest
+          echo "NATS_SERVER_CURRENT=$(go env GOPATH)/bin/nats-server" >> "$GITHUB_ENV"
+      - run: .ci/run
