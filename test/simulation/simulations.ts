@@ -20,7 +20,7 @@ export interface Simulation {
   readonly what: string;
   /** Answers each `SeedOrder` with a `SeedReport`. */
   readonly program: URL;
-  /** The same among the programs of test/support/programs.tsconfig.json, which runs many seeds faster. */
+  /** The same among the compiled programs of test/support/programs.ts, which runs many seeds faster. */
   readonly compiled?: string;
   readonly mutations: readonly Mutation[];
   readonly runMutation: (mutation: Mutation, options: MutationRun) => Promise<MutationResult>;

@@ -9,8 +9,8 @@ import { build, type Plugin } from "esbuild";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Packages that programs also import themselves, that have a native part, or that are loaded on demand. */
-const EXTERNAL = ["xstate", "msgpackr", "ajv", "pg", "pino", "nats", "@opentelemetry/api"];
+/** Packages that programs also import themselves, that need their own files, or that are loaded on demand. */
+const EXTERNAL = ["xstate", "msgpackr", "write-file-atomic", "ajv", "pg", "pino", "nats", "@opentelemetry/api"];
 
 /** The bundled CommonJS dependencies load Node's modules with `require`. */
 const REQUIRE =
@@ -47,6 +47,7 @@ export async function bundle(entryPoints: string[], folder: string): Promise<voi
     splitting: true,
     format: "esm",
     platform: "node",
+    target: "node20",
     external: EXTERNAL,
     banner: { js: REQUIRE },
     plugins: [keepLocations],
