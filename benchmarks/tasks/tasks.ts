@@ -1,5 +1,5 @@
 /** The board on a JetStream log, in a process of its own: beside `request()`, BullMQ on Redis, and compare-and-set on JetStream KV. */
-import { installed, onPath } from "../../test/support/debian-package.js";
+import { foundOrUnpacked } from "../../test/support/debian-package.js";
 import { candidatePort, signalChild, spawnServer, startNatsServer } from "../../test/support/nats-server.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram, type Program, together } from "../child-process.js";
@@ -120,7 +120,7 @@ async function stage({ length, operations, peers }: BenchOptions, measure: Measu
 /** Its client tries until it is there. */
 async function startRedis(): Promise<AsyncDisposable & { readonly port: string }> {
   const howTo = "redis-server was not found: install it, or give --no-peers";
-  const program = onPath("redis-server") ?? (await installed("redis-server", () => onPath("redis-server"), howTo));
+  const program = await foundOrUnpacked({ name: "redis-server", programs: ["usr/bin/redis-server"] }, howTo);
   const port = String(candidatePort());
   const redis = spawnServer(program, ["--bind", "127.0.0.1", "--port", port, "--save", ""]);
   return { port, [Symbol.asyncDispose]: () => signalChild(redis, "SIGKILL", true) };

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { inject } from "vitest";
 import { PATIENCE_MS } from "../support/patience.js";
+import { providedProgram } from "../support/required-programs.js";
 
 export const MAIN = join(inject("programs"), "dist/src/cli/main.js");
 
@@ -24,6 +25,7 @@ export interface RunningCli {
 }
 
 export function startCli(args: readonly string[], options: { readonly env?: NodeJS.ProcessEnv } = {}): RunningCli {
+  if (args.includes("--processes")) providedProgram("nats-server");
   const child = spawn(process.execPath, [MAIN, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...options.env },
@@ -65,6 +67,6 @@ export function shopCli(serverUrl: () => string): (line: string, code?: number) 
 
 /** Command lines of the processes that a demo started: each carries the demo's name. */
 export async function processesOf(pid: number): Promise<readonly string[]> {
-  const { stdout } = await promisify(execFile)("ps", ["-axo", "args="]);
+  const { stdout } = await promisify(execFile)(providedProgram("ps"), ["-axo", "args="]);
   return stdout.split("\n").filter((line) => new RegExp(`fractal-tree-demo-${pid}\\b`).test(line));
 }

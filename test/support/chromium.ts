@@ -1,4 +1,4 @@
-/** A real Chromium without a window: from `CHROMIUM`, from the `PATH`, or installed by apt. */
+/** A real Chromium without a window: from `CHROMIUM`, from the `PATH`, or unpacked from Debian's package. */
 import { type Browser, chromium } from "playwright-core";
 import { PATIENCE_MS } from "./patience.js";
 import { requiredProgram } from "./required-programs.js";

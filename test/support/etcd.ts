@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { installed, onPath } from "./debian-package.js";
+import { foundOrUnpacked } from "./debian-package.js";
 import { candidatePort, signalChild, spawnServer, untilLogged } from "./nats-server.js";
 
 export interface EtcdOptions {
@@ -25,7 +25,7 @@ const HOW_TO = "etcd was not found: install it (Debian, Ubuntu: apt-get install 
 
 /** Resolves when they have a leader, and all serve. */
 export async function startEtcd({ members = 1, within = tmpdir(), flags = [] }: EtcdOptions = {}): Promise<Etcd> {
-  const program = onPath("etcd") ?? (await installed("etcd-server", () => onPath("etcd"), HOW_TO));
+  const program = await foundOrUnpacked({ name: "etcd-server", programs: ["usr/bin/etcd"] }, HOW_TO);
   const folder = await mkdtemp(join(within, "fractal-tree-etcd-"));
   const addresses = (): string[] => Array.from({ length: members }, () => `http://127.0.0.1:${candidatePort()}`);
   const [urls, peers] = [addresses(), addresses()];

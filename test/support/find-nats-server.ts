@@ -1,5 +1,5 @@
-/** Finds the nats-server program, or installs it where that is possible. */
-import { isExecutable } from "./debian-package.js";
+/** Finds the nats-server program, or unpacks it where that is possible. */
+import { isExecutable } from "./executables.js";
 import { requiredProgram } from "./required-programs.js";
 
 export async function findNatsServer(): Promise<string> {

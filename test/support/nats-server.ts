@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onPath } from "./debian-package.js";
+import { onPath } from "./executables.js";
 import { findNatsServer } from "./find-nats-server.js";
 import { PATIENCE_MS } from "./patience.js";
 

@@ -4,12 +4,11 @@ import fs from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { requiredProgram } from "../support/required-programs.js";
+import { providedProgram } from "../support/required-programs.js";
 import { failureOf, filesIn, folderWith, pair, runInMemory as run } from "./kit.js";
 
-const GIT = await requiredProgram("git");
 const git = (cwd: string, ...args: string[]) =>
-  execFileSync(GIT, args, { cwd, env: {}, stdio: "pipe", encoding: "utf8" });
+  execFileSync(providedProgram("git"), args, { cwd, env: {}, stdio: "pipe", encoding: "utf8" });
 
 it("`git reset --hard` in a workspace destroyed what was not committed in the target", async () => {
   const target = await folderWith({ mine: "precious" });
