@@ -45,7 +45,7 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
       name: "real time",
       include,
       exclude,
-      globalSetup: ["test/support/required-programs.ts", "test/support/programs.ts"],
+      globalSetup: "test/support/programs.ts",
       maxWorkers: "200%", // they wait more than they work
       sequence: { groupOrder: 1 },
     },
@@ -75,6 +75,8 @@ export default defineConfig(({ mode }) => {
       hookTimeout: TEST_LIMIT_MS,
       expect: { poll: PATIENTLY },
       maxWorkers: "100%",
+      globalSetup: "test/support/provide-programs.ts",
+      runner: "test/support/skipping-runner.ts",
       setupFiles: "test/support/seed.ts",
       // `.ci/run` adds up the reports of all its runs.
       reporters: [
