@@ -75,8 +75,9 @@ async function aptGet(args: readonly string[], cwd?: string): Promise<string> {
   try {
     return (await promisify(execFile)("apt-get", args, { cwd, env, timeout: APT_LIMIT_MS })).stdout;
   } catch (cause) {
-    // A mirror's address can contain a password.
+    // A mirror's address can contain a password, so the cause is left out.
     const said = /^E: (.*)/m.exec(String(cause))?.[1]?.replaceAll(/\/\/[^/\s]*@/g, "//");
+    // oxlint-disable-next-line preserve-caught-error
     throw new Error(`apt-get failed: ${said ?? "it did not finish"}`);
   }
 }
