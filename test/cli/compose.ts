@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { parse } from "yaml";
-import { freePorts } from "../support/nats-cluster.js";
+import { freePorts } from "../support/ports.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 

@@ -11,7 +11,7 @@ import { hosting, tasks } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
 import { ask, connect, isAtLeast, QUICK } from "../nats/jet-stream-kit.js";
 import { eventually } from "../support/eventually.js";
-import { freePorts } from "../support/nats-cluster.js";
+import { freePorts } from "../support/ports.js";
 import { hostedAccount } from "../support/nats-jwt.js";
 import { type NatsServer, type NatsServerOptions, startNatsServer } from "../support/nats-server.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";

@@ -2,13 +2,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
-import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, inject, it } from "vitest";
 import { findNatsServer } from "../support/find-nats-server.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { freePort } from "../support/ports.js";
 import { folderWith } from "../workstreams/kit.js";
 import { keepAsking } from "./keep-asking.js";
 
@@ -67,15 +67,6 @@ async function outputOf(child: ReturnType<typeof start>): Promise<string> {
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   return stdout;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 it("has a test for every example", () => {

@@ -8,7 +8,8 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { elect, type Election, type Term, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
-import { candidatePort, type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { freePorts } from "../support/ports.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
 const SILENCE_MS = 900;
@@ -276,7 +277,7 @@ function healthy({ monitoringUrl }: NatsServer): Promise<void> {
 }
 
 async function startCluster(): Promise<readonly NatsServer[]> {
-  const routes = [candidatePort(), candidatePort(), candidatePort()];
+  const routes = await freePorts(3);
   const urls = routes.map((port) => `nats://127.0.0.1:${port}`).join(", ");
   const configs = routes.map(
     (port, place) => `server_name: s${place}

@@ -3,7 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { foundOrUnpacked } from "./debian-package.js";
-import { candidatePort, signalChild, spawnServer, untilLogged } from "./nats-server.js";
+import { signalChild, spawnServer, untilLogged } from "./nats-server.js";
+import { freePorts } from "./ports.js";
 
 export interface EtcdOptions {
   /** @default 1 */
@@ -27,8 +28,8 @@ const HOW_TO = "etcd was not found: install it (Debian, Ubuntu: apt-get install 
 export async function startEtcd({ members = 1, within = tmpdir(), flags = [] }: EtcdOptions = {}): Promise<Etcd> {
   const program = await foundOrUnpacked({ name: "etcd-server", programs: ["usr/bin/etcd"] }, HOW_TO);
   const folder = await mkdtemp(join(within, "fractal-tree-etcd-"));
-  const addresses = (): string[] => Array.from({ length: members }, () => `http://127.0.0.1:${candidatePort()}`);
-  const [urls, peers] = [addresses(), addresses()];
+  const addresses = async (): Promise<string[]> => (await freePorts(members)).map((port) => `http://127.0.0.1:${port}`);
+  const [urls, peers] = [await addresses(), await addresses()];
   const children = urls.map((url, place) =>
     spawnServer(program, [
       `--name=m${place}`,

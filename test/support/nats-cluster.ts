@@ -2,11 +2,10 @@
  * A cluster of NATS servers on 127.0.0.1 for tests. Each route between two of them runs through a proxy, so that servers
  * can be cut off from each other while their clients stay connected.
  */
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { candidatePort, type NatsServer, startNatsServer } from "./nats-server.js";
+import { type NatsServer, startNatsServer } from "./nats-server.js";
 import { PATIENCE_MS } from "./patience.js";
+import { freePorts } from "./ports.js";
 import { startTcpProxy, type TcpProxy } from "./tcp-proxy.js";
 
 export interface NatsCluster extends AsyncDisposable {
@@ -108,26 +107,5 @@ async function countPeers({ monitoringUrl }: NatsServer): Promise<number> {
     return new Set(routes.map((route) => route.remote_id)).size;
   } catch {
     return 0;
-  }
-}
-
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = candidatePort();
-    if (await canListen(port)) ports.add(port);
-  }
-  return [...ports];
-}
-
-async function canListen(port: number): Promise<boolean> {
-  const server = createServer().listen(port, "127.0.0.1");
-  try {
-    await once(server, "listening");
-    return (server.address() as AddressInfo).port === port;
-  } catch {
-    return false;
-  } finally {
-    server.close();
   }
 }

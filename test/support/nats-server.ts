@@ -1,6 +1,5 @@
 /** Real NATS servers for tests: each a child process on 127.0.0.1, none of which survives the test run. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { Socket } from "node:net";
@@ -9,6 +8,7 @@ import { join } from "node:path";
 import { onPath } from "./executables.js";
 import { findNatsServer } from "./find-nats-server.js";
 import { PATIENCE_MS } from "./patience.js";
+import { freePort } from "./ports.js";
 
 export interface NatsServerOptions {
   /** @default a free port */
@@ -40,13 +40,6 @@ export interface NatsServer extends AsyncDisposable {
   /** Ends the process and removes its files. Idempotent. */
   stop(): Promise<void>;
 }
-
-/** Each of vitest's workers has ports of its own: it would take that of another's server, which is down for a moment. */
-const LANE = { count: 10, ports: 2_000 };
-/** Below the range of ephemeral ports: a client that dials a port of that range in vain may end up connected to itself. */
-const FIRST_PORT = 10_000 + (Number(process.env["VITEST_POOL_ID"] ?? 0) % LANE.count) * LANE.ports;
-/** None is drawn twice: a cluster's ports are found free some time before its servers listen there. */
-const drawn = new Set<number>();
 
 const START_ATTEMPTS = 5;
 const LOG_LENGTH_MAX = 100_000;
@@ -102,7 +95,7 @@ interface Ports {
 
 async function startSomewhere(program: string, folder: string, options: NatsServerOptions) {
   for (let attempt = 1; ; attempt++) {
-    const ports = { port: options.port ?? candidatePort(), monitoringPort: candidatePort() };
+    const ports = { port: options.port ?? (await freePort()), monitoringPort: await freePort() };
     try {
       return { ports, child: await start(program, folder, ports, options) };
     } catch (error) {
@@ -191,12 +184,4 @@ export async function signalChild(child: ChildProcess, signal: NodeJS.Signals, w
   const exited = once(child, "exit");
   child.kill(signal);
   if (waitForEnd) await exited;
-}
-
-/** A port to try: it may be taken. */
-export function candidatePort(): number {
-  const port = FIRST_PORT + randomInt(LANE.ports);
-  if (drawn.has(port)) return candidatePort();
-  drawn.add(port);
-  return port;
 }
