@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { SteadyMap } from "../../machines/state/steady-map.js";
 
 const step = fc.record({ key: fc.integer({ min: 0, max: 60 }).map(String), isSet: fc.boolean() });
@@ -35,19 +35,17 @@ it("is looked through while it changes: what is gone is left out, what comes bac
   expect(seen).toEqual(["a", "d", "b"]);
 });
 
-it("finds one busy key among ten thousand as fast as among ten: a Map looked through all of its deletions", () => {
-  const cpuMs = (live: number): number => {
-    const map = new SteadyMap<number>();
-    for (let each = 0; each < live; each += 1) map.set(`${each}`, each);
-    const startUs = process.cpuUsage().user;
-    for (let each = 0; each < 20_000; each += 1) {
-      if (map.get("busy") !== undefined) throw new Error("it is gone");
-      map.set("busy", each);
-      map.delete("busy");
-    }
-    return (process.cpuUsage().user - startUs) / 1_000;
-  };
-  cpuMs(10);
-  // 1,200 ms with a Map.
-  expect(cpuMs(10_000)).toBeLessThan(600);
+// V8 looks through every earlier deletion of a key to find that it is gone, so deletions are what makes a Map slow.
+it("rarely deletes a key that comes and goes from its Map", () => {
+  const map = new SteadyMap<number>();
+  const deletions = vi.spyOn(Map.prototype, "delete");
+  for (let each = 0; each < 1_000; each += 1) {
+    map.set("busy", each);
+    map.delete("busy");
+  }
+  // A sweep may ask to delete a key that it has just deleted, which leaves no trace in the Map.
+  const deleted = deletions.mock.results.filter(({ value }) => value === true).length;
+  deletions.mockRestore();
+  expect(deleted).toBeGreaterThan(0);
+  expect(deleted).toBeLessThan(50);
 });

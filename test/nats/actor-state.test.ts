@@ -12,7 +12,10 @@ import { scratchFolder } from "../raft/folders.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { connect, QUICK } from "./jet-stream-kit.js";
+
+ignoreStalls();
 
 describe.each([
   ["a folder", ["main"]],

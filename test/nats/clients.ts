@@ -2,10 +2,11 @@
 import { connect } from "@nats-io/transport-node";
 import { connect as connectNats2 } from "nats";
 import { connectNats, natsTransport } from "../../src/nats.js";
+import { PATIENCE_MS } from "../support/patience.js";
 import type { Open } from "./nats-conformance.js";
 
 export const openDefault: Open = async (url, name, settings) => {
-  const transport = await connectNats({ servers: url, name, ...settings });
+  const transport = await connectNats({ servers: url, name, connectTimeoutMs: PATIENCE_MS, ...settings });
   return { transport, close: () => transport.close() };
 };
 
@@ -17,6 +18,7 @@ function userOptions(url: string, name: string) {
     name,
     maxReconnectAttempts: -1,
     reconnectTimeWait: 100,
+    timeout: PATIENCE_MS,
     ...(username !== "" && { user: username, pass: password }),
   };
 }

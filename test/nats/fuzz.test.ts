@@ -15,8 +15,8 @@ const SHOTS = 1_500;
 const FLOOD = 25_000;
 /** What one write carries: the client keeps what it was given. */
 const BURST = 500;
-/** Quicker than a retransmission: what a flood delayed is through. */
-const USUAL_MS = 150;
+/** Three calls over five links, with no message sent again. */
+const MESSAGES_PER_ROUND = 5;
 
 let server: NatsServer;
 let wire: Wire;
@@ -40,9 +40,10 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** Two levels down, to the sibling, two levels up; returns how long it took, milliseconds. */
-async function roundMs(): Promise<number> {
-  const sinceMs = performance.now();
+/** Two levels down, to the sibling, two levels up; returns how many messages carried these calls. */
+async function round(): Promise<number> {
+  await wire.flush();
+  const before = wire.messages.length;
   const options = { timeoutMs: PATIENCE_MS };
   const calls = [
     tree.node("shop").command("a.x", "count", 1, options),
@@ -50,13 +51,22 @@ async function roundMs(): Promise<number> {
     tree.node("shop.a.x").request("count", 1, options),
   ];
   expect(await Promise.all(calls)).toEqual([2, 2, 2]);
-  return performance.now() - sinceMs;
+  await wire.flush();
+  return wire.messages
+    .slice(before)
+    .flatMap((message) => frameOf(message)?.messages ?? [])
+    .filter(({ kind }) => kind === "command.run" || kind === "status.request").length;
+}
+
+function frameOf({ subject, data }: Wire["messages"][number]) {
+  const decoded = decodeFrame(data, subject.includes(".up.") ? "up" : "down");
+  return decoded.kind === "frame" ? decoded.frame : null;
 }
 
 async function expectRecovered(): Promise<void> {
   const states = (): string[] => PATHS.map((path) => tree.node(path).state);
   await expect.poll(states).toEqual(PATHS.map(() => "SYNCHRONIZED"));
-  await expect.poll(roundMs).toBeLessThan(USUAL_MS);
+  await expect.poll(round).toBe(MESSAGES_PER_ROUND);
   expect(tree.events.filter((event) => / ended|FENCED/.test(event))).toEqual([]);
 }
 
@@ -89,11 +99,8 @@ describe("through a server", () => {
     ["messages of one who knows no session", anyOutsiderShot],
   ])("%s end no process and no service", async (_what, shot) => {
     const errors = await surfaced(async () => {
-      await roundMs();
-      const sent = wire.messages.map(({ subject, data }) => {
-        const decoded = decodeFrame(data, subject.includes(".up.") ? "up" : "down");
-        return { subject, payload: data, frame: decoded.kind === "frame" ? decoded.frame : null };
-      });
+      await round();
+      const sent = wire.messages.map((each) => ({ subject: each.subject, payload: each.data, frame: frameOf(each) }));
       const range = { subjects: SUBJECTS, wire: sent };
       await publish(fc.sample(shot, { numRuns: SHOTS, seed: SEED }).map((each) => each.aim(range)));
       await expectRecovered();
@@ -101,7 +108,7 @@ describe("through a server", () => {
     expect(errors).toEqual([]);
   });
 
-  test(`a flood of ${FLOOD} messages leaves the tree as quick as before`, async () => {
+  test(`a flood of ${FLOOD} messages leaves the tree answering each call at its first attempt`, async () => {
     const errors = await surfaced(async () => {
       await publish(flood());
       await expectRecovered();

@@ -8,7 +8,10 @@ import { startNatsCluster } from "../support/nats-cluster.js";
 import { freePorts } from "../support/ports.js";
 import { hostedAccount } from "../support/nats-jwt.js";
 import { type NatsServer, type NatsServerOptions, startNatsServer } from "../support/nats-server.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { ask, connect, get, isAtLeast, leads, QUICK, set, warnings } from "./jet-stream-kit.js";
+
+ignoreStalls();
 
 const USER = { user: "u", pass: "p" };
 

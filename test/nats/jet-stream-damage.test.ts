@@ -7,7 +7,10 @@ import { jetStreamLog } from "../../src/nats.js";
 import { eventually } from "../support/eventually.js";
 import { type NatsCluster, startNatsCluster } from "../support/nats-cluster.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { ask, connect, get, isAtLeast, leads, QUICK, set, warnings } from "./jet-stream-kit.js";
+
+ignoreStalls();
 
 const STREAM = "ft-t-log-x";
 const VALUES = 40;

@@ -11,6 +11,9 @@ import { eventually } from "../support/eventually.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { freePorts } from "../support/ports.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
+
+ignoreStalls();
 
 const SILENCE_MS = 900;
 

@@ -1,8 +1,11 @@
 import { jetStreamLog } from "../../src/nats.js";
 import { describeLog } from "../log/conformance.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { openDefault, openUser2 } from "./clients.js";
 import type { Open } from "./nats-conformance.js";
+
+ignoreStalls();
 
 /** Short, so that a killed leader is replaced within a second. */
 const SILENCE_MS = 600;

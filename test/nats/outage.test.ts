@@ -5,6 +5,7 @@ import { connect } from "@nats-io/transport-node";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { PayloadTooLargeError, TransportClosedError } from "../../src/errors.js";
 import { connectNats, type NatsOptions, natsTransport } from "../../src/nats.js";
+import { realClock } from "../../src/time/real-clock.js";
 import type { Transport } from "../../src/transport/transport.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENTLY } from "../support/patience.js";
@@ -26,7 +27,7 @@ const options = (port: number, more: Partial<NatsOptions> = {}): NatsOptions => 
   ...more,
 });
 
-const secured = (password: string) => `authorization { user: u, password: ${password} }`;
+const secured = (password: string) => `authorization { timeout: 60, user: u, password: ${password} }`;
 
 const sameEnd = (transport: Transport) => settled({ publisher: transport, subscriber: transport });
 
@@ -165,9 +166,9 @@ describe.each([
     await server.kill();
     await until(transport, false);
     transport.publish("test.a", encode("never sent"), { ttlMs: 60_000 });
-    const startMs = performance.now();
+    using deadlines = vi.spyOn(realClock, "setTimeout");
     await transport.close();
-    expect(performance.now() - startMs).toBeLessThan(1_000);
+    expect(deadlines).not.toHaveBeenCalled();
     expect(() => transport.publish("test.a", encode("x"))).toThrow(TransportClosedError);
   });
 });
@@ -270,7 +271,7 @@ describe("natsTransport", () => {
   });
 
   test("subscribes again after a reconnect to what the server had refused", async () => {
-    const denied = `no_auth_user: u\nauthorization { users: [{ user: u, password: p, permissions: { subscribe: { deny: "test.a" } } }] }`;
+    const denied = `no_auth_user: u\nauthorization { timeout: 60, users: [{ user: u, password: p, permissions: { subscribe: { deny: "test.a" } } }] }`;
     await using server = await startNatsServer({ config: denied });
     const onError = vi.fn<(error: Error) => void>();
     const transport = await connectNats({ servers: server.url, tree: "test", onError });

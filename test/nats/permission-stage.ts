@@ -24,7 +24,7 @@ export function authorization(users: Users): string {
     const block = permissions === null ? "" : formatNatsPermissions(permissions);
     return `{ user: "${name}", password: "pw", ${block} }`;
   });
-  return `authorization { users: [ ${entries.join("\n")} ] }`;
+  return `authorization { timeout: 60, users: [ ${entries.join("\n")} ] }`;
 }
 
 /** A user for each path, named like it. */

@@ -6,6 +6,7 @@ import { hosting, locks } from "../../src/services.js";
 import { said } from "../fuzz/speech.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { openDefault, openUser2 } from "./clients.js";
 import {
   authorization,
@@ -19,6 +20,8 @@ import {
   TREE,
   userForEach,
 } from "./permission-stage.js";
+
+ignoreStalls();
 
 const PATHS = ["shop", "shop.a", "shop.a.x", "shop.b", "shop.b.y"];
 const USERS = {

@@ -1,18 +1,28 @@
 /** Services of a tree whose root several can hold, over a real NATS server with JetStream. */
+import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { mergers } from "../../machines/index.js";
 import { createNode, elect, type Node, type Transport } from "../../src/index.js";
 import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, locks, replicas, singleton, stores } from "../../src/services.js";
 import { PATIENTLY } from "../support/patience.js";
+import { StallFreeClock } from "../support/stall-free-clock.js";
 import { startTcpProxy } from "../support/tcp-proxy.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 
 let server: NatsServer;
+let probe: NatsConnection;
+let clock: StallFreeClock;
 beforeAll(async () => {
   server = await startNatsServer({ jetstream: true });
+  probe = await connect({ servers: server.url });
+  clock = new StallFreeClock(() => probe.flush());
 });
-afterAll(() => server.stop());
+afterAll(async () => {
+  await clock[Symbol.asyncDispose]();
+  await probe.close();
+  await server.stop();
+});
 
 /** What takes part by a connection of its own, as a process does. */
 interface Part {
@@ -26,8 +36,13 @@ async function candidate(id: string, signal: AbortSignal): Promise<Part> {
   const transport = await connectNats({ servers: server.url, tree: "t" });
   const part: Part = { transport, root: null, over: Promise.resolve() };
   const run = async (): Promise<void> => {
-    for await (const term of elect("shop", { log: jetStreamLog(transport, { silenceMs: 600 }), id, signal })) {
-      await using shop = createNode({ path: "shop", transport, ...hosting(term) });
+    for await (const term of elect("shop", {
+      log: jetStreamLog(transport, { silenceMs: 600, clock }),
+      id,
+      signal,
+      clock,
+    })) {
+      await using shop = createNode({ path: "shop", transport, clock, ...hosting(term) });
       await shop.start();
       part.root = shop;
       await shop.ended;
@@ -41,21 +56,19 @@ test("a lock stays held, with its token, when the root is lost and another candi
   const end = new AbortController();
   const candidates = await Promise.all(["a", "b", "c"].map((id) => candidate(id, end.signal)));
   const transport = await connectNats({ servers: server.url, tree: "t" });
-  await using leaf = createNode({ path: "shop.leaf", transport });
+  await using leaf = createNode({ path: "shop.leaf", transport, clock });
   await leaf.start();
   const held = await locks(leaf).acquire("stock/A1");
   const next = locks(leaf).acquire("stock/A1");
   const first = candidates.find(({ root }) => root !== null);
   const epoch = first?.root?.epoch ?? "";
   await first?.transport.close();
-  const killedAtMs = performance.now();
   const second = await vi.waitFor(() => {
     const found = candidates.find((each) => each !== first && each.root !== null)?.root;
     if (found === null || found === undefined) throw new Error("nobody has taken over");
     return found;
   }, PATIENTLY);
   await expect.poll(async () => (await locks(leaf).describe("stock/A1")).holders[0]?.token).toBe(held.token);
-  console.log(`the next root answered ${Math.round(performance.now() - killedAtMs)} ms after the first was cut off`);
   expect(second.epoch > epoch).toBe(true);
   expect(held.isHeld).toBe(true);
   await held.release();
@@ -72,7 +85,7 @@ test("the next root has the store, and a watch goes on there without a gap", asy
   const end = new AbortController();
   const candidates = await Promise.all(["a", "b"].map((id) => candidate(id, end.signal)));
   const transport = await connectNats({ servers: server.url, tree: "t" });
-  const leaf = createNode({ path: "shop.leaf", transport });
+  const leaf = createNode({ path: "shop.leaf", transport, clock });
   await leaf.start();
   const store = stores(leaf);
   const { revision: after } = await store.put("count", 0);
@@ -100,16 +113,16 @@ test("a singleton whose process is lost runs elsewhere after a whole lease, not 
   const run = async (id: string) => {
     const transport = await connectNats({ servers: server.url, tree: "s" });
     const create = (): Node => {
-      started.push({ id, atMs: performance.now() });
-      return createNode({ path: "billing", transport });
+      started.push({ id, atMs: clock.now() });
+      return createNode({ path: "billing", transport, clock });
     };
-    const log = jetStreamLog(transport, { silenceMs: 600 });
-    return { id, transport, one: singleton("billing", { log, id, create, leaseMs: 3_000 }) };
+    const log = jetStreamLog(transport, { silenceMs: 600, clock });
+    return { id, transport, one: singleton("billing", { log, id, create, clock, leaseMs: 3_000 }) };
   };
   const processes = await Promise.all(["a", "b"].map(run));
   await expect.poll(() => started.length).toBe(1);
   const first = processes.find(({ id }) => id === started[0]?.id);
-  const killedAtMs = performance.now();
+  const killedAtMs = clock.now();
   await first?.transport.close();
   await expect.poll(() => started.length).toBe(2);
   expect(started[1]?.id).not.toBe(first?.id);
@@ -124,7 +137,7 @@ test("a replica whose connection is cut takes writes, and has merged with the ot
   const transports = await Promise.all(urls.map((servers) => connectNats({ servers, tree: "r" })));
   const members = ["shop.a", "shop.b"];
   const nodes = ["shop", ...members].map((path, place) =>
-    createNode({ path, transport: transports[place] as Transport }),
+    createNode({ path, transport: transports[place] as Transport, clock }),
   );
   await Promise.all(nodes.map((node) => node.start()));
   const strategies = { "": { type: "merge_function", merge: mergers.union } } as const;

@@ -5,6 +5,9 @@ import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, tasks } from "../../src/services.js";
 import { PATIENTLY } from "../support/patience.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
+
+ignoreStalls();
 
 let server: NatsServer;
 beforeAll(async () => {

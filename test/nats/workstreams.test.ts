@@ -5,11 +5,14 @@ import { connectNats, jetStreamLog } from "../../src/nats.js";
 import { hosting, type RunningWorkstream, workstreams } from "../../src/services.js";
 import { startMembers } from "../raft/real-members.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
+import { ignoreStalls } from "../support/stall-free-clock.js";
 import { convergenceConformance } from "../workstreams/conformance/convergence.js";
 import { filesConformance } from "../workstreams/conformance/files.js";
 import { recoveryConformance } from "../workstreams/conformance/recovery.js";
 import { sharingConformance } from "../workstreams/conformance/sharing.js";
 import { filesIn, folderWith, puppet, type Run, streamsOf } from "../workstreams/kit.js";
+
+ignoreStalls();
 
 const parts = new Map<Node, Transport>();
 const memory = memoryTransport();

@@ -12,16 +12,23 @@ const ANY_VALUES = { allowTimestamps: true };
 /** The header of an array of a million elements. */
 const MILLION = [0xdd, 0, 0x0f, 0x42, 0x40];
 
-/** What a call allocates and keeps, bytes, and how long it takes, milliseconds. */
-function cost(call: () => void): { readonly bytes: number; readonly ms: number } {
+/** What a call allocates and keeps. */
+function allocatedBytes(call: () => void): number {
   const before = process.memoryUsage();
-  const startedAt = process.cpuUsage();
   call();
-  // Of this process: a busy machine takes longer for the same.
-  const { user, system } = process.cpuUsage(startedAt);
-  const ms = (user + system) / 1_000;
   const after = process.memoryUsage();
-  return { bytes: after.heapUsed + after.external - before.heapUsed - before.external, ms };
+  return after.heapUsed + after.external - before.heapUsed - before.external;
+}
+
+/** How often the structural check reads a byte. */
+function countReads(bytes: Uint8Array): number {
+  let reads = 0;
+  const get = (target: Uint8Array, key: string | symbol): unknown => {
+    if (key !== "length") reads++;
+    return Reflect.get(target, key);
+  };
+  isWellFormed(new Proxy(bytes, { get }), ANY_VALUES);
+  return reads;
 }
 
 describe("a bomb", () => {
@@ -43,9 +50,7 @@ describe("a bomb", () => {
   ])("of %s is refused before anything is allocated", (_, bytes) => {
     expect(isWellFormed(bytes, ANY_VALUES)).toBe(false);
     expect(decodeFrame(bytes, "down")).toEqual({ kind: "malformed", reason: "not MessagePack" });
-    const { bytes: allocated, ms } = cost(() => survives(bytes));
-    expect(allocated).toBeLessThan(8 * MIB);
-    expect(ms).toBeLessThan(1_000);
+    expect(allocatedBytes(() => survives(bytes))).toBeLessThan(8 * MIB);
   });
 });
 
@@ -62,10 +67,13 @@ describe("two hundred thousand", () => {
   ])("%s are what they claim and cost a bounded multiple of their size", (_, element) => {
     const bytes = concat([0xdd, 0, 0x03, 0x0d, 0x40], repeat(element, 200_000));
     expect(isWellFormed(bytes, ANY_VALUES)).toBe(true);
-    const { bytes: allocated, ms } = cost(() => survives(bytes));
-    expect(allocated).toBeLessThan(128 * MIB);
-    expect(ms).toBeLessThan(5_000);
+    expect(allocatedBytes(() => survives(bytes))).toBeLessThan(128 * MIB);
   });
+});
+
+it("the structural check reads each byte once, however many elements are claimed and however deep they lie", () => {
+  const bytes = concat(repeat([0xdc, 0x03, 0xe8], 100), repeat([0xc0], 5_000));
+  expect(countReads(bytes)).toBe(bytes.length);
 });
 
 describe("names and keys", () => {

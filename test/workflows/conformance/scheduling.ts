@@ -3,14 +3,14 @@ import { describe, expect, it, vi } from "vitest";
 import { SkippingClock } from "../../../src/testing/index.js";
 import { parallel, sequential, type Workflows, workSteps } from "../../../src/workflows.js";
 import { forever, gate, logbook } from "../../node/kit.js";
+import { StallFreeClock } from "../../support/stall-free-clock.js";
 import { fail, type OpenBackend, openStage, untilSteps } from "./stage.js";
 
 const HOUR = 3_600_000;
-const PATIENCE = { timeout: 20_000 };
 const approval = [{ id: "approve", signal: "approval" }];
 
 const untilParked = (flows: Workflows, id: string) =>
-  expect.poll(() => flows.get(id), PATIENCE).toMatchObject({ owner: null, isParked: true });
+  expect.poll(() => flows.get(id)).toMatchObject({ owner: null, isParked: true });
 
 export function testScheduling(open: OpenBackend): void {
   describe("order and room", () => {
@@ -211,7 +211,7 @@ function testUpkeep(open: OpenBackend): void {
   it("prunes in step with the runs that end", async () => {
     const { flows } = await openStage(open, { retention: { endedMax: 2 }, executors: { a: () => 1 } });
     for (let count = 0; count < 12; count += 1) await flows.run(parallel("a"));
-    await expect.poll(async () => (await flows.list()).length, PATIENCE).toBeLessThanOrEqual(3);
+    await expect.poll(async () => (await flows.list()).length).toBeLessThanOrEqual(3);
   });
 
   it("keeps a run whose child has a failed undo", async () => {
@@ -222,7 +222,11 @@ function testUpkeep(open: OpenBackend): void {
   });
 
   it("prunes before a short-lived process closes", async () => {
-    const { flows, another } = await openStage(open, { runsMax: 0 });
+    // close() waits out the grace period of 800 ms, and gives up pruning after two seconds.
+    let probe = async (): Promise<unknown> => null;
+    await using clock = new StallFreeClock(() => probe());
+    const { flows, another, effects } = await openStage(open, { runsMax: 0 }, { clock });
+    probe = effects;
     const job = await another("job", { retention: { endedMax: 1 }, pollMs: 200, executors: { a: () => 1 } });
     await Promise.all([1, 2, 3].map(() => job.run(parallel("a"))));
     await job.close();
