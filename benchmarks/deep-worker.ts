@@ -3,6 +3,7 @@ import { connect, type Msg, type NatsConnection } from "@nats-io/transport-node"
 import { createNode } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { programInput, reportToParent } from "./child-process.js";
+import { PATIENCE_MS } from "../test/support/patience.js";
 
 const { servers, place, path, children } = programInput() as {
   readonly servers: string;
@@ -15,6 +16,7 @@ const { servers, place, path, children } = programInput() as {
 const node = createNode({
   path,
   transport: await connectNats({ servers, tree: "bench" }),
+  initTimeoutMs: PATIENCE_MS,
   children: children.map((id) => ({ id })),
   commands: { echo: (input: unknown) => input },
 });

@@ -176,7 +176,7 @@ async function natsChain(): Promise<NatsChain> {
   const module = new URL("deep-worker.ts", import.meta.url);
   const programs = BELOW.map((level, place) => forkProgram(module, { servers, place: place + 1, ...level }));
   const transport = closing(await connectNats({ servers, tree: "bench" }));
-  const root = createNode({ ...ROOT, transport });
+  const root = createNode({ ...ROOT, transport, initTimeoutMs: PATIENCE_MS });
   await Promise.all([root.start(), ...programs.map((program) => program.message())]);
   await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   const plain = await connect({ servers });

@@ -161,7 +161,13 @@ async function processFamily(servers: string): Promise<Family> {
 async function ownedFamily(transport: Transport, starter: Starter): Promise<Family> {
   let child: StartedChild | null = null;
   const start: Starter = { start: async (context) => (child = await starter.start(context)) };
-  const parent = createNode({ path: "bench", transport, children: [{ id: CHILD, start }], supervision: SUPERVISION });
+  const parent = createNode({
+    path: "bench",
+    transport,
+    children: [{ id: CHILD, start, startTimeoutMs: PATIENCE_MS }],
+    supervision: SUPERVISION,
+    initTimeoutMs: PATIENCE_MS,
+  });
   await parent.start();
   return ended({ parent, transport, kill: () => child?.kill() });
 }
@@ -169,7 +175,7 @@ async function ownedFamily(transport: Transport, starter: Starter): Promise<Fami
 /** Somebody else starts the next one at once, as a service manager does. */
 async function remoteFamily(servers: string): Promise<Family> {
   const transport = closing(await connectNats({ servers, tree: "bench" }));
-  const parent = createNode({ path: "bench", transport, children: [{ id: CHILD }] });
+  const parent = createNode({ path: "bench", transport, children: [{ id: CHILD }], initTimeoutMs: PATIENCE_MS });
   const spawn = (): Program => forkProgram(new URL("recovery-worker.ts", import.meta.url), { servers });
   let program = spawn();
   await parent.start();

@@ -60,7 +60,12 @@ async function stage({ operations }: BenchOptions, measure: Measure): Promise<vo
   const servers = server.url;
   await using leaves = forkLeaves(servers);
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
-  await using root = createNode({ path: "bench", transport, children: IDS.map((id) => ({ id })) });
+  await using root = createNode({
+    path: "bench",
+    transport,
+    children: IDS.map((id) => ({ id })),
+    initTimeoutMs: PATIENCE_MS,
+  });
   await Promise.all([root.start(), leaves.started()]);
   await root.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });
   await using plain = closing(await connect({ servers }));

@@ -82,7 +82,7 @@ async function measureOverload(
     ...work,
   });
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
-  await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
+  await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }], initTimeoutMs: PATIENCE_MS });
   await node.start();
   await worker.message();
   await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });

@@ -64,7 +64,12 @@ function toSubject(variant: string, transport: Transport, spawn: Spawn, ages: Ag
 }
 
 async function measureCrashes(transport: Transport, spawn: Spawn, ages: Ages): Promise<readonly Reading[]> {
-  await using parent = createNode({ path: "bench", transport, children: [{ id: "worker" }, { id: "steady" }] });
+  await using parent = createNode({
+    path: "bench",
+    transport,
+    children: [{ id: "worker" }, { id: "steady" }],
+    initTimeoutMs: PATIENCE_MS,
+  });
   await using steady = createNode({ path: "bench.steady", transport });
   await Promise.all([parent.start(), steady.start()]);
   const first = spawn();

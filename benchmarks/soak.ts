@@ -91,7 +91,7 @@ async function measureSoak(plan: Plan): Promise<readonly Reading[]> {
   await using worker = forkProgram(new URL("overload-worker.ts", import.meta.url), { servers, ...WORK });
   await using transport = closing(await connectNats({ servers, tree: "bench" }));
   await using plain = closing(await connect({ servers }));
-  await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }] });
+  await using node = createNode({ path: "bench", transport, children: [{ id: "worker" }], initTimeoutMs: PATIENCE_MS });
   await node.start();
   await worker.message();
   await node.until("SYNCHRONIZED", { timeoutMs: PATIENCE_MS });

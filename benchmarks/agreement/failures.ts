@@ -3,6 +3,7 @@ import { childProcess, createNode, elect, memoryLog, type Node } from "fractal-t
 import { jetStreamLog } from "fractal-tree/nats";
 import { hosting, locks } from "fractal-tree/services";
 import { setTimeout as sleep } from "node:timers/promises";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 import type { Program } from "../child-process.js";
 import { quantile } from "../rows.js";
 import { begin, child, connected, repeated, type Run, type Setting } from "./setting.js";
@@ -63,6 +64,7 @@ async function killHolder(id: string, root: Node, next: Node): Promise<number> {
   await root.startChild({
     id,
     restart: "temporary",
+    startTimeoutMs: PATIENCE_MS,
     start: childProcess(new URL("holder-process.js", import.meta.url)),
   });
   const pid = Number(await root.command(id, "hold", "mortal"));

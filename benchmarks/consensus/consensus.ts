@@ -46,6 +46,7 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   const ground = { servers: server.url, folder: folder.path };
   await commits(ground, options, measure);
   const { kills, idleMs } = SIZES[options.length];
+  const isSmoke = options.length === "smoke";
   const shorterSilence = {
     variant: "Raft with silenceMs 300",
     measure: () => failovers(ground, { kills: upTo(kills / 2), silenceMs: 300 }),
@@ -55,7 +56,7 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
     { variant: "JetStream", measure: jetStreamFailover },
   ];
   const subjects = [
-    { variant: "Raft", measure: () => failovers(ground, { kills: upTo(kills), silenceMs: 500 }) },
+    { variant: "Raft", measure: () => failovers(ground, { kills: upTo(kills), silenceMs: 500, isSmoke }) },
     ...(options.length === "long" ? [shorterSilence] : []),
     ...(options.peers ? peers : []),
     { variant: IDLE, measure: () => idling(ground, upTo(1_000), idleMs) },

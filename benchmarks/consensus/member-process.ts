@@ -1,8 +1,9 @@
 /** One member of Raft, which does what the benchmark asks. */
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { elect, type OpenLog, type Term } from "fractal-tree";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { elect, type OpenLog, RequestRefusedError, type Term } from "fractal-tree";
 import { connectNats } from "fractal-tree/nats";
 import { raftLog, type RaftLogOptions } from "fractal-tree/raft";
+import { PATIENCE_MS } from "../../test/support/patience.js";
 import { answerParent, programInput, reportToParent } from "../child-process.js";
 import { heapBytes } from "../heap.js";
 import { driveLoads, VALUE } from "./loads.js";
@@ -48,12 +49,24 @@ function append(open: OpenLog): Promise<void> {
   return new Promise((resolve) => returning.set(id, resolve));
 }
 
+/** After a stall the others count this member as down, and reject the transfer until they have heard from it again. */
+async function leadAll(): Promise<void> {
+  for (const untilMs = performance.now() + PATIENCE_MS; ; await sleep(50)) {
+    try {
+      return await log.transfer(options.member ?? "", { timeoutMs: PATIENCE_MS });
+    } catch (error) {
+      const isDown = error instanceof RequestRefusedError && error.reason === "NOT_RUNNING";
+      if (!isDown || performance.now() > untilMs) throw error;
+    }
+  }
+}
+
 const acts = {
   ready: () => log.ready(),
   stand: () => void (term = election.next().then(({ value }) => value as Term)),
   decide: async () => put(await term),
   append: async () => append(await (records ??= openRecords())),
-  leadAll: () => log.transfer(options.member ?? ""),
+  leadAll,
   decisions: (operations: number | null) => term.then((held) => driveLoads(() => put(held), operations)),
   reads: (operations: number | null) =>
     term.then((held) => driveLoads(() => held.decide((tables) => ({ result: tables.get("t", "k0") })), operations)),

@@ -41,7 +41,11 @@ export async function startThree({ servers, folder }: Ground, silenceMs = 500) {
 /** Kills the process that holds the log and leads all groups, again and again. */
 export async function failovers(
   ground: Ground,
-  { kills, silenceMs }: { readonly kills: number; readonly silenceMs: number },
+  {
+    kills,
+    silenceMs,
+    isSmoke = false,
+  }: { readonly kills: number; readonly silenceMs: number; readonly isSmoke?: boolean },
 ): Promise<readonly Reading[]> {
   await using three = await startThree(ground, silenceMs);
   const { all } = three;
@@ -50,7 +54,9 @@ export async function failovers(
   for (let round = 0; round < kills; round++) {
     const [victim, heir, third] = all;
     await Promise.all([heir.do("stand"), third.do("append")]);
-    for (const act of ["leadAll", "decide"] as const) await victim.do(act);
+    await victim.do("leadAll");
+    // Fails if a stall has let the heir take over already. That spoils a measurement, but not a smoke run.
+    if (!isSmoke) await victim.do("decide");
     await sleep(Math.random() * 100);
     const killedMs = performance.now();
     await victim[Symbol.asyncDispose]();
