@@ -17,8 +17,7 @@ function dependsOnMachine({ goal, unit }: Row): boolean {
   return goal !== null && goal.startsWith("value") && goal !== "value <= 0" && !RATIO_UNITS.has(unit);
 }
 
-// Benchmarks keep the default failure detection, which a starved machine can trip. A broken benchmark fails every attempt.
-describe("a smoke run", { retry: 2 }, () => {
+describe("a smoke run", () => {
   it.each([...BENCHES.keys()])("of %s gives a result for each goal and each published figure", async (name) => {
     const { code, stdout, stderr } = await runProgram(name, "--smoke", "--json");
     expect(code, stderr).toBe(0);
