@@ -2,11 +2,12 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
+import type * as Ports from "../support/ports.js";
 
 vi.mock("node:crypto", () => ({ randomInt: () => 0 }));
 
 /** Each copy of the module stands for another process. All begin their search at the same block. */
-function anotherProcess(): Promise<typeof import("../support/ports.js")> {
+function anotherProcess(): Promise<typeof Ports> {
   vi.resetModules();
   return import("../support/ports.js");
 }
