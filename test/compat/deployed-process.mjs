@@ -2,11 +2,13 @@
  * One process of the rolling deploy, on whichever release it is given. It runs until SIGTERM.
  *
  * A root is a candidate for hosting the services. A worker runs tasks, creates tasks, and counts under a lock.
+ * Given a `database`, a worker also hosts and calls durable actors, and runs what the schedules start.
  */
 import { appendFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { hostActors, runSchedules } from "./deployed-work.mjs";
 
-const { role, id, modules, servers, folder, patienceMs } = JSON.parse(process.argv[2]);
+const { role, id, modules, servers, folder, database, tickMs, patienceMs } = JSON.parse(process.argv[2]);
 const api = Object.assign({}, ...(await Promise.all(modules.map((url) => import(url)))));
 const transport = await api.connectNats({ servers, tree: "acme" });
 const patient = { transport, commandTimeoutMs: patienceMs, shutdownTimeoutMs: patienceMs };
@@ -30,12 +32,16 @@ async function runRoot() {
 async function runWorker() {
   const client = api.createClient({ root: "shop", name: "worker", ...patient });
   const worker = await api.tasks(client).work({ [`double-${id.split("-")[0]}`]: double });
+  const place = { api, client, transport, database, folder, tickMs, patienceMs };
+  const actors = database && (await hostActors(place));
+  const schedules = database && (await runSchedules(place));
   for (let round = 0; !leaving.signal.aborted; round++) {
-    await Promise.all([countUnderLock(client), runTasks(client, round)]);
+    await Promise.all([countUnderLock(client), runTasks(client, round), actors?.order(`${id}-${round}`)]);
     process.send("round");
   }
-  await worker.close();
+  await Promise.all([worker.close(), schedules?.stop()]);
   await client.stop();
+  await Promise.all([actors?.close(), schedules?.close()]);
 }
 
 async function double({ id: task, input }) {

@@ -5,6 +5,9 @@ import { PATIENCE_MS } from "../support/patience.js";
 
 export const WAIT = { timeoutMs: PATIENCE_MS };
 
+/** The timers in a stored sample are due at most this long after it was written. */
+export const TIMER_MS = 3_600_000;
+
 /** Like `deepEqual`, but plain objects may have more fields than expected. */
 export function assertMatches(actual: unknown, expected: unknown): void {
   assert.deepEqual(narrowed(actual, expected), expected);

@@ -1,10 +1,11 @@
-/** `npx tsx test/compat/freeze-actors.ts NAME`: writes samples of today's actor formats to test/compat/frozen-actors/NAME. */
+/** `npx tsx test/compat/freeze-actors.ts NAME`: writes samples of the build's actor formats to test/compat/frozen-actors/NAME. */
 import { execFileSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { ACTOR_FORMATS } from "./stored-actors.js";
-import { dataFolder, type Origin } from "./stored-formats.js";
+import { entryPointsOf, importAll } from "./entry-points.js";
+import { stopPostgres } from "./postgres-dumps.js";
+import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 
 const [name = ""] = process.argv.slice(2);
 if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freeze-actors.ts NAME");
@@ -12,9 +13,11 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 const frozen = fileURLToPath(new URL(`frozen-actors/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.
+const api = await importAll(entryPointsOf(fileURLToPath(new URL("../..", import.meta.url))));
+await using _ = { [Symbol.asyncDispose]: stopPostgres };
 for (const [engine, format] of Object.entries(ACTOR_FORMATS)) {
   await using data = await dataFolder();
-  await format.write(data.path);
+  await format.write(api, data.path);
   const origin: Origin = { atMs: Date.now(), folder: data.path };
   await writeFile(join(data.path, "origin.json"), JSON.stringify(origin));
   execFileSync("tar", ["-czf", join(frozen, `${engine}.tar.gz`), "--numeric-owner", "."], { cwd: data.path });

@@ -1,12 +1,13 @@
 /**
  * `npm run compat:freeze -- REVISION`: records a release for the compatibility tests. It builds that revision, writes its
- * public surface and stored data to test/compat/frozen/REVISION, and packs it as test/versions/previous.tgz.
+ * public surface and stored data to test/compat/frozen/REVISION, and packs it as test/versions/REVISION.tgz.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT, temporaryFolder } from "../package/user-shell.js";
 import { entryPointsOf, importAll } from "./entry-points.js";
+import { stopPostgres } from "./postgres-dumps.js";
 import { dataFolder, type Origin, STORED_FORMATS } from "./stored-formats.js";
 import { listSurface } from "./surface.js";
 
@@ -29,6 +30,7 @@ await writeFile(join(frozen, "surface.txt"), await listSurface(checkout.folder))
 
 const api = await importAll(entryPointsOf(checkout.folder));
 Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.
+await using _ = { [Symbol.asyncDispose]: stopPostgres };
 for (const [name, format] of Object.entries(STORED_FORMATS)) {
   await using data = await dataFolder();
   await format.write(api, data.path);
@@ -36,4 +38,4 @@ for (const [name, format] of Object.entries(STORED_FORMATS)) {
   await writeFile(join(data.path, "origin.json"), JSON.stringify(origin));
   run(data.path, "tar", "-czf", join(frozen, `${name}.tar.gz`), "--numeric-owner", ".");
 }
-run(ROOT, "test/versions/pack.sh", revision, "previous");
+run(ROOT, "test/versions/pack.sh", revision, revision);

@@ -3,7 +3,8 @@
  * checkout's node_modules, so a dependency that only it needs must stay as a devDependency.
  */
 import { execFile } from "node:child_process";
-import { mkdir, mkdtemp } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
@@ -12,13 +13,30 @@ import { entryPointsOf, importAll, type Release } from "./entry-points.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The module URLs of `"current"`, or of a tarball, which is unpacked below this package so that it finds its dependencies. */
+/** The latest release. */
+export const PREVIOUS = "13405a03";
+
+/**
+ * Unpacks a tarball, once for all test files, and returns the package's folder. It lies below this package so that it
+ * finds its dependencies, and in a node_modules folder so that Vitest does not transform it.
+ */
+export async function unpacked(name: string): Promise<string> {
+  const modules = join(inject("programs"), "releases/node_modules");
+  const folder = join(modules, name);
+  if (existsSync(folder)) return folder;
+  await mkdir(modules, { recursive: true });
+  const draft = await mkdtemp(`${folder}-`);
+  await promisify(execFile)("tar", ["-xzf", join(ROOT, `test/versions/${name}.tgz`), "-C", draft]);
+  await rename(join(draft, "package"), folder).catch((error: unknown) => {
+    if (!existsSync(folder)) throw error; // Otherwise another test file was faster.
+  });
+  return folder;
+}
+
+/** The module URLs of `"current"`, or of a tarball. */
 export async function modulesOf(name: string): Promise<readonly string[]> {
   if (name === "current") return entryPointsOf(ROOT);
-  const folder = join(await mkdtemp(join(inject("programs"), name)), "node_modules");
-  await mkdir(folder);
-  await promisify(execFile)("tar", ["-xzf", join(ROOT, `test/versions/${name}.tgz`), "-C", folder]);
-  return [pathToFileURL(join(folder, "package/index.js")).href];
+  return [pathToFileURL(join(await unpacked(name), "index.js")).href];
 }
 
 export async function loadRelease(name: string): Promise<Release> {

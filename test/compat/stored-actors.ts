@@ -1,34 +1,25 @@
-/** The stored formats of durable actors: how a sample is written into a folder, and how a later release must read it. */
+/** Durable actors with unfinished work: one release writes them, and another one reads and continues them. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import { assign, createMachine, fromPromise, sendParent, sendTo, setup } from "xstate";
-import { actorKind, actors, type ActorState, logActors, postgresActors, sendToActor } from "../../src/actors.js";
-import { createNode, memoryTransport } from "../../src/index.js";
-import { raftLog } from "../../src/raft.js";
+import type { ActorState } from "../../src/actors.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
+import type { Release } from "./entry-points.js";
+import { TIMER_MS, WAIT } from "./expectations.js";
 
-/** The sample's timer is due after this time, and its idempotency key is kept for longer. */
-export const TIMER_MS = 3_600_000;
-
-const WAIT = { timeoutMs: PATIENCE_MS };
 const ODD_ID = "bestellung-ü-😀";
 const DETAILS = { at: new Date(1_700_000_000_000), bytes: new Uint8Array([0, 255]), text: "mark \uFFFF" };
 
-const ledger = actorKind(
-  "ledger",
-  createMachine({
+function ledgerKind({ actorKind }: Release) {
+  const machine = createMachine({
     context: { entries: 0 },
     on: { book: { actions: assign({ entries: ({ context }) => context.entries + 1 }) } },
-  }),
-);
+  });
+  return actorKind("ledger", machine);
+}
 
 /** While the sample is written, `charge` never settles. */
-function orderKind(charge: () => Promise<void>) {
+function orderKind({ actorKind, sendToActor }: Release, charge: () => Promise<void>) {
   const courier = createMachine({ on: { arrive: { actions: sendParent({ type: "delivered" }) } } });
   const machine = setup({ actors: { charge: fromPromise(charge), courier } }).createMachine({
     version: "1",
@@ -58,15 +49,17 @@ function orderKind(charge: () => Promise<void>) {
   return actorKind("order", machine, { index: ({ context }) => ({ text: context["text"] as string }) });
 }
 
-async function startShop() {
+async function startShop({ createNode, memoryTransport }: Release) {
   const node = createNode({ path: "shop", transport: memoryTransport(), commandTimeoutMs: PATIENCE_MS });
   await node.start();
   return node;
 }
 
-async function writeSample(state: ActorState): Promise<void> {
-  await using node = await startShop();
-  const order = orderKind(() => new Promise(() => {}));
+export async function writeActors(api: Release, state: ActorState): Promise<void> {
+  const { actors } = api;
+  await using node = await startShop(api);
+  const ledger = ledgerKind(api);
+  const order = orderKind(api, () => new Promise(() => {}));
   await actors(node).host([order], { state });
   const ledgerHost = await actors(node).host([ledger], { state });
   const [orders, ledgers] = [actors(node).of(order), actors(node).of(ledger)];
@@ -83,10 +76,12 @@ async function writeSample(state: ActorState): Promise<void> {
   await orders.send("shipping", { type: "book" }); // stays in the outbox
 }
 
-/** Call it when the sample's timer is overdue. */
-async function checkSample(state: ActorState): Promise<void> {
-  await using node = await startShop();
-  const order = orderKind(async () => {});
+/** Call it when the sample's timer is overdue. Its idempotency key is kept for longer. */
+export async function finishActors(api: Release, state: ActorState): Promise<void> {
+  const { actors } = api;
+  await using node = await startShop(api);
+  const ledger = ledgerKind(api);
+  const order = orderKind(api, async () => {});
   assert.equal((await actors(node).check([order, ledger], { state })).ok, true);
   await actors(node).host([order, ledger], { state });
   const [orders, ledgers] = [actors(node).of(order), actors(node).of(ledger)];
@@ -106,50 +101,3 @@ async function checkSample(state: ActorState): Promise<void> {
     ["missing"],
   );
 }
-
-export interface ActorFormat {
-  write(folder: string): Promise<void>;
-  check(folder: string): Promise<void>;
-}
-
-async function inRaft(folder: string, job: (state: ActorState) => Promise<void>): Promise<void> {
-  await using log = raftLog({ dir: join(folder, "raft"), silenceMs: PATIENCE_MS });
-  await using state = logActors(log, { shards: 2 });
-  await job(state);
-}
-
-async function postgresTool(name: string, ...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(join(await findPostgres(), name), args)).stdout;
-}
-
-/** The keys name the frozen archives. Actors have the same records on JetStream as in a Raft folder. */
-export const ACTOR_FORMATS: Readonly<Record<string, ActorFormat>> = {
-  raft: { write: (folder) => inRaft(folder, writeSample), check: (folder) => inRaft(folder, checkSample) },
-  postgres: {
-    async write(folder) {
-      await using server = await startPostgres(await findPostgres());
-      await using state = postgresActors({ connectionString: server.connectionString, shards: 2 });
-      await writeSample(state);
-      const dump = await postgresTool("pg_dump", "--no-owner", "--no-privileges", server.connectionString);
-      // Older versions of psql lack these commands and this setting.
-      await writeFile(
-        join(folder, "dump.sql"),
-        dump.replaceAll(/^(?:\\(?:un)?restrict|SET transaction_timeout) .*\n/gm, ""),
-      );
-    },
-    async check(folder) {
-      await using server = await startPostgres(await findPostgres());
-      await postgresTool(
-        "psql",
-        "-Xq",
-        "-v",
-        "ON_ERROR_STOP=1",
-        "-f",
-        join(folder, "dump.sql"),
-        server.connectionString,
-      );
-      await using state = postgresActors({ connectionString: server.connectionString });
-      await checkSample(state);
-    },
-  },
-};

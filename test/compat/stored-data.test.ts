@@ -4,18 +4,18 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Release } from "./entry-points.js";
+import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
-import { dataFolder, originOf, STORED_FORMATS } from "./stored-formats.js";
+import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
+const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 
 let current: Release;
-let previous: Release;
-beforeAll(async () => {
-  [current, previous] = await Promise.all([loadRelease("current"), loadRelease("previous")]);
-});
+beforeAll(async () => void (current = await loadRelease("current")));
+afterAll(stopPostgres);
 
 /** Finished tasks expire and delayed ones come due, so frozen data is read on the day when it was written. */
 function setWallClock(ms: number): void {
@@ -25,20 +25,31 @@ function setWallClock(ms: number): void {
   onTestFinished(() => void (Date.now = now));
 }
 
+async function checkArchive(format: StoredFormat, archive: string): Promise<void> {
+  await using data = await dataFolder();
+  await promisify(execFile)("tar", ["-xzf", archive, "-C", data.path]);
+  const origin = await originOf(data.path);
+  setWallClock(origin.atMs + (format.checkAfterMs ?? 0));
+  await format.check(current, data.path, origin.folder);
+}
+
 describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
   const releases = readdirSync(FROZEN).filter((each) => readdirSync(join(FROZEN, each)).includes(`${name}.tar.gz`));
 
   test.for(releases)("opens whole as release %s stored it", async (release) => {
-    await using data = await dataFolder();
-    await promisify(execFile)("tar", ["-xzf", join(FROZEN, release, `${name}.tar.gz`), "-C", data.path]);
-    const origin = await originOf(data.path);
-    setWallClock(origin.atMs);
-    await expect(format.check(current, data.path, origin.folder)).resolves.toBeUndefined();
+    await expect(checkArchive(format, join(FROZEN, release, `${name}.tar.gz`))).resolves.toBeUndefined();
   });
 
-  test("opens whole in the previous release, if no new feature was used", async () => {
+  test.for(releases)("opens whole in release %s, if no newer feature was used", async (release) => {
     await using data = await dataFolder();
     await format.write(current, data.path);
-    await expect(format.check(previous, data.path, data.path)).resolves.toBeUndefined();
+    setWallClock(Date.now() + (format.checkAfterMs ?? 0));
+    await expect(format.check(await loadRelease(release), data.path, data.path)).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_ACTORS))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_ACTORS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });

@@ -1,20 +1,24 @@
 /** Every stored format: how a release writes it into a folder, and how another release checks that it opens whole. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { Client } from "pg";
 import type { Log } from "../../src/index.js";
 import type { Workflows } from "../../src/workflows.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { findPostgres, startPostgres } from "../support/postgres.js";
 import type { Release } from "./entry-points.js";
+import { TIMER_MS } from "./expectations.js";
+import { loadDump, writeDump } from "./postgres-dumps.js";
+import { finishActors, writeActors } from "./stored-actors.js";
 import { finishRuns, writeRuns } from "./stored-runs.js";
+import { finishSagas, writeSagas } from "./stored-sagas.js";
+import { finishSchedules, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
 import { finishServices, ROOTS, writeServices } from "./stored-services.js";
 
 export interface StoredFormat {
+  /** How long after `write` the wall clock must be for `check`. The default is 0. */
+  readonly checkAfterMs?: number;
   write(api: Release, folder: string): Promise<void>;
   /** `writtenIn` is where the folder was when it was written. */
   check(api: Release, folder: string, writtenIn: string): Promise<void>;
@@ -92,32 +96,99 @@ async function withDatabase(api: Release, connectionString: string, job: Databas
   }
 }
 
-async function postgresTool(name: string, ...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(join(await findPostgres(), name), args)).stdout;
-}
-
 const postgres: StoredFormat = {
-  async write(api, folder) {
-    await using server = await startPostgres(await findPostgres());
-    await withDatabase(api, server.connectionString, async (flows, client) => {
-      await writeRuns(api, flows);
-      await client.query(api.GUARD_TABLE);
-      await api.guardTransaction(client, "stock", 42);
-    });
-    const dump = await postgresTool("pg_dump", "--no-owner", "--no-privileges", server.connectionString);
-    // Older versions of psql lack these commands and this setting.
-    const portable = dump.replaceAll(/^(?:\\(?:un)?restrict|SET transaction_timeout) .*\n/gm, "");
-    await writeFile(join(folder, "dump.sql"), portable);
-  },
-  async check(api, folder) {
-    await using server = await startPostgres(await findPostgres());
-    await postgresTool("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-f", join(folder, "dump.sql"), server.connectionString);
-    await withDatabase(api, server.connectionString, async (flows, client) => {
+  write: (api, folder) =>
+    writeDump(folder, (database) =>
+      withDatabase(api, database, async (flows, client) => {
+        await writeRuns(api, flows);
+        await client.query(api.GUARD_TABLE);
+        await api.guardTransaction(client, "stock", 42);
+      }),
+    ),
+  check: async (api, folder) =>
+    withDatabase(api, await loadDump(folder), async (flows, client) => {
       await finishRuns(flows);
       await client.query(api.GUARD_TABLE);
       await assert.rejects(api.guardTransaction(client, "stock", 41), { code: "STALE_TOKEN" });
       await api.guardTransaction(client, "stock", 42);
+    }),
+};
+
+const sagasInPostgres: StoredFormat = {
+  checkAfterMs: TIMER_MS,
+  write: (api, folder) =>
+    writeDump(folder, (database) => withDatabase(api, database, (flows) => writeSagas(api, flows))),
+  check: async (api, folder) => withDatabase(api, await loadDump(folder), finishSagas),
+};
+
+function schedulesOn(withLog: WithLog): StoredFormat {
+  return {
+    checkAfterMs: TIMER_MS,
+    write: (api, folder) => withLog(api, folder, (log) => writeSchedules(api, log)),
+    check: (api, folder) => withLog(api, folder, (log) => finishSchedules(api, log)),
+  };
+}
+
+const ACTOR_SHARDS = 2;
+
+async function withLogActors(api: Release, log: Log, job: typeof writeActors): Promise<void> {
+  await using state = api.logActors(log, { shards: ACTOR_SHARDS });
+  await job(api, state);
+}
+
+function actorsOn(withLog: WithLog): StoredFormat {
+  return {
+    checkAfterMs: TIMER_MS,
+    write: (api, folder) => withLog(api, folder, (log) => withLogActors(api, log, writeActors)),
+    check: (api, folder) => withLog(api, folder, (log) => withLogActors(api, log, finishActors)),
+  };
+}
+
+const actorsInPostgres: StoredFormat = {
+  checkAfterMs: TIMER_MS,
+  write: (api, folder) =>
+    writeDump(folder, async (connectionString) => {
+      await using state = api.postgresActors({ connectionString, shards: ACTOR_SHARDS });
+      await writeActors(api, state);
+    }),
+  async check(api, folder) {
+    await using state = api.postgresActors({ connectionString: await loadDump(folder) });
+    await finishActors(api, state);
+  },
+};
+
+const MEMBER = { member: "a", members: ["a"] };
+
+/** Backup files of schedules and actors, and the folder of a Raft cluster with an id that was restored from one. */
+const backups: StoredFormat = {
+  checkAfterMs: TIMER_MS,
+  async write(api, folder) {
+    await using source = await dataFolder();
+    const fileOf = (name: string): string => join(folder, `${name}.backup`);
+    await withRaft(api, source.path, async (log) => {
+      await writeSchedules(api, log);
+      await withLogActors(api, log, writeActors);
+      const actorLogs = api.actorLogNames(["order", "ledger"], { shards: ACTOR_SHARDS });
+      for (const name of [SCHEDULES_LOG, ...actorLogs]) await api.backupLog(name, { log, file: fileOf(name) });
     });
+    const { cluster } = await api.restoreRaftFolder(fileOf(SCHEDULES_LOG), { dir: join(folder, "member"), ...MEMBER });
+    await writeFile(join(folder, "cluster"), cluster ?? assert.fail("the restored cluster has no id"));
+  },
+  async check(api, folder) {
+    const files = (await readdir(folder)).filter((name) => name.endsWith(".backup")).map((name) => join(folder, name));
+    await api.restoreRaftFolder(files, { dir: join(folder, "raft") });
+    await withRaft(api, folder, async (log) => {
+      await finishSchedules(api, log);
+      await withLogActors(api, log, finishActors);
+    });
+    const cluster = await readFile(join(folder, "cluster"), "utf8");
+    await using log = api.raftLog({
+      dir: join(folder, "member"),
+      cluster,
+      transport: api.memoryTransport(),
+      ...MEMBER,
+    });
+    await finishSchedules(api, log);
   },
 };
 
@@ -135,12 +206,22 @@ const guardFiles: StoredFormat = {
   },
 };
 
-/** The keys name the frozen archives. */
+/** The keys name the archives in frozen-actors. */
+export const ACTOR_FORMATS = { raft: actorsOn(withRaft), postgres: actorsInPostgres } as const;
+
+/** The keys name the frozen archives. A sample must fit every release that has its archive, so new features get new samples. */
 export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   raft: servicesOn(withRaft),
   jetstream: servicesOn(withJetStream),
   postgres,
   "guard-files": guardFiles,
+  "actors-raft": ACTOR_FORMATS.raft,
+  "actors-jetstream": actorsOn(withJetStream),
+  "actors-postgres": ACTOR_FORMATS.postgres,
+  "schedules-raft": schedulesOn(withRaft),
+  "schedules-jetstream": schedulesOn(withJetStream),
+  "sagas-postgres": sagasInPostgres,
+  backups,
 };
 
 /** When and where a frozen archive was written; it holds this as `origin.json`. */

@@ -32,7 +32,11 @@ const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 type Job = (root: Node, term: Term, transport: Transport) => Promise<void>;
 
-async function asRoot(api: Release, { log, root: path }: Place, job: Job): Promise<void> {
+export async function asRoot(
+  api: Release,
+  { log, root: path }: { readonly log: Log; readonly root: string },
+  job: Job,
+): Promise<void> {
   for await (const term of api.elect(path, { log, snapshotEvery: path === "records" ? 1_000_000 : 20 })) {
     const transport = api.memoryTransport();
     await using root = api.createNode({ path, transport, ...api.hosting(term, { leaseMs: 10 * PATIENCE_MS }) });

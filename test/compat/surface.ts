@@ -11,12 +11,20 @@ export type Listing = ReadonlyMap<string, readonly string[]>;
 const WRITTEN_BY_USERS =
   /^\S+ type:(?:\w*(?:Options|Spec|Wish|Definition|Like)|Transport|Log|OpenLog|LogMachine|Starter|StartedChild|StartableNode|Logger|Clock|EpochStore|SqlClient|Telemetry|StateManager)$/;
 
+const helpTexts = new Map<string, Promise<string>>();
+
+/** Starts one process for each command, however many releases are compared. */
+function helpText(checkout: string, words: readonly string[]): Promise<string> {
+  const args = [join(checkout, "dist/src/cli/main.js"), ...words, "--help"];
+  const text =
+    helpTexts.get(args.join(" ")) ?? promisify(execFile)(process.execPath, args).then(({ stdout }) => stdout);
+  helpTexts.set(args.join(" "), text);
+  return text;
+}
+
 /** Names that scripts and log queries depend on: commands, flags, variables and log events. */
 async function namesOf(checkout: string, only?: Listing): Promise<Listing> {
-  const helpOf = async (...words: readonly string[]): Promise<string> => {
-    const main = join(checkout, "dist/src/cli/main.js");
-    return (await promisify(execFile)(process.execPath, [main, ...words, "--help"])).stdout;
-  };
+  const helpOf = (...words: readonly string[]): Promise<string> => helpText(checkout, words);
   const names = new Map<string, readonly string[]>();
   for (const command of matches(await helpOf(), /(?<=^ {2})[a-z-]+(?= {2})/gm)) {
     if (only?.has(`command ${command}`) === false) continue;

@@ -90,13 +90,14 @@ export class TypeSurface implements Disposable {
     }
   }
 
-  #unexportedParts(type: Type): readonly Type[] {
+  #unexportedParts(type: Type, isDefined = false): readonly Type[] {
     const isExported = (each: Type): boolean =>
       this.#exported.has(each.isTypeReference() ? each.getTarget().id : each.id);
     if (isExported(type) || this.#exportedAliases.has(type.getAliasSymbol()?.id ?? -1)) return [];
     if (!type.isUnionType()) return [type];
-    const defined = this.#checker.getNonNullableType(type);
-    if (defined !== undefined && defined.id !== type.id) return this.#unexportedParts(defined);
+    // Only once: for a generic union, each call returns another type.
+    const defined = isDefined ? type : this.#checker.getNonNullableType(type);
+    if (defined !== undefined && defined.id !== type.id) return this.#unexportedParts(defined, true);
     return (type.getTypes() ?? []).filter((each) => !isExported(each));
   }
 

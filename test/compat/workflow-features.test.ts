@@ -1,12 +1,12 @@
-/** The previous release must not misread a run that uses features which it does not know. */
+/** Release fb408a5 must not misread a run that uses features which it does not know. */
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
 import { sequential, storeState, workflows } from "../../src/workflows.js";
 import { loadRelease } from "./releases.js";
 
-it("the previous release changes nothing in a run with an undo, and still continues a run without one", async () => {
-  const previous = await loadRelease("previous");
+it("release fb408a5 changes nothing in a run with an undo, and still continues a run without one", async () => {
+  const previous = await loadRelease("fb408a5");
   const root = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog()) });
   const oldNode = previous.createNode({ path: "old", transport: previous.memoryTransport() });
   await Promise.all([root.start(), oldNode.start()]);

@@ -132,9 +132,9 @@ it("recovers every log from one survivor, and rejects the old members", async ()
   expect(await old.status()).toMatchObject({ leader: null });
 });
 
-it("recovers a folder of the previous release, which then stands back from it", async () => {
+it("recovers a folder of release fb408a5, which then stands back from it", async () => {
   const { path, start } = setUp();
-  const previous = await loadRelease("previous");
+  const previous = await loadRelease("fb408a5");
   const old = previous.raftLog({ dir: path("main") });
   await lead(old, (term) => put(term, "old")).finally(() => old.close());
   const { cluster } = await recoverRaftCluster(path("main"));

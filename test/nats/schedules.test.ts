@@ -63,7 +63,7 @@ test("each tick starts one run in PostgreSQL while the root and the application 
   await stopSecondApp();
 });
 
-test("a root of the previous release says that it has no schedules, and leaves them intact", async () => {
+test("a root of release fb408a5 says that it has no schedules, and leaves them intact", async () => {
   await using server = await startNatsServer({ jetstream: true });
   const current = { connectNats, createNode, hosting, jetStreamLog };
   const startRoot = async (release: typeof current) => {
@@ -81,7 +81,7 @@ test("a root of the previous release says that it has no schedules, and leaves t
   const { nextMs } = await schedules(app).declare("report", options);
   await before.stop();
 
-  const previous = await startRoot(await loadRelease("previous"));
+  const previous = await startRoot(await loadRelease("fb408a5"));
   await expect(schedules(app).list()).rejects.toMatchObject({ reason: "ROOT_TOO_OLD" });
   await expect(schedules(app).declare("report", options)).rejects.toThrow("upgrade the root");
   // On a fast machine all of the above ends before the first tick, and the next root would have none to catch up on.

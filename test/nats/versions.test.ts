@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createNode, type Node, type NodeOptions, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { Observer } from "../../src/observe/observer.js";
-import { loadRelease } from "../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 
@@ -33,7 +33,7 @@ async function start(version: Version, options: Omit<NodeOptions, "transport">):
   return node;
 }
 
-describe.each(["previous", "protocol-2", "protocol-1"])("beside %s.tgz", (name) => {
+describe.each([PREVIOUS, "fb408a5", "protocol-2", "protocol-1"])("beside %s.tgz", (name) => {
   let earlier: Version;
   beforeAll(async () => void (earlier = await loadRelease(name)));
 
@@ -56,7 +56,7 @@ describe.each(["previous", "protocol-2", "protocol-1"])("beside %s.tgz", (name) 
     expect(runs).toHaveLength(calls.made);
   });
 
-  it.skipIf(name === "previous")(
+  it.skipIf(!name.startsWith("protocol-"))(
     "operators learn that an earlier node is to be updated, and incidents do it no harm",
     async () => {
       const observer = new Observer(await start(present, { path: "shop" }), { timeoutMs: PATIENCE_MS });

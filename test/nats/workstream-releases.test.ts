@@ -1,7 +1,7 @@
-/** Workstreams while processes of the previous release and of this one share a tree and a target. */
+/** Workstreams while processes of an earlier release and of this one share a tree and a target. */
 import { expect, it, onTestFinished } from "vitest";
 import type { RunningWorkstream } from "../../src/services.js";
-import { loadRelease } from "../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { filesIn, folderWith } from "../workstreams/kit.js";
 
@@ -24,8 +24,10 @@ const append = async ({ id, readFile, writeFile }: RunningWorkstream) =>
   writeFile("logs/x", (await readFile("logs/x")) + id);
 
 it.each([
-  ["current", "previous"],
-  ["previous", "current"],
+  ["current", "fb408a5"],
+  ["fb408a5", "current"],
+  ["current", PREVIOUS],
+  [PREVIOUS, "current"],
 ])("a group of a %s root passes files to and from a %s worker", async (rootRelease, nodeRelease) => {
   const [{ root, node }, target] = [await mixedTree(rootRelease, nodeRelease), await folderWith({ "logs/x": "" })];
   await Promise.all([root.work({ a: append, c: append }), node.work({ b: append, d: append })]);
@@ -35,9 +37,9 @@ it.each([
   expect(await filesIn(target)).toEqual({ "logs/x": "abcdabcd" });
 });
 
-it("a worker of the previous release gets no stream of a group with patterns", async () => {
-  const [{ root, node }, target] = [await mixedTree("current", "previous"), await folderWith()];
-  await node.work({ a: () => "previous" });
+it("a worker of release fb408a5 gets no stream of a group with patterns", async () => {
+  const [{ root, node }, target] = [await mixedTree("current", "fb408a5"), await folderWith()];
+  await node.work({ a: () => "fb408a5" });
   const group = await root.open("g", { target, ignore: ["*.log"], streams: [{ id: "a" }] });
   await expect.poll(async () => (await group.status()).streams[0]?.explanation).toContain("workstreamPatterns");
   await root.work({ a: () => "current" });
@@ -45,6 +47,6 @@ it("a worker of the previous release gets no stream of a group with patterns", a
 });
 
 it("retryMerge says that it needs a newer root", async () => {
-  const { node } = await mixedTree("previous", "current");
+  const { node } = await mixedTree("fb408a5", "current");
   await expect((await node.open("g")).retryMerge()).rejects.toThrow("needs a newer root");
 });

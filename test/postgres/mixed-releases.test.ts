@@ -1,4 +1,4 @@
-/** Orchestrators of the previous release and of this one on one state, as during a deploy. */
+/** Orchestrators of release fb408a5 and of this one on one state, as during a deploy. */
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
@@ -15,7 +15,7 @@ let connectionString: string;
 let schemas = 0;
 
 beforeAll(async () => {
-  previous = await loadRelease("previous");
+  previous = await loadRelease("fb408a5");
   const postgres = await startPostgres(await findPostgres());
   ({ connectionString } = postgres);
   return () => postgres[Symbol.asyncDispose]();
@@ -46,7 +46,7 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
     return { start, errors };
   }
 
-  it("the previous release continues the runs that this one has queued or parked", async () => {
+  it("release fb408a5 continues the runs that this one has queued or parked", async () => {
     const { start, errors } = await deploy();
     const newer = await start(current, "newer", {});
     const ids = [await newer.start(review), await newer.start([{ id: "rare" }])];
@@ -60,7 +60,7 @@ describe.each(["PostgreSQL", "the store"])("on %s", (kind) => {
     expect(errors).toEqual([]);
   });
 
-  it("the previous release neither takes runs nor finds definitions that it cannot run", async () => {
+  it("release fb408a5 neither takes runs nor finds definitions that it cannot run", async () => {
     const { start, errors } = await deploy();
     const older = await start(previous, "older", { executors: { a: () => "older" } });
     await older.define({ name: "order", steps: [{ id: "a" }] });
