@@ -28,7 +28,6 @@ import { restoreTimers, reviveMarkers } from "./durable-restore.js";
 import { TimerTable } from "./durable-timers.js";
 import { activeNodes } from "./fit.js";
 import { bindHost } from "./host.js";
-import { warmUpInspection } from "./inspection-warm-up.js";
 import type { InvocationReport } from "./invocation.js";
 import { type ActorPath, type DecodedSnapshot, type StoredReference } from "./snapshot-codec.js";
 import { StepFailure } from "./step-failure.js";
@@ -109,7 +108,6 @@ export class DurableActor implements Tree {
 
   /** @throws StepFailure */
   step(input: StepInput, nowMs: number): StepResult {
-    warmUpInspection();
     this.#run("stepping", nowMs, () => {
       if (input.type === "event") this.#deliver(findMember(this.#root, input.path ?? []), input.event);
       else if (input.type === "report") this.#report(input.serial, input.report);
