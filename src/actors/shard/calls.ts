@@ -8,7 +8,6 @@ import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import { type Call, Cause, type Change } from "./steps.js";
-import type { UncommittedKeys } from "./uncommitted-keys.js";
 import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
@@ -16,7 +15,7 @@ export interface Callee {
   readonly id: string;
   readonly stepper: Stepper;
   /** The keys of its uncommitted steps. */
-  readonly keys: UncommittedKeys;
+  readonly keys: Set<string>;
   /** Takes the call again, as the next input. */
   retake(call: Call): void;
 }

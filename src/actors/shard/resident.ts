@@ -15,7 +15,6 @@ import { Revision } from "./revision.js";
 import { NONE } from "./short-lived.js";
 import { Stepper } from "./stepper.js";
 import { ActorStep, type Call, Cause, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
-import { UncommittedKeys } from "./uncommitted-keys.js";
 import { viewOf } from "./views.js";
 import { WallAlarm } from "./wall-alarm.js";
 
@@ -38,7 +37,7 @@ export interface ResidentPort {
 export class Resident implements StepOwner, Callee {
   readonly id: string;
   readonly stepper: Stepper;
-  readonly keys = new UncommittedKeys();
+  readonly keys = new Set<string>();
   /** Monotonic time of its last input. */
   usedAtMs = 0;
   /** Monotonic time at which it went to the end of the idle actors; null while it is not among them. */
