@@ -14,7 +14,6 @@ import type { NodeCore } from "../../node/core/core.js";
 import { payloadBytes } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import { CallQueue } from "./call-queue.js";
-import { CallTimeouts } from "./call-timeouts.js";
 import { LocalSend, type LocalSendPort } from "./local-send.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
@@ -34,7 +33,6 @@ const IN_FLIGHT_PER_SHARD_MIN = 8;
 
 export class ActorCalls implements PendingCallPort, LocalSendPort {
   readonly core: NodeCore;
-  readonly timeouts: CallTimeouts;
   readonly #router: Router;
   /** By actor id, in the order of the calls. */
   readonly #queues = new Map<string, CallQueue>();
@@ -43,7 +41,6 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
 
   constructor(router: Router) {
     this.core = router.runtime.core;
-    this.timeouts = new CallTimeouts(this.core.options.clock, this.core.options.commandTimeoutMs);
     this.#router = router;
     onAbort(router.ended, () => {
       for (const queue of this.#queues.values()) queue.rejectAll(router.ended.reason);

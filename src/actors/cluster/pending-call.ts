@@ -6,7 +6,6 @@ import type { OwnCalls } from "../../node/core/own-calls.js";
 import { abortSignal, delay } from "../../option-checks.js";
 import type { Payload } from "../../protocol/payload.js";
 import type { Timer } from "../../time/clock.js";
-import type { CallTimeouts, Expiring } from "./call-timeouts.js";
 import type { ActorOperation, RequestItem } from "./messages.js";
 
 export interface ActorCall extends Omit<RequestItem, "data"> {
@@ -18,8 +17,6 @@ export interface ActorCall extends Omit<RequestItem, "data"> {
 
 export interface PendingCallPort {
   readonly core: NodeCore;
-  /** For the calls without a `timeoutMs` of their own. */
-  readonly timeouts: CallTimeouts;
   /** The error for a call whose time is over. */
   timedOut(pending: PendingCall, timeoutMs: number): Error;
   /** The call is about to be settled. */
@@ -27,7 +24,7 @@ export interface PendingCallPort {
 }
 
 /** It copies the fields of its call, so that no object literal waits for the answer (see `shard/short-lived.ts`). */
-export class PendingCall implements ActorCall, Expiring {
+export class PendingCall implements ActorCall {
   readonly operation: ActorOperation;
   readonly id: string;
   readonly key: string | null;
@@ -43,12 +40,10 @@ export class PendingCall implements ActorCall, Expiring {
   /** Its neighbours in its `CallQueue`. */
   previous: PendingCall | null = null;
   next: PendingCall | null = null;
-  earlier: Expiring | null = null;
-  later: Expiring | null = null;
   readonly #port: PendingCallPort;
   /** A node that stops waits for these. */
   readonly #ownCalls: OwnCalls;
-  readonly #timer: Timer | undefined;
+  readonly #timer: Timer;
   readonly #forgetSignal: (() => void) | undefined;
   #resolve: ((value: unknown) => void) | null = null;
   #reject: ((error: unknown) => void) | null = null;
@@ -56,7 +51,7 @@ export class PendingCall implements ActorCall, Expiring {
   /** @throws InvalidOptionError, the signal's reason */
   constructor(port: PendingCallPort, call: ActorCall, { timeoutMs, signal }: WaitOptions) {
     const { core } = port;
-    const limitMs = timeoutMs === undefined ? null : delay("timeoutMs", timeoutMs);
+    const limitMs = timeoutMs === undefined ? core.options.commandTimeoutMs : delay("timeoutMs", timeoutMs);
     if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
     this.operation = call.operation;
     this.id = call.id;
@@ -72,8 +67,7 @@ export class PendingCall implements ActorCall, Expiring {
     this.#port = port;
     this.#ownCalls = core.ownCalls;
     this.#ownCalls.underWay++;
-    if (limitMs === null) port.timeouts.add(this);
-    else this.#timer = core.options.clock.setTimeout(() => this.expire(limitMs), limitMs);
+    this.#timer = core.options.clock.setTimeout(() => this.reject(port.timedOut(this, limitMs)), limitMs);
     this.#forgetSignal = signal && whenAborted(signal, () => this.reject(signal.reason));
   }
 
@@ -81,10 +75,6 @@ export class PendingCall implements ActorCall, Expiring {
   landed(mayHaveBegun: boolean): void {
     this.isInFlight = false;
     this.mayHaveBegun ||= mayHaveBegun && this.key !== null;
-  }
-
-  expire(limitMs: number): void {
-    this.reject(this.#port.timedOut(this, limitMs));
   }
 
   resolve(value: unknown): void {
@@ -99,8 +89,7 @@ export class PendingCall implements ActorCall, Expiring {
   #end(settle: ((outcome: unknown) => void) | null, outcome: unknown): void {
     if (settle === null) return;
     this.#resolve = this.#reject = null;
-    if (this.#timer === undefined) this.#port.timeouts.delete(this);
-    else this.#port.core.options.clock.clearTimeout(this.#timer);
+    this.#port.core.options.clock.clearTimeout(this.#timer);
     this.#forgetSignal?.();
     this.#ownCalls.underWay--;
     this.#port.ended(this);
