@@ -9,17 +9,10 @@ export interface GroupCommitOptions<Item, Outcome> {
   readonly write: (items: readonly Item[]) => Promise<readonly Outcome[]>;
 }
 
-/** A class, because V8 may create the objects of a literal in the old generation, where they would keep their items alive. */
-class Waiting<Item, Outcome> {
+interface Waiting<Item, Outcome> {
   readonly item: Item;
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: unknown) => void;
-
-  constructor(item: Item, resolve: (outcome: Outcome) => void, reject: (error: unknown) => void) {
-    this.item = item;
-    this.resolve = resolve;
-    this.reject = reject;
-  }
 }
 
 export class GroupCommit<Item, Outcome> {
@@ -33,7 +26,7 @@ export class GroupCommit<Item, Outcome> {
 
   add(item: Item): Promise<Outcome> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.push(new Waiting(item, resolve, reject)) === 1) queueMicrotask(() => this.#flush());
+      if (this.#waiting.push({ item, resolve, reject }) === 1) queueMicrotask(() => this.#flush());
     });
   }
 

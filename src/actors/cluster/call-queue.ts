@@ -2,7 +2,6 @@
  * The waiting calls of one caller to one actor, in their order. It is a linked list, because a call may end anywhere in
  * the queue, and because most queues hold one call, for which a set costs several times as much.
  */
-import { listOf } from "../shard/short-lived.js";
 import type { PendingCall } from "./pending-call.js";
 
 const BATCH_BYTES_MAX = 32_768;
@@ -51,7 +50,7 @@ export class CallQueue {
   nextBatch(batchMax: number): readonly PendingCall[] {
     const first = this.#first;
     if (first === null) return [];
-    const batch = listOf(first);
+    const batch = [first];
     let bytes = bytesOf(first);
     for (let pending = first.next; pending !== null && batch.length < batchMax; pending = pending.next) {
       bytes += bytesOf(pending);

@@ -10,7 +10,6 @@ import { describeMachine } from "../../statechart/describe.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { MessageBatch, Shard } from "../shard/ports.js";
-import { listOf, withValue } from "../shard/short-lived.js";
 import type { SentEvent } from "../shard/steps.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
@@ -113,8 +112,14 @@ export class HostOperations implements LocalHost {
   #replyOf(shard: number, answers: readonly Promise<unknown>[]): Promise<{ readonly value: readonly ItemResult[] }> {
     const failed = (error: unknown): ItemResult => this.failure(shard, error);
     const only = answers.length === 1 ? answers[0] : undefined;
-    if (only !== undefined) return only.then(replyWithOne, (error: unknown) => ({ value: [failed(error)] }));
-    return Promise.all(answers.map((answer) => answer.then(withValue, failed))).then(withValue);
+    if (only !== undefined)
+      return only.then(
+        (value) => ({ value: [{ value }] }),
+        (error: unknown) => ({ value: [failed(error)] }),
+      );
+    return Promise.all(answers.map((answer) => answer.then((value) => ({ value }), failed))).then((value) => ({
+      value,
+    }));
   }
 
   async #watch(poll: WatchPoll, call: HostCall): Promise<Reply<unknown>> {
@@ -180,10 +185,6 @@ function start(
 ): readonly Promise<unknown>[] {
   if (operation === "send") return shard.sendAll(id, calls);
   return calls.map((call) => APPLY[operation](shard, id, call));
-}
-
-function replyWithOne(value: unknown): { readonly value: readonly ItemResult[] } {
-  return withValue(listOf(withValue(value)));
 }
 
 function malformed(operation: HostOperation): InvalidInput {

@@ -23,7 +23,6 @@ export interface PendingCallPort {
   ended(pending: PendingCall): void;
 }
 
-/** It copies the fields of its call, so that no object literal waits for the answer (see `shard/short-lived.ts`). */
 export class PendingCall implements ActorCall {
   readonly operation: ActorOperation;
   readonly id: string;

@@ -12,7 +12,6 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 import type { IndexValue, StoredActor } from "../state/state.js";
 import { type ActorRecord, ROW_FORMAT } from "./record.js";
-import { NONE } from "./short-lived.js";
 
 export interface Surroundings {
   readonly kind: ActorKind;
@@ -100,7 +99,7 @@ export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult):
   if (bytes.length > bytesMax) {
     throw new StepFailure("tooLarge", `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax}`);
   }
-  const tags = result.tags.size === 0 ? NONE : [...result.tags].toSorted();
+  const tags = [...result.tags].toSorted();
   return {
     version: kind.version,
     snapshot: bytes,

@@ -7,7 +7,7 @@ import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
-import { type Call, Cause, type Change } from "./steps.js";
+import type { Call, Change } from "./steps.js";
 import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
@@ -65,7 +65,7 @@ function changeFor(context: ShardContext, callee: Callee, call: Call): Change | 
   const isActive = head !== null && !head.isDone && head.pause === null;
   if (call.type !== "send" || !isActive || typeof event === "string" || call.after?.hasFailed === true)
     return otherChange(context, callee, call);
-  const change = stepper.attempt({ type: "event", event }, new Cause("caller", event, call.meta));
+  const change = stepper.attempt({ type: "event", event }, { source: "caller", event, meta: call.meta });
   return change instanceof StepFailure
     ? failureError(context.kind.name, id, `the event ${event.type}`, change)
     : change;

@@ -9,7 +9,6 @@ import { SNAPSHOT_FORMAT } from "../../statechart/stored-snapshot.js";
 import type { ActorPause } from "../kind/views.js";
 import type { ActorStatus, ActorSummary, StoredActor } from "../state/state.js";
 import { type Recent, type RecentEvents, toRecentEvents, writeRecentEvents } from "./recent-events.js";
-import { NONE } from "./short-lived.js";
 
 /** The version of the row's layout, and the format of the snapshot in it. */
 export const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
@@ -46,37 +45,24 @@ export function statusOf({ isDone, pause }: ActorRecord): ActorStatus {
   return isDone ? "done" : pause === null ? "active" : "paused";
 }
 
-/** A record as the storage takes it. */
-export class RecordRow implements StoredActor {
-  readonly id: string;
-  readonly status: ActorStatus;
-  readonly version: string;
-  readonly revision: number;
-  readonly states: readonly string[];
-  readonly tags: readonly string[];
-  readonly index: ActorSummary["index"];
-  readonly note: string | null;
-  readonly wakeAtMs: number | null;
-  readonly expiresAtMs = null;
-  readonly createdAtMs: number;
-  readonly updatedAtMs: number;
-  readonly format = ROW_FORMAT;
-  readonly snapshot: Uint8Array;
-
-  constructor(record: ActorRecord, wakeAtMs: number | null) {
-    this.id = record.id;
-    this.status = statusOf(record);
-    this.version = record.version;
-    this.revision = record.revision;
-    this.states = record.states;
-    this.tags = record.tags;
-    this.index = record.index;
-    this.note = record.pause?.reason ?? null;
-    this.wakeAtMs = wakeAtMs;
-    this.createdAtMs = record.createdAtMs;
-    this.updatedAtMs = record.updatedAtMs;
-    this.snapshot = encodeLayout(record);
-  }
+/** Returns a record as the storage takes it. */
+export function toRow(record: ActorRecord, wakeAtMs: number | null): StoredActor {
+  return {
+    id: record.id,
+    status: statusOf(record),
+    version: record.version,
+    revision: record.revision,
+    states: record.states,
+    tags: record.tags,
+    index: record.index,
+    note: record.pause?.reason ?? null,
+    wakeAtMs,
+    expiresAtMs: null,
+    createdAtMs: record.createdAtMs,
+    updatedAtMs: record.updatedAtMs,
+    format: ROW_FORMAT,
+    snapshot: encodeLayout(record),
+  };
 }
 
 /** Writes a `Layout`. */
@@ -114,8 +100,8 @@ export function fromRow(row: StoredActor): ActorRecord {
     timers,
     invocations,
     pause,
-    retries: retries.length === 0 ? NONE : retries,
-    parked: parked.length === 0 ? NONE : parked,
+    retries,
+    parked,
     recent: toRecentEvents(recent),
   };
 }

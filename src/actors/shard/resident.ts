@@ -12,9 +12,8 @@ import type { ShardContext } from "./context.js";
 import { Invocations } from "./invocations.js";
 import { type ActorRecord, fromRow } from "./record.js";
 import { Revision } from "./revision.js";
-import { NONE } from "./short-lived.js";
 import { Stepper } from "./stepper.js";
-import { ActorStep, type Call, Cause, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
+import { type Call, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
 import { viewOf } from "./views.js";
 import { WallAlarm } from "./wall-alarm.js";
 
@@ -132,7 +131,7 @@ export class Resident implements StepOwner, Callee {
     this.stepper.reset(this.#committed);
   }
 
-  committed({ record, key, effects = NONE, cause }: Step): void {
+  committed({ record, key, effects = [], cause }: Step): void {
     if (key !== undefined) this.keys.delete(key);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
@@ -192,7 +191,7 @@ export class Resident implements StepOwner, Callee {
 
   #add(change: Change): void {
     this.#uncommitted++;
-    this.#port.addStep(new ActorStep(this, change));
+    this.#port.addStep({ owner: this, ...change });
   }
 
   #settle(): void {
@@ -227,7 +226,7 @@ export class Resident implements StepOwner, Callee {
     if (typeof event === "string") return rejected(event);
     if (head.pause !== null) return rejected("the actor is paused");
     if (this.pending > this.#port.pendingMax) return this.#complain("send", "too many events wait for a commit");
-    const change = stepper.attempt({ type: "event", event, path }, new Cause("action", event));
+    const change = stepper.attempt({ type: "event", event, path }, { source: "action", event });
     if (change instanceof StepFailure) rejected(change.thrown ?? change);
     else stepper.add({ ...change, input });
   }

@@ -1,5 +1,5 @@
 /**
- * The record that a step makes from the one before it. `short-lived.ts` explains why it is a class.
+ * The record that a step makes from the one before it.
  *
  * Most steps change nothing that the actor waits for. They take over the wake times, and so never read the timers, which
  * have left the processor's cache since the actor's last event.

@@ -4,9 +4,8 @@ import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { Numbered, Outbox } from "./outbox.js";
-import { type ActorRecord, RecordRow } from "./record.js";
+import { type ActorRecord, toRow } from "./record.js";
 import { Revision } from "./revision.js";
-import { listOf, NONE } from "./short-lived.js";
 import type { Step, StepOwner } from "./steps.js";
 
 /** The counter that numbers a shard's dead letters. */
@@ -21,11 +20,10 @@ export interface CommitPort {
   nextDeadLetter(): number;
 }
 
-/** It waits for the storage, so it and its rows are classes (see `short-lived.ts`). */
 export class StepCommit implements Commit {
-  readonly actors: StoredActor[] = listOf();
+  readonly actors: StoredActor[] = [];
   readonly deletions: string[] = [];
-  readonly keys: StoredKey[] = listOf();
+  readonly keys: StoredKey[] = [];
   readonly counters = new Map<string, number>();
   readonly deadLetters: DeadLetter[] = [];
   readonly messages: readonly StoredMessage[];
@@ -38,17 +36,17 @@ export class StepCommit implements Commit {
     const nowMs = wholeNowMs(context);
     const records = new Map<string, ActorRecord | null>();
     const outgoing: EncodedMessage[] = [];
-    for (const { owner, record, key, input, messages = NONE, deadLetters = NONE } of steps) {
+    for (const { owner, record, key, input, messages = [], deadLetters = [] } of steps) {
       for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
-      if (key !== undefined) this.keys.push(new KeyRow(owner.id, key, Math.ceil(nowMs + keysMs)));
+      if (key !== undefined) this.keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
       if (input?.type === "message") this.counters.set(input.counter, input.sequence);
       for (const message of messages) outgoing.push(message);
     }
     records.forEach((record, id) => {
       if (record === null) this.deletions.push(id);
-      else this.actors.push(new RecordRow(record, Revision.storedWakeOf(record, doneMs)));
+      else this.actors.push(toRow(record, Revision.storedWakeOf(record, doneMs)));
     });
     this.numbered = port.outbox.number(outgoing, this.counters);
     this.messages = this.numbered.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data }));
@@ -64,18 +62,6 @@ export class StepCommit implements Commit {
       key = `in-${number}`;
     }
     this.deadLetters.push({ key, id, data, reason: shortened(reason), atMs, expiresAtMs });
-  }
-}
-
-class KeyRow implements StoredKey {
-  readonly id: string;
-  readonly key: string;
-  readonly expiresAtMs: number;
-
-  constructor(id: string, key: string, expiresAtMs: number) {
-    this.id = id;
-    this.key = key;
-    this.expiresAtMs = expiresAtMs;
   }
 }
 
@@ -95,7 +81,7 @@ function countWithin(
 ): number {
   let bytes = 0;
   let count = 0;
-  for (const { owner, record, key, messages = NONE, deadLetters = NONE } of steps) {
+  for (const { owner, record, key, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
       bytes += size - (sizes?.get(owner) ?? 0);

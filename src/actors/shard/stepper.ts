@@ -29,8 +29,7 @@ import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable 
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
 import { Revision } from "./revision.js";
-import { NONE } from "./short-lived.js";
-import { type Arrival, Cause, type Change, type Input } from "./steps.js";
+import type { Arrival, Cause, Change, Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
 import { contentOf, copyContent } from "./views.js";
 
@@ -94,12 +93,16 @@ export class Stepper {
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = {
       ...blank,
-      retries: NONE,
-      parked: NONE,
+      retries: [],
+      parked: [],
       recent: NO_RECENT_EVENTS,
       ...steppedBy(this.#context, result),
     };
-    const change = this.#changeOf(base, base, result, new Cause("create", { type: "xstate.init", input }, meta));
+    const change = this.#changeOf(base, base, result, {
+      source: "create",
+      event: { type: "xstate.init", input },
+      meta,
+    });
     this.#actor = actor;
     return change;
   }
@@ -158,7 +161,7 @@ export class Stepper {
     const event = report.type === "event" ? report.event : snapshotEvent(invocation.path.at(-1) ?? "", report.snapshot);
     const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
-    const step = new Cause("invocation", event, meta);
+    const step: Cause = { source: "invocation", event, meta };
     const change = isOverloaded
       ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
       : this.attempt({ type: "report", serial, report }, step, base);
@@ -198,7 +201,7 @@ export class Stepper {
 
   #fireTimer(): void {
     const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
-    const step = new Cause("timer", { type }, undefined, dueAtMs);
+    const step: Cause = { source: "timer", event: { type }, dueAtMs };
     const change = this.attempt({ type: "timer", serial }, step); // SP2
     if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type, step }, change, undefined);
     else this.add(change);
@@ -212,7 +215,7 @@ export class Stepper {
     if (event === undefined) {
       return this.add({ record: base, deadLetters: this.#undeliverable(head.parked.slice(0, 1), "it cannot be read") });
     }
-    const step = new Cause("message", event, isMeta(meta) ? meta : undefined);
+    const step: Cause = { source: "message", event, meta: isMeta(meta) ? meta : undefined };
     const change = this.attempt({ type: "event", event }, step, base);
     if (change instanceof StepFailure)
       this.#failed({ cause: "message", serial: MESSAGE_SERIAL, name: event.type, step }, change, undefined);
@@ -299,7 +302,7 @@ export class Stepper {
 }
 
 function runtimeCause(type: "migrated" | "paused" | "resumed", meta?: Meta): Cause {
-  return new Cause("runtime", { type }, meta);
+  return { source: "runtime", event: { type }, meta };
 }
 
 /** The event that XState gives the parent for this snapshot of a child. */

@@ -1,4 +1,4 @@
-/** What an actor takes in, and the steps that wait for a commit. `short-lived.ts` explains why these are classes. */
+/** What an actor takes in, and the steps that wait for a commit. */
 import type { AnyEventObject } from "xstate";
 import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
@@ -109,20 +109,13 @@ export function isCall(input: Input | undefined): input is Call {
 }
 
 /** What made a revision. */
-export class Cause {
+export interface Cause {
   readonly source: StepSource;
   readonly event: AnyEventObject;
   /** The headers of the trace that the step continues. */
-  readonly meta: Meta | undefined;
+  readonly meta?: Meta | undefined;
   /** Of a timer. */
-  readonly dueAtMs: number | undefined;
-
-  constructor(source: StepSource, event: AnyEventObject, meta?: Meta, dueAtMs?: number) {
-    this.source = source;
-    this.event = event;
-    this.meta = meta;
-    this.dueAtMs = dueAtMs;
-  }
+  readonly dueAtMs?: number;
 }
 
 /** The actor of a step, as the committer sees it. */
@@ -157,28 +150,4 @@ export interface Step {
 export interface Change extends Omit<Step, "owner" | "abandoned"> {
   /** For the answer to a caller's event. */
   readonly content?: Content | undefined;
-}
-
-export class ActorStep implements Step {
-  readonly owner: StepOwner;
-  readonly input: Step["input"];
-  readonly record: Step["record"];
-  readonly cause: Step["cause"];
-  readonly key: Step["key"];
-  readonly effects: Step["effects"];
-  readonly messages: Step["messages"];
-  readonly deadLetters: Step["deadLetters"];
-  readonly done: Step["done"];
-
-  constructor(owner: StepOwner, change: Change) {
-    this.owner = owner;
-    this.input = change.input;
-    this.record = change.record;
-    this.cause = change.cause;
-    this.key = change.key;
-    this.effects = change.effects;
-    this.messages = change.messages;
-    this.deadLetters = change.deadLetters;
-    this.done = change.done;
-  }
 }

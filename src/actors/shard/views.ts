@@ -39,11 +39,9 @@ export function viewOf(record: ActorRecord, content: Content = contentOf(record.
   return output === undefined ? view : { ...view, output };
 }
 
-/** As `viewOf`, with `isDuplicate`. The answer is a copy of the literal, for the reason in `short-lived.ts`. */
+/** As `viewOf`, with `isDuplicate`. */
 export function actorAnswerOf(record: ActorRecord, isDuplicate: boolean, content?: Content): ActorAnswer {
-  const view: ActorView & { isDuplicate?: boolean } = viewOf(record, content);
-  view.isDuplicate = isDuplicate;
-  return { ...(view as ActorAnswer) };
+  return Object.assign(viewOf(record, content), { isDuplicate });
 }
 
 export function contentOf(snapshot: Uint8Array): Content {
