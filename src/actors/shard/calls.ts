@@ -7,7 +7,7 @@ import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
-import type { Call, Change } from "./steps.js";
+import type { Call, Cause, Change } from "./steps.js";
 import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
@@ -57,21 +57,7 @@ function failedChange(context: ShardContext, callee: Callee, call: Call, error: 
   return { input: call, done: () => void fail(context, callee, call, error) };
 }
 
-/** Nearly every call is a valid event for an active actor. */
-function changeFor(context: ShardContext, callee: Callee, call: Call): Change | ActorError {
-  const { id, stepper } = callee;
-  const { head } = stepper;
-  const event = call.argument as Validated;
-  const isActive = head !== null && !head.isDone && head.pause === null;
-  if (call.type !== "send" || !isActive || typeof event === "string" || call.after?.hasFailed === true)
-    return otherChange(context, callee, call);
-  const change = stepper.attempt({ type: "event", event }, { source: "caller", event, meta: call.meta });
-  return change instanceof StepFailure
-    ? failureError(context.kind.name, id, `the event ${event.type}`, change)
-    : change;
-}
-
-function otherChange(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
+function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): Change | ActorError {
   const kind = context.kind.name;
   const { head } = stepper;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
@@ -90,7 +76,9 @@ function otherChange(context: ShardContext, { id, stepper }: Callee, call: Call)
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
-  return rejection("ACTOR_PAUSED", `it is paused: ${head.pause?.reason}`);
+  if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
+  const cause: Cause = { source: "caller", event, meta: call.meta };
+  return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, cause));
 }
 
 function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFailure {
