@@ -1,13 +1,8 @@
 /** Writes the commits of several shards of one kind with one call of `actors_write`. Each shard gets its own outcome. */
 import type { ActorKey, Commit, CommitOutcome } from "../state.js";
 import { fromText } from "./encoding.js";
-import { GroupRows } from "./group-rows.js";
+import { GroupRows, type ShardCommit } from "./group-rows.js";
 import { isCausedByData, type Statements } from "./statements.js";
-
-export interface ShardCommit {
-  readonly claim: { readonly shard: number; readonly token: number };
-  readonly changes: Commit;
-}
 
 interface Answer {
   /** The shards whose token was right. */
@@ -40,8 +35,7 @@ export async function writeGroup(
   kind: string,
   group: readonly ShardCommit[],
 ): Promise<CommitOutcome[]> {
-  const rows = new GroupRows(group.map(({ changes }) => changes));
-  for (const { claim, changes } of group) rows.add(claim.shard, claim.token, changes);
+  const rows = new GroupRows(group);
   const written = await sql.write<Answer>("actors_write", [kind, ...rows.toArguments()]);
   if (written.status === "written") return group.map(({ claim }) => outcomeOf(claim.shard, written.row));
   if (group.length === 1 || !isCausedByData(written)) return group.map(() => written);

@@ -9,6 +9,11 @@ import { BinaryArray } from "../../../postgres/binary-array.js";
 import type { Commit, StoredActor } from "../state.js";
 import { toJson, toJsonList, toText, toTime } from "./encoding.js";
 
+export interface ShardCommit {
+  readonly claim: { readonly shard: number; readonly token: number };
+  readonly changes: Commit;
+}
+
 type Rest = { [Part in Exclude<keyof Commit, "actors" | "keys">]?: object[] };
 
 /** A number with its length, or an average text of an actor's row. */
@@ -30,22 +35,28 @@ export class GroupRows {
   #states: readonly string[] | null = null;
   #statesJson = "";
 
-  /** Reserves space for these commits, each of which is then passed to `add`. */
-  constructor(commits: readonly Commit[]) {
+  constructor(group: readonly ShardCommit[]) {
     let [actors, keys, snapshotBytes] = [0, 0, 0];
-    for (const commit of commits) {
-      actors += commit.actors?.length ?? 0;
-      keys += commit.keys?.length ?? 0;
-      for (const { snapshot } of commit.actors ?? []) snapshotBytes += snapshot.length + CELL_BYTES;
+    for (const { changes } of group) {
+      actors += changes.actors?.length ?? 0;
+      keys += changes.keys?.length ?? 0;
+      for (const { snapshot } of changes.actors ?? []) snapshotBytes += snapshot.length + CELL_BYTES;
     }
     this.#texts = new BinaryArray("text", 8, 8 * CELL_BYTES * actors);
     this.#numbers = new BinaryArray("bigint", 6, 6 * CELL_BYTES * actors);
     this.#snapshots = new BinaryArray("bytea", null, snapshotBytes);
     this.#keyTexts = new BinaryArray("text", 2, KEY_ROW_BYTES * keys);
     this.#keyNumbers = new BinaryArray("bigint", 2, 2 * CELL_BYTES * keys);
+    for (const commit of group) this.#add(commit);
   }
 
-  add(shard: number, token: number, changes: Commit): void {
+  toArguments(): unknown[] {
+    const arrays = [this.#claims, this.#texts, this.#numbers, this.#snapshots, this.#keyTexts, this.#keyNumbers];
+    const rest = Object.keys(this.#rest).length === 0 ? [null, null] : [toJson(this.#rest), Buffer.concat(this.#bytes)];
+    return [...arrays.map((array) => array.take()), ...rest];
+  }
+
+  #add({ claim: { shard, token }, changes }: ShardCommit): void {
     const { actors = [], keys = [] } = changes;
     this.#claims.bigint(shard).bigint(token);
     for (const actor of actors) this.#addActor(shard, actor);
@@ -54,12 +65,6 @@ export class GroupRows {
       this.#keyNumbers.bigint(shard).bigint(toTime(expiresAtMs));
     }
     this.#addRest(shard, changes);
-  }
-
-  toArguments(): unknown[] {
-    const arrays = [this.#claims, this.#texts, this.#numbers, this.#snapshots, this.#keyTexts, this.#keyNumbers];
-    const rest = Object.keys(this.#rest).length === 0 ? [null, null] : [toJson(this.#rest), Buffer.concat(this.#bytes)];
-    return [...arrays.map((array) => array.take()), ...rest];
   }
 
   #addActor(shard: number, actor: StoredActor): void {

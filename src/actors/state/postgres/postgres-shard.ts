@@ -12,7 +12,8 @@ import type {
   WakeQuery,
   WakeTime,
 } from "../state.js";
-import { type ShardCommit, shareOf } from "./commit-group.js";
+import { shareOf } from "./commit-group.js";
+import type { ShardCommit } from "./group-rows.js";
 import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
 import type { ShardRead, ShardReading } from "./read-group.js";
 import type { Statements } from "./statements.js";
