@@ -2,6 +2,7 @@
  * One listener for all who wait for the same event. Node takes more than ten listeners at one AbortSignal, or at one signal
  * of the process, for a leak and warns of it; but a service gives one AbortSignal to hundreds of calls.
  */
+import { type Linked, LinkedList } from "../machines/state/linked-list.js";
 
 /** A Map, or a WeakMap where the sources come and go. */
 interface Table<Source> {
@@ -12,31 +13,15 @@ interface Table<Source> {
 
 /** Those who wait for one source's event. */
 interface Waiting {
-  /** The newest of a doubly linked list. A Set that many calls pass through keeps them alive until a full collection. */
-  last: Entry | null;
+  /** Not a Set: one that many calls pass through keeps them alive until a full collection. */
+  readonly entries: LinkedList<Entry>;
   /** Removes the one listener. */
   readonly unlisten: () => void;
 }
 
-interface Entry {
+interface Entry extends Linked<Entry> {
   /** Null once it is forgotten. */
   callback: (() => void) | null;
-  previous: Entry | null;
-  next: Entry | null;
-}
-
-function unlink(waiting: Waiting, entry: Entry): void {
-  const { previous, next } = entry;
-  if (previous !== null) previous.next = next;
-  if (next === null) waiting.last = previous;
-  else next.previous = previous;
-  entry.callback = entry.previous = entry.next = null;
-}
-
-function oldestFirst({ last }: Waiting): readonly Entry[] {
-  const entries: Entry[] = [];
-  for (let entry = last; entry !== null; entry = entry.previous) entries.push(entry);
-  return entries.toReversed();
 }
 
 export class SharedListeners<Source> {
@@ -52,22 +37,22 @@ export class SharedListeners<Source> {
   /** Calls back at the source's next event; the callback must not throw. The returned function forgets it. */
   once(source: Source, callback: () => void): () => void {
     const waiting = this.#bySource.get(source) ?? this.#open(source);
-    const entry: Entry = { callback, previous: waiting.last, next: null };
-    if (waiting.last !== null) waiting.last.next = entry;
-    waiting.last = entry;
+    const entry: Entry = { callback, previous: null, next: null };
+    waiting.entries.add(entry);
     return () => {
       if (entry.callback === null) return;
-      unlink(waiting, entry);
-      if (waiting.last === null) this.#close(source, waiting);
+      entry.callback = null;
+      waiting.entries.delete(entry);
+      if (waiting.entries.isEmpty) this.#close(source, waiting);
     };
   }
 
   #open(source: Source): Waiting {
     const fire = (): void => {
       this.#close(source, waiting);
-      for (const { callback } of oldestFirst(waiting)) callback?.();
+      for (const { callback } of waiting.entries.toArray()) callback?.();
     };
-    const waiting: Waiting = { last: null, unlisten: this.#listen(source, fire) };
+    const waiting: Waiting = { entries: new LinkedList(), unlisten: this.#listen(source, fire) };
     this.#bySource.set(source, waiting);
     return waiting;
   }

@@ -4,15 +4,14 @@
  * A JavaScript Map in V8 looks through every earlier deletion of a key to find that it is gone: 60 µs for one busy key
  * among 9,000. Here such keys stay in the Map, without a value, and are swept out a few at a time.
  */
+import { type Linked, LinkedList } from "./linked-list.js";
 
 /** Never used again after its end: whoever stands on it while the map changes still finds the way on. */
-interface Slot<Value> {
+interface Slot<Value> extends Linked<Slot<Value>> {
   readonly key: string;
   /** Undefined once it has ended. */
   value: Value | undefined;
   readonly since: number;
-  next: Slot<Value> | null;
-  previous: Slot<Value> | null;
 }
 
 /** An ended slot keeps those alive that followed it, so none stays for long. */
@@ -21,8 +20,7 @@ const ENDED_MAX = 32;
 export class SteadyMap<Value extends {} | null> {
   readonly #slots = new Map<string, Slot<Value>>();
   #ended: string[] = [];
-  #first: Slot<Value> | null = null;
-  #last: Slot<Value> | null = null;
+  readonly #order = new LinkedList<Slot<Value>>();
   #size = 0;
 
   get size(): number {
@@ -44,31 +42,29 @@ export class SteadyMap<Value extends {} | null> {
     const slot = this.#slots.get(key);
     if (slot?.value === undefined) return;
     slot.value = undefined;
-    if (slot.previous === null) this.#first = slot.next;
-    else slot.previous.next = slot.next;
-    if (slot.next === null) this.#last = slot.previous;
-    else slot.next.previous = slot.previous;
+    const { next } = slot;
+    this.#order.delete(slot);
+    // An iterator may be at this slot.
+    slot.next = next;
     this.#size -= 1;
     if (this.#ended.push(key) > ENDED_MAX) this.#tidy();
   }
 
   /** In the order in which the keys were first set. The map may change meanwhile. */
   *[Symbol.iterator](): Iterator<readonly [key: string, value: Value]> {
-    for (let slot = this.#first; slot !== null; slot = slot.next) {
+    for (let slot = this.#order.first; slot !== null; slot = slot.next) {
       if (slot.value !== undefined) yield [slot.key, slot.value];
     }
   }
 
   /** As the iterator, with `since`. */
   *dated(): Iterable<{ readonly key: string; readonly value: unknown; readonly since: number }> {
-    for (let slot = this.#first; slot !== null; slot = slot.next) if (slot.value !== undefined) yield slot;
+    for (let slot = this.#order.first; slot !== null; slot = slot.next) if (slot.value !== undefined) yield slot;
   }
 
   #append(key: string, value: Value, since: number): void {
-    const slot: Slot<Value> = { key, value, since, next: null, previous: this.#last };
-    if (this.#last === null) this.#first = slot;
-    else this.#last.next = slot;
-    this.#last = slot;
+    const slot: Slot<Value> = { key, value, since, next: null, previous: null };
+    this.#order.add(slot);
     this.#slots.set(key, slot);
     this.#size += 1;
   }

@@ -102,7 +102,8 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
 
   /** Takes a call to an actor that has no other. */
   #begin(pending: PendingCall): void {
-    const queue = new CallQueue(pending);
+    const queue = new CallQueue();
+    queue.add(pending);
     this.#queues.set(pending.id, queue);
     const canBeLocal = pending.operation === "send" && this.#router.local !== null && this.#router.shards > 0;
     if (!canBeLocal || !this.#sendLocally(pending, queue)) void this.#work(pending.id, queue);
@@ -145,7 +146,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
     const router = this.#router;
     await router.discover().catch((error: unknown) => queue.rejectAll(error));
     if (!router.isUnknown) return;
-    for (const pending of queue.calls()) {
+    for (const pending of queue.toArray()) {
       const isDue = !pending.hasTimeout && this.core.now() >= pending.startedAtMs + FIRST_HOST_MS;
       if (isDue) pending.reject(unknownKind(router, pending.id));
     }
