@@ -3,6 +3,7 @@
  *
  * `nextMs` is a cursor. It passes a tick in the decision that fires or drops that tick, and never returns to it.
  */
+import { exponentialDelayMs } from "../state/exponential-delay.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import type { Refusal, Tables } from "../state/log-machine.js";
 import type { TaskWish } from "../tasks/requests.js";
@@ -164,7 +165,7 @@ export class Scheduler {
     if (tick?.isManual === true && spec !== undefined)
       return this.#pass(name, spec, { ...tick, outcome: "failed", error });
     const failures = (tables.state(name).retry?.failures ?? 0) + 1;
-    const atMs = tables.nowMs + Math.min(RETRY_MIN_MS * 2 ** (failures - 1), RETRY_MAX_MS);
+    const atMs = tables.nowMs + exponentialDelayMs(RETRY_MIN_MS, RETRY_MAX_MS, failures - 1);
     tables.update(name, { retry: { atMs, failures, problem: error } });
   }
 

@@ -1,4 +1,5 @@
 /** Whether a failed task is retried, and after how long. */
+import { exponentialDelayMs } from "../state/exponential-delay.js";
 import type { TaskError } from "./descriptions.js";
 import type { Stand, Task } from "./rows.js";
 
@@ -13,9 +14,8 @@ export function isRetryable({ retry }: Task, { name, code }: TaskError): boolean
 export function backoffOf({ backoffMs, retry }: Task, { attempts, token }: Stand, error?: TaskError): number {
   if (error?.retryAfterMs !== undefined) return error.retryAfterMs;
   const { maxDelayMs = Math.max(backoffMs, DELAY_MAX_MS), exponentialBase = 2, jitter = 0 } = retry ?? {};
-  // Infinity would turn a backoff of 0 into NaN.
-  const growth = Math.min(exponentialBase ** (attempts - 1), Number.MAX_SAFE_INTEGER);
+  const delayMs = exponentialDelayMs(backoffMs, maxDelayMs, attempts - 1, exponentialBase);
   // The machine has no randomness. Multiples of the golden ratio spread consecutive tokens evenly over [0, 1).
   const spread = (((token ?? 0) % 2 ** 24) * GOLDEN_RATIO) % 1;
-  return Math.ceil(Math.min(backoffMs * growth, maxDelayMs) * (1 - jitter * spread));
+  return Math.ceil(delayMs * (1 - jitter * spread));
 }

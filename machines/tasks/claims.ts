@@ -1,4 +1,5 @@
 /** Who gets which task: claims, from the moment a task is due until its handler has ended. */
+import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
 import { dequeue, enqueue, findQueue, nextTask, openQueue, queueFor } from "./queues.js";
@@ -94,7 +95,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
 /** Grows with each interruption, so that a task that takes long to kill its process is isolated before it is dead. */
 function aloneMsOf({ limits }: Board, interruptions: number): number | undefined {
   const times = interruptions - Math.min(ALONE_AFTER, limits.interruptionsMax);
-  return times < 0 ? undefined : Math.min(ALONE_MS * ALONE_GROWTH ** times, ALONE_MAX_MS);
+  return times < 0 ? undefined : exponentialDelayMs(ALONE_MS, ALONE_MAX_MS, times, ALONE_GROWTH);
 }
 
 function queuedMs({ state, dueMs, sinceMs, attempts, interruptions }: Stand, nowMs: number): number {

@@ -1,4 +1,5 @@
 /** Whether and when a step that failed is tried again. Jitter as in M. Brooker, "Exponential Backoff And Jitter", 2015. */
+import { exponentialDelayMs } from "../state/exponential-delay.js";
 import type { StoredError } from "../state/stored-error.js";
 
 /** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
@@ -45,6 +46,6 @@ export function retryDelayMs(policy: RetryPolicy | undefined, { error, failures,
   const { maxAttempts = 3, initialDelayMs = 1_000, exponentialBase = 2, jitter = 0.2, nonRetryable = [] } = policy;
   if (failures >= maxAttempts || nonRetryable.some((each) => each === error.name || each === error.code)) return null;
   const { maxDelayMs = Math.max(60_000, initialDelayMs) } = policy;
-  const growth = Math.min(exponentialBase ** (failures - 1), Number.MAX_SAFE_INTEGER);
-  return Math.ceil(error.retryAfterMs ?? Math.min(maxDelayMs, initialDelayMs * growth) * (1 - jitter * random));
+  const delayMs = exponentialDelayMs(initialDelayMs, maxDelayMs, failures - 1, exponentialBase);
+  return Math.ceil(error.retryAfterMs ?? delayMs * (1 - jitter * random));
 }

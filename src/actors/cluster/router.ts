@@ -9,6 +9,7 @@
 import { type HostEntry, ownersOf } from "../../../machines/actors/hosts.js";
 import { placeShards } from "../../../machines/actors/placement.js";
 import { compareVersions } from "../../../machines/actors/versions.js";
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { propertyOf, textOf, toError } from "../../mishaps.js";
@@ -196,7 +197,7 @@ export class Router {
         const answer = this.local.answer(operation, input, { signal: signal ?? this.ended, remainingMs: forever });
         return (signal === undefined ? answer : unlessAborted(answer, signal)) as Promise<Reply<Value>>;
       }
-      const timeoutMs = holdMs + Math.min(ATTEMPT_MIN_MS * 2 ** route.timeouts, ATTEMPT_MAX_MS);
+      const timeoutMs = holdMs + exponentialDelayMs(ATTEMPT_MIN_MS, ATTEMPT_MAX_MS, route.timeouts);
       const options = signal === undefined ? { timeoutMs } : { timeoutMs, signal };
       return inBackground(core, () => caller.call(path, actorOperation(this.kind, operation), input, options));
     } catch (error) {
@@ -276,7 +277,7 @@ function newRoute(): Route {
 }
 
 function pauseAfter(failures: number): number {
-  return Math.min(PAUSE_MIN_MS * 2 ** failures, PAUSE_MAX_MS);
+  return exponentialDelayMs(PAUSE_MIN_MS, PAUSE_MAX_MS, failures);
 }
 
 function forever(): number {

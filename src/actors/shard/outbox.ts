@@ -5,6 +5,7 @@
  * OB1. A batch for a shard begins with the oldest message that this shard has not confirmed, and skips none.
  * OB2. A message leaves the storage only after it is confirmed or has become a dead letter.
  */
+import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
 import { sleep } from "../../async/sleep.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import type { UndeliveredMessages } from "../kind/views.js";
@@ -212,7 +213,7 @@ export class Outbox {
       } catch (thrown) {
         if (signal.aborted) return;
         this.#failed(queue, list, ++failures, thrown);
-        await sleep(clock, Math.min(RETRY_DELAY_MAX_MS, 50 * 2 ** failures) * (1 - random() / 4), signal);
+        await sleep(clock, exponentialDelayMs(50, RETRY_DELAY_MAX_MS, failures) * (1 - random() / 4), signal);
       }
     }
     queue.failing.delete(list);
