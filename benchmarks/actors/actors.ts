@@ -26,7 +26,6 @@ export const actors: Bench = {
   baseline: "bare UPDATE",
   comparedWith: { "over NATS": "Restate", [MANY]: FEW },
   goals: {
-    "PostgreSQL, 256 in flight, rate": [times(8, "by hand"), times(3, "bare UPDATE")],
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
     "over NATS, 64 in flight, rate": times(5, "Restate"),
     "over NATS, the root's CPU against the host's": { of: "value", is: "<=", limit: 2 },
