@@ -8,6 +8,9 @@ import { findNatsServer } from "../test/support/find-nats-server.js";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
+/** The major version of Node for benchmarks and profiles. */
+export const REFERENCE_NODE = 24;
+
 /** What the figures depend on, and where each of it is installed. */
 const PACKAGES = {
   "@nats-io/transport-node": "node_modules",
@@ -37,6 +40,15 @@ export async function readEnvironment(): Promise<Environment> {
     load: Number((loadavg()[0] ?? 0).toFixed(1)),
     measuredAt: new Date().toISOString(),
   };
+}
+
+/** Returns a warning if `version`, such as "20.19.0", is not the reference version of Node, and otherwise null. */
+export function nodeWarning(version: string): string | null {
+  if (Number.parseInt(version, 10) === REFERENCE_NODE) return null;
+  return (
+    `this is Node ${version}, but the reference for benchmarks is Node ${REFERENCE_NODE}. ` +
+    `To measure on it, run: .ci/on-node ${REFERENCE_NODE} npm run bench -- NAME`
+  );
 }
 
 /** Two lines for a terminal. */

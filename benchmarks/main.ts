@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Bench, type Length, takeReadings } from "./bench.js";
 import { BENCHES } from "./benches.js";
-import { type Environment, readEnvironment, toHeader } from "./environment.js";
+import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./environment.js";
 import { readResults, type Result, saveResult, writeReport } from "./results.js";
 import { missing, toRows } from "./rows.js";
 import { toTable } from "./table.js";
@@ -14,7 +14,7 @@ const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save]
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md and the charts from the saved results
 
-A benchmark takes about a minute by default.
+A benchmark takes about a minute by default. The reference is Node ${REFERENCE_NODE}, and a run on another version warns.
 
   --long          more runs, larger sizes and more variants: minutes each, and half an hour for soak
   --smoke         a few seconds without peers, to check that the benchmark works; the figures mean nothing
@@ -51,6 +51,8 @@ async function main(args: readonly string[]): Promise<void> {
 
 async function measureOne(bench: Bench, options: Arguments): Promise<void> {
   const tell = (line: string): void => console.error(`${bench.name}: ${line}`);
+  const warning = nodeWarning(process.versions.node);
+  if (warning !== null) tell(`warning: ${warning}`);
   const environment = await readEnvironment();
   const startedAtMs = performance.now();
   const taken = await takeReadings(bench, { ...options, tell });

@@ -1,4 +1,5 @@
 /** Renders the performance page from saved results. `report-topics.ts` selects the figures and describes the methods. */
+import { REFERENCE_NODE } from "./environment.js";
 import { type Figure, type Summary, type Topic, TOPICS } from "./report-topics.js";
 import type { Result } from "./results.js";
 import type { Row } from "./rows.js";
@@ -20,6 +21,9 @@ flight" is the number of concurrent operations.
 A figure describes the commit at which it was measured, which can be older than your release. A \`+\` after a commit marks
 uncommitted changes. "Goals" are the targets that a benchmark sets for itself. Each is a ratio to an alternative or to a
 lower bound measured in the same run, or a count of faults that must be zero.
+
+Node ${REFERENCE_NODE} is the reference for benchmarks and profiles. Each saved figure comes from the Node version of its
+[set-up](#hardware), which can be older. \`.ci/on-node ${REFERENCE_NODE} npm run bench -- NAME\` runs a benchmark on the reference.
 
 To measure on your own hardware, run a benchmark's command in a clone of the repository, on an otherwise idle machine.
 A short run, the default, takes about a minute. \`--long\` adds repetitions, sizes and variants, and \`--save\` updates
