@@ -25,8 +25,8 @@ export class PayloadCopy {
   readonly #bytesMax: number;
   readonly #isKept: boolean;
 
-  constructor(value: object, field: "input" | "result", bytesMax: number) {
-    this.#isKept = field === "result";
+  constructor(value: object, isKept: boolean, bytesMax: number) {
+    this.#isKept = isKept;
     this.#bytesMax = bytesMax;
     this.value = this.#copy(value, 0);
   }
@@ -83,7 +83,7 @@ export class PayloadCopy {
 
 /** Returns a copy as decoding would make it, or undefined if the value is not plain JSON of about `bytesMax` at most. */
 export function copyIfSmall<Value extends object>(value: Value, bytesMax: number): Value | undefined {
-  const copy = new PayloadCopy(value, "input", bytesMax);
+  const copy = new PayloadCopy(value, false, bytesMax);
   return copy.length <= bytesMax ? (copy.value as Value) : undefined;
 }
 

@@ -41,12 +41,14 @@ export function encodeKept(value: unknown, field: string): Uint8Array {
 /**
  * Copies a list or map of plain JSON that takes `copyBytesMax` at most, and encodes anything else.
  *
+ * @param field how errors name the value
+ * @param isKept whether the payload may be kept for long, and so must keep nothing else alive
  * @throws UnsupportedPayloadError
  */
-export function toPayload(value: unknown, field: "input" | "result", copyBytesMax: number): Payload {
-  const encoder = field === "input" ? sent : kept;
+export function toPayload(value: unknown, field: string, copyBytesMax: number, isKept = field === "result"): Payload {
+  const encoder = isKept ? kept : sent;
   if (copyBytesMax <= 0 || typeof value !== "object" || value === null) return encodeBy(encoder, value, field);
-  const copy = new PayloadCopy(value, field, copyBytesMax);
+  const copy = new PayloadCopy(value, isKept, copyBytesMax);
   return copy.length <= copyBytesMax ? copy : encodeBy(encoder, copy.value, field);
 }
 

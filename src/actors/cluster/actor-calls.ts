@@ -93,8 +93,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
     try {
       await this.#settle(shard, [pending], { value: [host.failure(shard, error)] });
     } catch (thrown) {
-      pending.landed(mayHaveRun(thrown));
-      this.#fail(pending, thrown);
+      this.#settleThrown([pending], thrown);
     }
     this.#leave(shard);
     await this.#work(pending.id, queue);
@@ -133,9 +132,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
         const pause = batch.length === 0 ? null : this.#settle(shard, batch, await this.#attempt(shard, batch));
         if (pause !== null) await pause;
       } catch (error) {
-        for (const pending of batch) pending.landed(mayHaveRun(error));
-        if (codeOf(error) === "RESULT_NOT_SENDABLE" && batch.length > 1) batchMax = 1;
-        else for (const pending of batch) this.#fail(pending, error);
+        if (!this.#settleThrown(batch, error)) batchMax = 1;
       }
       this.#leave(shard);
     }
@@ -200,6 +197,14 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
       return this.#router.backOff(shard, first.error.reason);
     this.#router.succeeded(shard);
     return null;
+  }
+
+  /** Rejects the calls of an attempt that threw. Returns false if they are to be repeated one by one instead. */
+  #settleThrown(batch: readonly PendingCall[], error: unknown): boolean {
+    for (const pending of batch) pending.landed(mayHaveRun(error));
+    if (codeOf(error) === "RESULT_NOT_SENDABLE" && batch.length > 1) return false;
+    for (const pending of batch) this.#fail(pending, error);
+    return true;
   }
 
   #fail(pending: PendingCall, error: unknown): void {

@@ -4,8 +4,7 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
 import { flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
-import { encodePayload, type Payload } from "../../protocol/payload.js";
-import { PayloadCopy } from "../../protocol/payload-copy.js";
+import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
@@ -65,7 +64,7 @@ export class KindHandle implements ActorsOf {
     try {
       checkCall(id, options, WRITE);
       checkEvent(this.kind, id, event);
-      const answer = this.#write<ActorAnswer>("send", id, this.#capture(id, event), options);
+      const answer = this.#write<ActorAnswer>("send", id, this.#encode(id, event, "event"), options);
       return options.idempotencyKey === undefined ? answer.then(asFirst) : answer;
     } catch (error) {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
@@ -163,18 +162,12 @@ export class KindHandle implements ActorsOf {
     );
   }
 
-  /** As `#encode`. A copy is cheaper if the event is likely to stay in this process. */
-  #capture(id: string, event: object): Payload {
-    if (this.#client.router.local === null) return this.#encode(id, event, "event");
-    // As a result, it shares no string with the caller: the actor may keep the event's strings for long.
-    const copy = new PayloadCopy(event, "result", COPY_BYTES_MAX);
-    return copy.length <= COPY_BYTES_MAX ? copy : this.#encode(id, copy.value, "event");
-  }
-
-  /** Encodes at the time of the call, so the caller may change its object afterwards. */
-  #encode(id: string, value: unknown, field: "input" | "event"): Uint8Array {
+  /** Encodes or copies at the time of the call, so the caller may change its object afterwards. */
+  #encode(id: string, value: unknown, field: "input" | "event"): Payload {
+    // A copy is cheaper if the event is likely to stay in this process, where the actor may keep its strings for long.
+    const mayStay = field === "event" && this.#client.router.local !== null;
     try {
-      return encodePayload(value, field);
+      return mayStay ? toPayload(value, field, COPY_BYTES_MAX, true) : encodePayload(value, field);
     } catch (error) {
       if (!(error instanceof UnsupportedPayloadError)) throw error;
       const code = field === "event" ? "ACTOR_INVALID_EVENT" : "ACTOR_NOT_STORABLE";
