@@ -79,10 +79,9 @@ export default defineConfig(({ mode }) => {
       runner: "test/support/skipping-runner.ts",
       setupFiles: "test/support/seed.ts",
       // `.ci/run` adds up the reports of all its runs.
-      reporters: [
-        "default",
-        ...(reports ? [["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }] as const] : []),
-      ],
+      reporters: reports
+        ? ["default", ["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }]]
+        : ["default"],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
       projects: suite ?? ALL,
