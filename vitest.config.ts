@@ -6,7 +6,7 @@ import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 /** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
 const RELEASE = [
   "test/benchmarks/smoke.test.ts",
-  "test/simulation/mutation-runs.test.ts",
+  "test/**/mutation-runs.test.ts",
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
   "test/compat/previous-examples.test.ts",
@@ -34,7 +34,6 @@ const VIRTUAL_TIME: TestProjectInlineConfiguration = {
     exclude: [...REAL, ...RELEASE],
     setupFiles: "test/support/seed-math-random.ts",
     isolate: false, // nothing of ours is global, and to load the modules anew for each file took half of the time
-    sequence: { groupOrder: 0 },
   },
 };
 
@@ -46,8 +45,6 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
       include,
       exclude,
       globalSetup: "test/support/programs.ts",
-      maxWorkers: "200%", // they wait more than they work
-      sequence: { groupOrder: 1 },
     },
   };
 }
@@ -69,12 +66,12 @@ export default defineConfig(({ mode }) => {
   return {
     // Outside node_modules, which the demo digests: a run must not change what another one reads.
     cacheDir: ".vitest-cache",
-    plugins: suite === undefined ? [] : [builtSources()],
     test: {
       testTimeout: TEST_LIMIT_MS,
       hookTimeout: TEST_LIMIT_MS,
       expect: { poll: PATIENTLY },
-      maxWorkers: "100%",
+      // Tests in real time wait as much as they work. They start first, and the others fill the gaps at their end.
+      maxWorkers: mode === "fast" ? "100%" : "200%",
       globalSetup: "test/support/provide-programs.ts",
       runner: "test/support/skipping-runner.ts",
       setupFiles: "test/support/seed.ts",
@@ -84,7 +81,7 @@ export default defineConfig(({ mode }) => {
         : ["default"],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
-      projects: suite ?? ALL,
+      projects: suite?.map((project) => ({ ...project, plugins: [builtSources()] })) ?? ALL,
     },
   };
 });

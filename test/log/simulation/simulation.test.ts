@@ -1,8 +1,6 @@
 /** Candidates under all faults in virtual time. More seeds, and all known bugs: `npm run simulate -- --agreement --seeds 1000 --mutations`. */
 import { expect, it } from "vitest";
 import { LogRun } from "./log-run.js";
-import { LOG_MUTATIONS } from "./mutations.js";
-import { runAgreementMutation } from "../../services/simulation/mutations/run-mutation.js";
 
 const SEEDS = 60;
 
@@ -22,10 +20,4 @@ it(`keeps its promises with ${SEEDS} seeds`, async () => {
 
 it("says the same of a seed each time", async () => {
   expect(await new LogRun(7).run()).toEqual(await new LogRun(7).run());
-});
-
-it.each(["lead-without-after", "no-chain", "answered-from-memory"])("notices %s", async (name) => {
-  const mutation = LOG_MUTATIONS.find((each) => each.name === name);
-  expect.assert(mutation !== undefined);
-  expect((await runAgreementMutation(mutation, { jobs: 1 })).caughtBy?.broken).not.toEqual([]);
 });
