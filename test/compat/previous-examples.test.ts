@@ -2,12 +2,12 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, inject, onTestFinished, test } from "vitest";
 import { ROOT } from "../package/user-shell.js";
 import { startNatsServer } from "../support/nats-server.js";
+import { freePort } from "../support/ports.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
 import { folderWith } from "../workstreams/kit.js";
 import { PREVIOUS, unpacked } from "./releases.js";
@@ -32,6 +32,9 @@ const OUTPUTS: Readonly<Record<string, string | RegExp>> = {
 /** The examples that have a test of their own below. */
 const OTHERS = ["inspector", "leader", "repository-review", "rolling-deploy", "service", "workflow-approval"];
 
+/** Where the examples run, with the bundle of this build. */
+const COMPILED = join(inject("programs"), "previous-examples");
+
 let folder: string;
 let typeErrors: string;
 
@@ -39,10 +42,10 @@ let typeErrors: string;
 beforeAll(async () => {
   const sources = join(await unpacked(PREVIOUS), "examples");
   folder = await mkdtemp(join(ROOT, ".examples-"));
-  await cp(sources, folder, { recursive: true });
+  for (const copy of [folder, COMPILED]) await cp(sources, copy, { recursive: true });
   const config = {
     extends: "../tsconfig.json",
-    compilerOptions: { noEmit: false, rootDir: "." },
+    compilerOptions: { noEmit: false, rootDir: ".", outDir: COMPILED },
     include: ["**/*.ts"],
   };
   await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
@@ -61,7 +64,7 @@ function start(name: string, env: NodeJS.ProcessEnv = {}, ...args: readonly stri
     FORCE_COLOR: _color,
     ...rest
   } = process.env;
-  const child = spawn(process.execPath, [join(folder, `${name}.js`), ...args], { env: { ...rest, ...env } });
+  const child = spawn(process.execPath, [join(COMPILED, `${name}.js`), ...args], { env: { ...rest, ...env } });
   onTestFinished(() => void child.kill("SIGKILL"));
   let [stdout, stderr] = ["", ""];
   child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
@@ -78,12 +81,6 @@ function start(name: string, env: NodeJS.ProcessEnv = {}, ...args: readonly stri
     return pattern.exec(stdout)?.[0] ?? expect.fail(stdout + stderr);
   };
   return { ended, printed };
-}
-
-async function freePort(): Promise<number> {
-  await using server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  return (server.address() as AddressInfo).port;
 }
 
 test("every example compiles, and has a test", async () => {

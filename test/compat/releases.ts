@@ -35,7 +35,7 @@ export async function unpacked(name: string): Promise<string> {
 
 /** The module URLs of `"current"`, or of a tarball. */
 export async function modulesOf(name: string): Promise<readonly string[]> {
-  if (name === "current") return entryPointsOf(ROOT);
+  if (name === "current") return entryPointsOf(inject("programs"));
   return [pathToFileURL(join(await unpacked(name), "index.js")).href];
 }
 

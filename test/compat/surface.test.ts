@@ -1,7 +1,7 @@
 /** Programs and scripts written against a release find everything that they used. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { breaksOf, parseListing } from "./surface.js";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -10,7 +10,7 @@ const FROZEN = new URL("frozen/", import.meta.url);
 test.for(readdirSync(FROZEN))("nothing public of release %s has been removed or made required", async (release) => {
   const listing = parseListing(readFileSync(new URL(`${release}/surface.txt`, FROZEN), "utf8"));
   expect(listing.get(". type:Node")).toContain(".start");
-  expect(await breaksOf(listing, ROOT)).toEqual([]);
+  expect(await breaksOf(listing, ROOT, inject("programs"))).toEqual([]);
 });
 
 test("the check notices each kind of break", async () => {
@@ -24,7 +24,7 @@ test("the check notices each kind of break", async () => {
       "log events: node.asleep node.failed",
     ].join("\n"),
   );
-  expect(await breaksOf(listing, ROOT)).toEqual([
+  expect(await breaksOf(listing, ROOT, inject("programs"))).toEqual([
     ". createForest is gone",
     ". createNode (0) has lost .colour",
     ". createNode (0) has lost ?path",

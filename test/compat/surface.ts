@@ -14,8 +14,8 @@ const WRITTEN_BY_USERS =
 const helpTexts = new Map<string, Promise<string>>();
 
 /** Starts one process for each command, however many releases are compared. */
-function helpText(checkout: string, words: readonly string[]): Promise<string> {
-  const args = [join(checkout, "dist/src/cli/main.js"), ...words, "--help"];
+function helpText(folder: string, words: readonly string[]): Promise<string> {
+  const args = [join(folder, "dist/src/cli/main.js"), ...words, "--help"];
   const text =
     helpTexts.get(args.join(" ")) ?? promisify(execFile)(process.execPath, args).then(({ stdout }) => stdout);
   helpTexts.set(args.join(" "), text);
@@ -23,8 +23,8 @@ function helpText(checkout: string, words: readonly string[]): Promise<string> {
 }
 
 /** Names that scripts and log queries depend on: commands, flags, variables and log events. */
-async function namesOf(checkout: string, only?: Listing): Promise<Listing> {
-  const helpOf = (...words: readonly string[]): Promise<string> => helpText(checkout, words);
+async function namesOf(checkout: string, only?: Listing, bundle = checkout): Promise<Listing> {
+  const helpOf = (...words: readonly string[]): Promise<string> => helpText(bundle, words);
   const names = new Map<string, readonly string[]>();
   for (const command of matches(await helpOf(), /(?<=^ {2})[a-z-]+(?= {2})/gm)) {
     if (only?.has(`command ${command}`) === false) continue;
@@ -56,10 +56,10 @@ export function parseListing(text: string): Listing {
   );
 }
 
-/** Describes each way in which the checkout breaks a program written against the listing. */
-export async function breaksOf(listing: Listing, checkout: string): Promise<readonly string[]> {
+/** Describes each way in which the checkout breaks a program written against the listing. `bundle` is its bundled copy. */
+export async function breaksOf(listing: Listing, checkout: string, bundle: string): Promise<readonly string[]> {
   using types = new TypeSurface(checkout);
-  const names = await namesOf(checkout, listing);
+  const names = await namesOf(checkout, listing, bundle);
   return [...listing].flatMap(([place, before]) => {
     const now = names.get(place) ?? types.stepsAt(place);
     if (now === undefined) return [`${place} is gone`];

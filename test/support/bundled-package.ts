@@ -3,7 +3,7 @@
  * times as much CPU, and the tests start hundreds of processes.
  */
 import { cp, readFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
 
@@ -16,23 +16,31 @@ const EXTERNAL = ["xstate", "msgpackr", "write-file-atomic", "ajv", "pg", "pino"
 const REQUIRE =
   'import { createRequire as makeRequire } from "node:module"; const require = makeRequire(import.meta.url);';
 
-/** Modules that find files next to themselves, such as the dashboard's page, keep looking in the real package. */
-const keepLocations: Plugin = {
-  name: "keep-locations",
-  setup(bundler) {
-    bundler.onLoad({ filter: /\/dist\/src\/.*\.js$/ }, async ({ path }) => ({
-      contents: (await readFile(path, "utf8"))
-        .replaceAll("import.meta.url", JSON.stringify(pathToFileURL(path).href))
-        .replaceAll("import.meta.dirname", JSON.stringify(dirname(path))),
-    }));
-  },
-};
+/** The programs that the demos start. */
+const DEMO_PROGRAMS = ["*-process", "worker", "digester"].map((name) => `dist/src/cli/demos/*/${name}.js`);
+
+/** Modules that find files next to themselves keep looking in the real package, but demos start bundled programs. */
+function keepLocations(folder: string): Plugin {
+  const urlOf = (path: string): URL =>
+    pathToFileURL(path.includes("/cli/demos/") ? join(folder, relative(ROOT, path)) : path);
+  return {
+    name: "keep-locations",
+    setup(bundler) {
+      bundler.onLoad({ filter: /\/dist\/src\/.*\.js$/ }, async ({ path }) => ({
+        contents: (await readFile(path, "utf8"))
+          .replaceAll("import.meta.url", JSON.stringify(urlOf(path).href))
+          .replaceAll("import.meta.dirname", JSON.stringify(dirname(path))),
+      }));
+    },
+  };
+}
 
 /** Writes the bundle and a manifest to `folder`, so that `fractal-tree` resolves to the bundle for programs in it. */
 export async function bundlePackage(folder: string): Promise<void> {
   await cp(join(ROOT, "package.json"), join(folder, "package.json"));
   const { exports, bin } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as Record<string, object>;
-  await bundle(JSON.stringify([exports, bin]).match(/dist\/[\w/-]+\.js\b/g) ?? [], folder);
+  const entryPoints = JSON.stringify([exports, bin]).match(/dist\/[\w/-]+\.js\b/g) ?? [];
+  await bundle([...entryPoints, ...DEMO_PROGRAMS], folder);
 }
 
 /** Bundles files of this checkout, each to the same relative path in `folder`. */
@@ -50,6 +58,6 @@ export async function bundle(entryPoints: string[], folder: string): Promise<voi
     target: "node20",
     external: EXTERNAL,
     banner: { js: REQUIRE },
-    plugins: [keepLocations],
+    plugins: [keepLocations(folder)],
   });
 }

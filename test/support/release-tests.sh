@@ -5,8 +5,16 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export ALREADY_BUILT=1
 
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+
+# The fast tests never wait, so they use the CPU that the other parts leave idle. Their output comes last.
+.ci/on-node 24 vitest run --mode fast --maxWorkers=1 >"$log" 2>&1 &
+fast=$!
+
 status=0
 vitest run --mode release || status=1
 npm run --silent test:nats-current || status=1
-.ci/on-node 24 vitest run --mode fast || status=1
+wait "$fast" || status=1
+cat "$log"
 exit "$status"

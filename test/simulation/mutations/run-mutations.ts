@@ -1,21 +1,19 @@
 /** Known bugs of trees, and what has to notice them. */
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
+import { build } from "esbuild";
 import { simulate } from "fractal-tree/testing";
 import { COORDINATION_MUTATIONS } from "./coordination.js";
-import { hunt, type MutationResult, type MutationRun, ROOT, type Simulator } from "./hunt.js";
+import { hunt, type MutationResult, type MutationRun, type Simulator } from "./hunt.js";
 import type { Mutation } from "./mutation.js";
 import { SUPERVISION_MUTATIONS } from "./supervision.js";
 
 export const MUTATIONS: readonly Mutation[] = [...COORDINATION_MUTATIONS, ...SUPERVISION_MUTATIONS];
 
 const trees: Simulator = {
-  copied: ["tsconfig.json", "tsconfig.build.json", "test/simulation"],
+  copied: ["tsconfig.json", "test/simulation"],
   program: "test/simulation/seed-worker.ts",
   prepare: async (folder) => {
-    const tsc = join(ROOT, "node_modules/.bin/tsc");
-    await promisify(execFile)(tsc, ["-p", "tsconfig.build.json", "--noCheck"], { cwd: folder });
+    const entryPoints = ["machines/**/*.ts", "src/**/*.ts"];
+    await build({ absWorkingDir: folder, entryPoints, outbase: ".", outdir: "dist", target: "node20" });
   },
   isGood: async (seed, nodes) => (await simulate({ seed, nodes })).broken.length === 0,
 };

@@ -1,15 +1,7 @@
 /** Known bugs of the log and its services, and what has to notice them. */
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
+import { build } from "esbuild";
 import { LOG_MUTATIONS } from "../../../log/simulation/mutations.js";
-import {
-  hunt,
-  type MutationResult,
-  type MutationRun,
-  ROOT,
-  type Simulator,
-} from "../../../simulation/mutations/hunt.js";
+import { hunt, type MutationResult, type MutationRun, type Simulator } from "../../../simulation/mutations/hunt.js";
 import type { Mutation } from "../../../simulation/mutations/mutation.js";
 import { tellServices } from "../tell.js";
 import { GUARANTEE_MUTATIONS } from "./guarantee-mutations.js";
@@ -30,8 +22,16 @@ const services: Simulator = {
   copied: ["test/log/simulation", "test/linearizability", "test/services/simulation"],
   program: `${WORKER}.js`,
   prepare: async (folder) => {
-    const options = ["--ignoreConfig", "--noCheck", "--target", "es2023", "--module", "nodenext"];
-    await promisify(execFile)(join(ROOT, "node_modules/.bin/tsc"), [...options, `${WORKER}.ts`], { cwd: folder });
+    const program = { entryPoints: [`${WORKER}.ts`], outfile: `${WORKER}.js` };
+    await build({
+      ...program,
+      absWorkingDir: folder,
+      bundle: true,
+      packages: "external",
+      format: "esm",
+      target: "node20",
+      platform: "node",
+    });
   },
   isGood: async (seed) => (verdicts[seed] ??= (await tellServices(seed)).isGood),
 };
