@@ -91,7 +91,8 @@ export function stateById(machine: AnyStateMachine, id: string): AnyStateNode | 
   return states.get(id);
 }
 
-function withDescendants(node: AnyStateNode): AnyStateNode[] {
+/** Lists a state and all states below it, each after its parent. */
+export function withDescendants(node: AnyStateNode): AnyStateNode[] {
   return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }
 
@@ -132,7 +133,7 @@ function logicMisfit(logic: AnyActorLogic, { snapshot }: StoredChild): string | 
 }
 
 /** Finds the logic of a named actor, or of an inline `invoke`, whose source XState names after its state. */
-function logicOf(machine: AnyStateMachine, src: string): AnyActorLogic | undefined {
+export function logicOf(machine: AnyStateMachine, src: string): AnyActorLogic | undefined {
   const [, place, stateId] = /^xstate\.invoke\.(\d+)\.(.*)$/s.exec(src) ?? [];
   const { actors } = machine.implementations;
   if (stateId === undefined) return Object.hasOwn(actors, src) ? (actors[src] as AnyActorLogic) : undefined;
