@@ -6,7 +6,7 @@
  * HST2. A discarded step has run no action, sent no event, and started or stopped no timer or child.
  */
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, ExecutableActionObject } from "xstate";
-import type { SystemIds } from "./system-ids.js";
+import { systemIdOf, type SystemIds } from "./system-ids.js";
 
 export const STOP = { type: "xstate.stop" };
 export const STOP_CHILD = "xstate.stopChild";
@@ -57,7 +57,7 @@ export class HeldStep {
   /** `before` is the snapshot to which the machine returns. */
   discard(before: AnyMachineSnapshot): void {
     // HST2. The new actors were never started, but XState has registered their system ids. Only a stop frees those.
-    const named = [...this.#created].filter((actor) => "systemId" in actor && actor.systemId !== undefined);
+    const named = [...this.#created].filter((actor) => systemIdOf(actor) !== undefined);
     if (named.length > 0) {
       const children = Object.fromEntries(named.map((actor) => [actor.sessionId, actor]));
       const scope = { ...this.#real, actionExecutor: runAtOnce, stopChild: () => {} };

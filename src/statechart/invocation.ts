@@ -11,6 +11,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { bindHost } from "./host.js";
+import type { ListingSystem } from "./system-ids.js";
 
 /** What is needed to start an invocation, as often as necessary. */
 export interface InvocationSpec {
@@ -65,7 +66,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   );
   Object.assign(parent.system, {
     get: (id: string): unknown => options.system().get(id),
-    getAll: () => options.system().getAll(),
+    getAll: () => (options.system() as ListingSystem).getAll?.(),
   });
   if (options.node !== undefined) bindHost(parent.system, options.node);
   const actor: AnyActorRef = createActor(spec.logic, { id: spec.id, parent, snapshot: { ...spec.snapshot } });

@@ -12,6 +12,11 @@ export interface LoopLimits {
   readonly maxChainedEvents: number;
 }
 
+/** Older versions of XState do not declare this option. */
+interface LimitedConfig {
+  readonly options?: { readonly maxIterations?: number };
+}
+
 export class EndlessLoopError extends Error {
   override readonly name = "EndlessLoopError";
   readonly code = "ACTOR_ENDLESS_LOOP";
@@ -46,7 +51,7 @@ export class LoopBounds {
   /** Runs one step of the logic. An initial step starts at 1, since XState does not announce its first microstep. */
   step<Result>(logic: AnyActorLogic, microsteps: 0 | 1, run: () => Result): Result {
     const outer = this.#step;
-    const own = isMachine(logic) ? logic.config.options?.maxIterations : undefined;
+    const own = isMachine(logic) ? (logic.config as LimitedConfig).options?.maxIterations : undefined;
     this.#step = { microsteps, limit: own ?? this.#limits.maxIterations };
     try {
       return run();

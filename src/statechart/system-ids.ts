@@ -5,14 +5,29 @@
 import type { AnyActor, AnyActorRef } from "xstate";
 import { propertyOf } from "../mishaps.js";
 
+/** Older versions of XState have no `getAll`. */
+export interface ListingSystem {
+  get: AnyActor["system"]["get"];
+  getAll?: () => object;
+}
+
+/** Reads the option, because older versions of XState have no `actor.systemId`. */
+export function systemIdOf(actor: AnyActorRef): unknown {
+  return propertyOf(propertyOf(actor, "options"), "systemId");
+}
+
 export class SystemIds {
   /** Running actors that XState no longer lists. */
   readonly #kept = new Map<string, AnyActorRef>();
 
   constructor(system: AnyActor["system"]) {
-    const { get, getAll } = system;
+    const { get, getAll } = system as ListingSystem;
     system.get = (id) => this.#running(id as string) ?? (get(id) as unknown);
-    system.getAll = () => ({ ...getAll(), ...Object.fromEntries([...this.#kept].filter(([id]) => this.#running(id))) });
+    if (getAll === undefined) return;
+    (system as ListingSystem).getAll = () => ({
+      ...getAll(),
+      ...Object.fromEntries([...this.#kept].filter(([id]) => this.#running(id))),
+    });
   }
 
   /** Lists the actor and its descendants under their ids again. */
@@ -36,7 +51,7 @@ export class SystemIds {
 
 function* withSystemIds(actor: AnyActorRef | undefined): Iterable<[string, AnyActorRef]> {
   if (actor === undefined) return;
-  const id = propertyOf(actor, "systemId");
+  const id = systemIdOf(actor);
   if (typeof id === "string") yield [id, actor];
   const children = propertyOf(actor.getSnapshot(), "children") ?? {};
   for (const child of Object.values(children as Record<string, AnyActorRef | undefined>)) yield* withSystemIds(child);

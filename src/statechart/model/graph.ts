@@ -1,6 +1,6 @@
-/** Explores a model with XState's graph functions. */
-import type { AnyActorLogic, AnyStateMachine } from "xstate";
-import { getAdjacencyMap, getStateNodes } from "xstate/graph";
+/** Explores the states and transitions of a model. */
+import type { AnyStateMachine } from "xstate";
+import { withDescendants } from "../fit.js";
 import { statePath } from "../view.js";
 
 export interface Model<State, Step> {
@@ -18,34 +18,26 @@ export interface Graph<State> {
   readonly targets: readonly State[];
 }
 
-/** An entry of XState's adjacency map. Each snapshot wraps a state of the model. */
-interface Vertex<State> {
-  readonly state: { readonly state: State };
-  readonly transitions: Readonly<Record<string, Pick<Vertex<State>, "state">>>;
-}
-
 /** Visits every state and transition, breadth first. To bound the search, throw from `stepsOf`. */
 export function explore<State, Step>(model: Model<State, Step>): Graph<State> {
-  const snapshotOf = (state: State): object => ({ status: "active", state });
-  const logic: AnyActorLogic = {
-    getInitialSnapshot: () => snapshotOf(model.initial),
-    getPersistedSnapshot: (snapshot) => snapshot,
-    transition: ({ state }, { step }) => snapshotOf(model.next(state, step)),
-  };
-  const adjacency = getAdjacencyMap(logic, {
-    events: ({ state }) => model.stepsOf(state).map((step, place) => ({ type: `step ${place}`, step })),
-    serializeEvent: ({ type }) => type,
-    serializeState: ({ state }) => `state ${model.keyOf(state)}`,
-  });
-  const vertices: readonly Vertex<State>[] = Object.values(adjacency);
-  return {
-    states: vertices.map(({ state }) => state.state),
-    targets: vertices.flatMap(({ transitions }) => Object.values(transitions).map(({ state }) => state.state)),
-  };
+  const states = new Map([[model.keyOf(model.initial), model.initial]]);
+  const targets: State[] = [];
+  // The loop also visits the entries that it adds.
+  for (const state of states.values()) {
+    for (const step of model.stepsOf(state)) {
+      const target = model.next(state, step);
+      const key = model.keyOf(target);
+      targets.push(target);
+      if (!states.has(key)) states.set(key, target);
+    }
+  }
+  return { states: [...states.values()], targets };
 }
 
 /** The paths of the states in which a machine can rest. A history state is never active. */
 export function statePathsOf(machine: AnyStateMachine): readonly string[] {
-  const nodes = getStateNodes(machine).filter(({ type, always }) => type !== "history" && always === undefined);
+  const nodes = withDescendants(machine.root)
+    .slice(1)
+    .filter(({ type, always }) => type !== "history" && always === undefined);
   return nodes.map(({ path }) => statePath(path));
 }
