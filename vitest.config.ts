@@ -10,7 +10,7 @@ const RELEASE = [
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
   "test/compat/previous-examples.test.ts",
-  "test/package/{docs-tutorial,git-url,tarball}.test.ts",
+  "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
 ];
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
@@ -37,6 +37,20 @@ const VIRTUAL_TIME: TestProjectInlineConfiguration = {
   },
 };
 
+/** The comparisons with plain XState actors again, with the oldest supported XState. The alias reaches only the sources, not `dist`. */
+const OLDEST_XSTATE: TestProjectInlineConfiguration = {
+  cacheDir: ".vitest-cache",
+  resolve: { alias: [{ find: /^xstate$/, replacement: "xstate-oldest" }] },
+  test: {
+    name: "oldest XState",
+    include: ["test/{actors/shard,machine-node}/differential.test.ts", "test/machine-node/rejected-events.test.ts"],
+    setupFiles: ["test/support/seed.ts", "test/support/seed-math-random.ts"],
+    testTimeout: TEST_LIMIT_MS,
+    isolate: false,
+    sequence: { groupOrder: 2 },
+  },
+};
+
 function realTime(include: string[], exclude: string[] = []): TestProjectInlineConfiguration {
   return {
     extends: true,
@@ -53,7 +67,7 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
   main: [VIRTUAL_TIME, realTime(REAL, RELEASE)],
   fast: [VIRTUAL_TIME],
-  release: [realTime(RELEASE)],
+  release: [realTime(RELEASE), OLDEST_XSTATE],
 };
 
 /** Without a mode, vitest runs any file that is named, against the sources. */

@@ -5,9 +5,9 @@ import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
 import { atLeast, callable, delay, duration, known, positiveInteger, record } from "../../option-checks.js";
-import { isMachine } from "../../statechart/describe.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { MachineView } from "../../statechart/view.js";
+import { assertSupportedMachine } from "../../statechart/xstate-version.js";
 import type { IndexValue } from "../state/state.js";
 import type { ActorAddress } from "./views.js";
 
@@ -119,7 +119,7 @@ export function actorKind<Machine extends AnyStateMachine>(
   options: ActorKindOptions<Machine> = {},
 ): ActorKind<Machine> {
   assertKindName("name", name);
-  if (!isMachine(machine)) throw new InvalidOptionError("machine", machine, "a machine of XState 5");
+  assertSupportedMachine("machine", machine);
   const version: unknown = machine.version ?? "";
   if (typeof version !== "string" || !/^[ -~]{0,64}$/.test(version)) {
     throw new InvalidOptionError("machine.version", version, "a string of at most 64 ASCII characters");

@@ -1,9 +1,8 @@
 /** The options with which a node or a child is given a user's machine, and their checks. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyStateMachine, ContextFrom, InputFrom } from "xstate";
-import { InvalidOptionError } from "../../errors.js";
 import { callable, flag, known, positiveInteger, record } from "../../option-checks.js";
-import { isMachine } from "../../statechart/describe.js";
+import { assertSupportedMachine } from "../../statechart/xstate-version.js";
 import type { ChildSpec, ChildTemplate, SupervisionOptions } from "../options/child-options.js";
 import { assertSchema } from "../options/commands.js";
 
@@ -73,9 +72,7 @@ type Given = Pick<MachineNodeOptions, "machine" | "input" | "machineOptions">;
 /** Returns null if there is no machine. `prefix` comes before option names in messages. @throws InvalidOptionError */
 export function resolveMachine(prefix: string, { machine, input, machineOptions }: Given): ResolvedMachine | null {
   if (machine === undefined && input === undefined && machineOptions === undefined) return null;
-  if (!isMachine(machine)) {
-    throw new InvalidOptionError(`${prefix}machine`, machine, "an XState 5 machine, as createMachine returns it");
-  }
+  assertSupportedMachine(`${prefix}machine`, machine);
   const option = `${prefix}machineOptions`;
   const options = record(option, machineOptions === undefined ? {} : machineOptions);
   known(option, options, [

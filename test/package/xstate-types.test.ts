@@ -1,0 +1,41 @@
+/** The published declarations, compiled with both ends of the range of `xstate`. */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import manifest from "fractal-tree/package.json" with { type: "json" };
+import { ROOT, runAsUser, temporaryFolder } from "./user-shell.js";
+
+const ENTRY_POINTS = Object.values(manifest.exports).flatMap((entry) => (typeof entry === "string" ? [] : entry.types));
+
+const PROGRAM = `
+import { createActor, createMachine } from "xstate";
+import { actorKind, type ActorEvent } from ${JSON.stringify(join(ROOT, "dist/src/actors.js"))};
+import { coordinationMachine } from ${JSON.stringify(join(ROOT, "dist/machines/index.js"))};
+
+const order = actorKind("order", createMachine({ types: {} as { events: { type: "pay" } } }));
+export const pay: ActorEvent<typeof order.machine> = { type: "pay" };
+// @ts-expect-error
+export const unknown: ActorEvent<typeof order.machine> = { type: "unknown" };
+// @ts-expect-error
+createActor(coordinationMachine, { input: {} as never }).send({ type: "unknown" });
+`;
+
+test.for(["xstate-oldest", "xstate"])("the declarations compile with %s", async (name) => {
+  await using project = await temporaryFolder();
+  const compilerOptions = {
+    strict: true,
+    noEmit: true,
+    module: "nodenext",
+    target: "esnext",
+    types: ["node"],
+    typeRoots: [join(ROOT, "node_modules/@types")],
+    paths: { xstate: [join(ROOT, "node_modules", name, "dist/xstate.cjs.d.mts")] },
+  };
+  const files = ["program.mts", ...ENTRY_POINTS.map((file) => join(ROOT, file))];
+  await writeFile(join(project.folder, "program.mts"), PROGRAM);
+  await writeFile(join(project.folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
+
+  const compiled = runAsUser(project.folder, join(ROOT, "node_modules/.bin/tsc"));
+  expect((await compiled.catch((failure: { stdout: string }) => failure)).stdout).toBe("");
+  await compiled;
+});
