@@ -5,6 +5,7 @@ import { textOf } from "../../mishaps.js";
 import { DurableActor, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import { misfitOf } from "../../statechart/fit.js";
+import { withInvokeOptions } from "../../statechart/invoke-options.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
@@ -67,7 +68,7 @@ export function activate(around: Surroundings, record: ActorRecord): Activation 
     const misfit = misfitOf(kind.machine, decoded.root);
     if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
     const actor = newActor(around, record.id, record.incarnation);
-    const effects = actor.restore(decoded);
+    const effects = actor.restore({ ...decoded, root: withInvokeOptions(kind.machine, decoded.root, isOlder) });
     return { actor, effects, migrated: isOlder ? steppedBy(around, actor.save()) : null };
   } catch (thrown) {
     return { actor: null, reason: `the snapshot cannot be restored: ${textOf(thrown)}` };
