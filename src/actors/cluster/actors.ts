@@ -12,7 +12,7 @@ import { known, list, positiveInteger, record, withMethods } from "../../option-
 import { onAbort } from "../../shared-listeners.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
-import { dryRun } from "../shard/dry-run.js";
+import { dryRun, versionWarnings } from "../shard/dry-run.js";
 import { ActorCalls } from "./actor-calls.js";
 import { type KindClient, KindHandle } from "./actors-of.js";
 import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
@@ -118,7 +118,7 @@ class ActorsOfNode implements Actors {
         const isStored = await state.has(kind.name, { clock, signal });
         const report = isStored
           ? await dryRun(kind, await state.open(kind.name, { clock, random, signal }), { signal, maxProblems })
-          : notStored(kind.name, newKinds.includes(kind.name));
+          : notStored(kind, newKinds.includes(kind.name));
         reports.push({ kind: kind.name, isStored, ...report });
       }
       return { ok: reports.every(({ ok }) => ok), kinds: reports };
@@ -138,11 +138,11 @@ class ActorsOfNode implements Actors {
 }
 
 /** A check of the wrong storage finds no actor that fails, and must not pass for that reason. */
-function notStored(kind: string, isNew: boolean): DryRunReport {
+function notStored({ name: kind, version }: ActorKind, isNew: boolean): DryRunReport {
   const advice =
     "check its name and the state's database, schema, folder or prefix; for a first deploy, list it in newKinds";
   const problems = isNew ? [] : [{ id: "", version: "", reason: `the kind ${kind} is not stored here; ${advice}` }];
-  return { ok: isNew, checked: 0, migrated: 0, failed: 0, problems };
+  return { ok: isNew, checked: 0, migrated: 0, failed: 0, problems, warnings: versionWarnings(version) };
 }
 
 function toKindInfo({ kind, hosts }: KindListing): KindInfo {

@@ -127,8 +127,13 @@ export interface DryRunReport {
   readonly checked: number;
   /** How many actors `migrate` would convert. */
   readonly migrated: number;
-  /** How many actors would be paused, or were written by a newer version. */
+  /** How many actors would be paused or stuck, or were written by a newer version. */
   readonly failed: number;
   /** The first of the failed actors. */
   readonly problems: readonly { readonly id: string; readonly version: string; readonly reason: string }[];
+  /**
+   * What may go wrong but leaves `ok` true, such as a missing context field. `count` is the number of actors with this
+   * warning, and `id` is the first of them. A warning about the kind itself has an empty `id` and a `count` of 0.
+   */
+  readonly warnings: readonly { readonly id: string; readonly count: number; readonly reason: string }[];
 }

@@ -1,5 +1,9 @@
 /** Checks all stored actors of a kind against a machine, as their next activation would. It writes nothing. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { textOf } from "../../mishaps.js";
+import type { Finding } from "../../statechart/missed-transitions.js";
+import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
+import { upgradeFindings } from "../../statechart/upgrade-findings.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
@@ -9,8 +13,15 @@ import { fromRow } from "./record.js";
 
 export interface DryRunOptions {
   readonly signal?: AbortSignal | undefined;
-  /** How many failed actors the report lists. @default 100 */
+  /** How many failed actors, and how many warnings about actors, the report lists. @default 100 */
   readonly maxProblems?: number | undefined;
+}
+
+type Warning = DryRunReport["warnings"][number];
+
+interface Verdict {
+  readonly problem: string | null;
+  readonly warnings: readonly string[];
 }
 
 const PAGE_SIZE = 500;
@@ -19,15 +30,37 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
   const around = { kind, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
   const problems: DryRunReport["problems"][number][] = [];
   const counts = { checked: 0, migrated: 0, failed: 0 };
+  const warnings = new Map<string, Warning>();
+  const { maxProblems = 100 } = options;
   for await (const row of rowsOf(store, options.signal)) {
-    const reason = problemOf(around, row);
+    const verdict = verdictOn(around, row);
     counts.checked++;
-    if (reason === null) counts.migrated += Number(row.status !== "done" && row.version !== kind.version);
-    else if (++counts.failed <= (options.maxProblems ?? 100)) {
-      problems.push({ id: row.id, version: row.version, reason: shortened(reason) });
+    if (verdict.problem === null) counts.migrated += Number(row.status !== "done" && row.version !== kind.version);
+    else if (++counts.failed <= maxProblems) {
+      problems.push({ id: row.id, version: row.version, reason: shortened(verdict.problem) });
+    }
+    for (const reason of new Set(verdict.warnings.map((each) => shortened(each)))) {
+      const { id, count } = warnings.get(reason) ?? { id: row.id, count: 0 };
+      if (count > 0 || warnings.size < maxProblems) warnings.set(reason, { id, count: count + 1, reason });
     }
   }
-  return { ok: counts.failed === 0, ...counts, problems };
+  const all = [...versionWarnings(kind.version), ...warnings.values()];
+  return { ok: counts.failed === 0, ...counts, problems, warnings: all };
+}
+
+/** Warns of a version that `compareVersions` orders otherwise than its author probably expects. */
+export function versionWarnings(version: string): Warning[] {
+  const reason = orderWarning(version);
+  return reason === null ? [] : [{ id: "", count: 0, reason }];
+}
+
+function orderWarning(version: string): string | null {
+  if (/^(?=.*[a-f])[\da-f]{7,}$/.test(version)) {
+    return `the version ${version} looks like a hash, so the next one may count as older; use a number that grows`;
+  }
+  const [, release] = /^(v?\d+(?:\.\d+)*)(?:[-.+_~]?[a-z]|(?<=\.\d+)[-+]\d)/i.exec(version) ?? [];
+  if (release === undefined) return null;
+  return `the version ${version} counts as newer than ${release}, so ${release} cannot follow it; use only numbers`;
 }
 
 async function* rowsOf(store: KindStore, signal: AbortSignal | undefined): AsyncGenerator<StoredActor> {
@@ -42,9 +75,28 @@ async function* rowsOf(store: KindStore, signal: AbortSignal | undefined): Async
   } while (after !== undefined);
 }
 
-function problemOf(around: Surroundings, row: StoredActor): string | null {
-  const tooNew = tooNewReason(around.kind, row);
-  if (tooNew !== null || row.status === "done") return tooNew;
-  const activation = activate(around, fromRow(row));
-  return activation.actor === null ? activation.reason : null;
+function verdictOn(around: Surroundings, row: StoredActor): Verdict {
+  const { kind } = around;
+  const tooNew = tooNewReason(kind, row);
+  if (tooNew !== null) return { problem: tooNew, warnings: versionWarnings(row.version).map(({ reason }) => reason) };
+  if (row.status === "done") return { problem: null, warnings: [] };
+  const record = fromRow(row);
+  const activation = activate(around, record);
+  if (activation.actor === null) return { problem: activation.reason, warnings: [] };
+  try {
+    const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
+    return verdictFrom(findings, row.version !== kind.version || kind.version === "");
+  } catch (thrown) {
+    return { problem: `the restored snapshot cannot be stored again: ${textOf(thrown)}`, warnings: [] };
+  }
+}
+
+function verdictFrom(findings: readonly Finding[], mayHaveChanged: boolean): Verdict {
+  const stuck = findings.find(
+    ({ severity }) => severity === "stuck" || (severity === "stuckIfChanged" && mayHaveChanged),
+  );
+  return {
+    problem: stuck === undefined ? null : `the actor would be stuck: ${stuck.reason}`,
+    warnings: findings.filter((finding) => finding !== stuck).map(({ reason }) => reason),
+  };
 }

@@ -70,6 +70,7 @@ describe("a snapshot that does not fit", () => {
       migrated: 0,
       failed: 1,
       problems: [{ id: "o", version: "", reason }],
+      warnings: [],
     });
     expect(await rowOf(rig)).toEqual(before);
 
