@@ -47,6 +47,7 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
     setupFiles: ["test/support/seed.ts", "test/support/seed-math-random.ts"],
     testTimeout: TEST_LIMIT_MS,
     isolate: false,
+    fileParallelism: false,
     sequence: { groupOrder: 2 },
   },
 };
@@ -63,11 +64,15 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
   };
 }
 
+function built(project: TestProjectInlineConfiguration): TestProjectInlineConfiguration {
+  return { ...project, plugins: [builtSources()] };
+}
+
 /** The npm scripts build the package and select one of these with `--mode`. */
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
-  main: [VIRTUAL_TIME, realTime(REAL, RELEASE)],
-  fast: [VIRTUAL_TIME],
-  release: [realTime(RELEASE), OLDEST_XSTATE],
+  main: [built(VIRTUAL_TIME), built(realTime(REAL, RELEASE))],
+  fast: [built(VIRTUAL_TIME)],
+  release: [built(realTime(RELEASE)), OLDEST_XSTATE],
 };
 
 /** Without a mode, vitest runs any file that is named, against the sources. */
@@ -75,7 +80,6 @@ const ALL = [VIRTUAL_TIME, realTime([...REAL, ...RELEASE])];
 
 export default defineConfig(({ mode }) => {
   if (mode === "fast") process.env["TEST_WITHOUT_SERVERS"] = "1";
-  const suite = SUITES[mode];
   const reports = process.env["TEST_REPORTS"];
   return {
     // Outside node_modules, which the demo digests: a run must not change what another one reads.
@@ -95,7 +99,7 @@ export default defineConfig(({ mode }) => {
         : ["default"],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
-      projects: suite?.map((project) => ({ ...project, plugins: [builtSources()] })) ?? ALL,
+      projects: SUITES[mode] ?? ALL,
     },
   };
 });
