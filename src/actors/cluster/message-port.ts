@@ -1,5 +1,6 @@
 /** Carries the messages between actors: from the outbox of a shard on this node to the owner of the receiving shard. */
 import { shardOf } from "../../../machines/actors/placement.js";
+import { isTooLarge } from "../shard/messages.js";
 import type { MessageBatch, MessagePort } from "../shard/ports.js";
 import type { Delivery } from "./host-operations.js";
 import type { Router } from "./router.js";
@@ -15,14 +16,33 @@ export function messagePort(routerOf: (kind: string) => Router): MessagePort {
       if (router.shards === 0) await withinWait(router, { signal }, async () => {});
       return shardOf(id, router.shards);
     },
+    // A host on this node needs no transport. If another host owns the receiver after all, the message is a dead letter.
+    bytesMax: (kind) => {
+      const { local, runtime } = routerOf(kind);
+      return local === null ? runtime.core.maxBodyBytes() : Infinity;
+    },
     deliver: (kind, shard, batch, signal) => {
       const router = routerOf(kind);
       const delivery: Delivery = { shard, batch: fitting(batch, router.runtime.core.maxBodyBytes() / 2) };
-      return withinWait(router, { signal, timeoutMs: DELIVERY_MS }, (until) =>
-        untilAnswered<number>(router, shard, "deliver", delivery, until),
-      );
+      return withinWait(router, { signal, timeoutMs: DELIVERY_MS }, (until) => deliver(router, delivery, until));
     },
   };
+}
+
+/** A later hop may carry less than this node's transport, so a batch that is too large is halved. */
+async function deliver(router: Router, { shard, batch }: Delivery, signal: AbortSignal): Promise<number> {
+  try {
+    return await untilAnswered<number>(router, shard, "deliver", { shard, batch }, signal);
+  } catch (error) {
+    const { source, messages } = batch;
+    const [first] = messages;
+    if (!isTooLarge(error) || first === undefined) throw error;
+    // Half of one message is an empty batch, whose answer tells whether the message has arrived on another way.
+    const half = messages.slice(0, Math.floor(messages.length / 2));
+    const through = await deliver(router, { shard, batch: { source, messages: half } }, signal);
+    if (half.length === 0 && through < first.sequence) throw error;
+    return through;
+  }
 }
 
 /** The first messages of a batch, at least one. The answer tells the shard where to go on. */

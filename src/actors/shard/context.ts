@@ -5,6 +5,7 @@ import type { Logger } from "../../node/options/options.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ShardStore } from "../state/state.js";
 import type { Surroundings } from "./activation.js";
+import type { MemoryBudget } from "./memory-budget.js";
 import type { ShardEnd, ShardObserver } from "./ports.js";
 import type { Tracing } from "./tracing.js";
 
@@ -14,6 +15,7 @@ export interface ShardContext extends Surroundings {
   readonly random: Random;
   readonly logger: Logger;
   readonly observer: ShardObserver;
+  readonly budget: MemoryBudget;
   /** Undefined if the node has no telemetry. */
   readonly tracing: Tracing | undefined;
   /** Aborts when the shard has ended. */

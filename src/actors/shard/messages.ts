@@ -1,6 +1,6 @@
 /** The encoding of a message between actors. The outbox, parked messages and dead letters all hold these bytes. */
 import type { AnyEventObject } from "xstate";
-import { textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { StepFailure } from "../../statechart/step-failure.js";
@@ -8,7 +8,8 @@ import { eventProblem } from "../../statechart/view.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import type { ActorAddress, ActorDeadLetter } from "../kind/views.js";
 import type { DeadLetter } from "../state/state.js";
-import { checkId } from "./checks.js";
+import { checkId, validateEvent } from "./checks.js";
+import type { ShardContext } from "./context.js";
 
 export interface Message {
   /** The version of this layout. */
@@ -19,6 +20,15 @@ export interface Message {
   readonly sentAtMs: number;
   /** The headers of the trace in which it was sent. */
   readonly meta?: Meta | undefined;
+  /** It was stored for an actor that was too new for its host. The host that applies it checks it against the schema. */
+  readonly isUnchecked?: true;
+}
+
+/** A message with the output of its receiver's schema. */
+export interface CheckedMessage {
+  readonly data: Uint8Array;
+  /** Why it is a dead letter, whatever the state of its receiver. */
+  readonly problem: string | null;
 }
 
 export interface EncodedMessage extends ActorAddress {
@@ -66,6 +76,34 @@ export function decodeMessage(data: Uint8Array): Message | null {
   } catch {
     return null;
   }
+}
+
+export async function checkMessage({ kind, clock }: ShardContext, data: Uint8Array): Promise<CheckedMessage> {
+  const message = decodeMessage(data);
+  if (message === null) return { data, problem: "it cannot be read" };
+  if (kind.settings.events === undefined) return { data, problem: null };
+  const event = await validateEvent(kind, message.event, clock);
+  if (typeof event === "string") return { data, problem: event };
+  try {
+    return { data: encodeMessage({ ...message, event }), problem: null };
+  } catch (thrown) {
+    return { data, problem: `the output of the schema cannot be stored: ${textOf(thrown)}` };
+  }
+}
+
+export function markUnchecked(data: Uint8Array): Uint8Array {
+  const message = decodeMessage(data);
+  return message === null ? data : encodeMessage({ ...message, isUnchecked: true });
+}
+
+/** Why a receiver with this limit cannot take the message, or null if it can. */
+export function sizeProblem({ length }: Uint8Array, bytesMax: number): string | null {
+  return length > bytesMax ? `it has ${length} bytes, and the receiver's limit is ${bytesMax}` : null;
+}
+
+/** Whether a delivery failed because a transport on its way does not carry that many bytes. */
+export function isTooLarge(thrown: unknown): boolean {
+  return ["PAYLOAD_TOO_LARGE", "TOO_LARGE_FOR_HOP"].includes(codeOf(thrown));
 }
 
 export function toDeadLetter({ id, data, reason, atMs }: DeadLetter): ActorDeadLetter {

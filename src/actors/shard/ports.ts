@@ -35,7 +35,7 @@ export interface Shard {
   resume(id: string, options?: { readonly discard?: boolean }, key?: string, meta?: Meta): Promise<ActorView>;
   /** Resolves with whether the actor existed. */
   delete(id: string, key?: string): Promise<boolean>;
-  /** Stores messages from another shard. Resolves with the highest sequence number now stored from that source. */
+  /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
   receive(batch: MessageBatch): Promise<number>;
   /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
   subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
@@ -75,7 +75,12 @@ export interface MessageBatch {
 export interface MessagePort {
   /** Returns the number of the shard that holds an actor. */
   shardOf(kind: string, id: string, signal: AbortSignal): Promise<number>;
-  /** Calls `receive` at the owner of the shard, and returns its result. It must settle in bounded time. */
+  /** The size of the largest message that can reach this kind. @default no limit */
+  bytesMax?(kind: string): number;
+  /**
+   * Calls `receive` at the owner of the shard, and returns its result. It must settle in bounded time. It rejects with an
+   * error that passes `isTooLarge` only if the first message alone is too large, and the receiver does not have it.
+   */
   deliver(kind: string, shard: number, batch: MessageBatch, signal: AbortSignal): Promise<number>;
 }
 
@@ -110,8 +115,12 @@ export interface ShardLimits {
   readonly maxAwake?: number;
   /** How many calls and steps may wait. One actor may take up half of this. @default 10_000 */
   readonly maxPending?: number;
-  /** How many undelivered messages to one kind are kept before steps that send more fail. @default 10_000 */
+  /** How many undelivered messages to one kind are kept before callers' events that send more fail. @default 10_000 */
   readonly maxOutbox?: number;
+  /** Idle actors leave memory while the snapshots of all the node's idle actors are larger. @default 134_217_728 */
+  readonly awakeBytesMax?: number;
+  /** How many bytes of events from one callback or observable may wait before it fails. @default 33_554_432 */
+  readonly callbackBytesMax?: number;
 }
 
 export interface ShardOptions extends ShardLimits {

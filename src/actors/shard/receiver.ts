@@ -5,14 +5,12 @@
  * RV2. The messages of one source are taken in the order of their numbers, and each number only once.
  */
 import { InvalidOptionError } from "../../errors.js";
-import { textOf } from "../../mishaps.js";
 import { isBytes } from "../../realms.js";
 import { isStorableName } from "../state/names.js";
 import { unavailable } from "./calls.js";
-import { validateEvent } from "./checks.js";
 import type { Committer } from "./committer.js";
 import type { ShardContext } from "./context.js";
-import { decodeMessage, encodeMessage } from "./messages.js";
+import { checkMessage } from "./messages.js";
 import type { MessageBatch } from "./ports.js";
 import type { Residents } from "./residents.js";
 import type { Arrival } from "./steps.js";
@@ -39,33 +37,29 @@ export class Receiver {
     const targets = fresh.map(({ id }) => this.#residents.get(id));
     for (const resident of targets) resident.holds++;
     const arrivals = await Promise.all(fresh.map(({ sequence, data }) => this.#arrivalOf(counter, sequence, data)));
-    await this.#residents.whenLoaded(fresh.map(({ id }) => id));
-    for (const [place, resident] of targets.entries()) {
-      const arrival = arrivals[place] as Arrival;
-      if (this.#context.hasEnded || resident.tooNew !== null) break;
-      if (arrival.sequence <= last()) continue; // RV2
-      this.#counters.set(counter, arrival.sequence);
-      resident.replay(arrival); // RV1
+    let taken = 0;
+    for (const resident of targets) {
+      const arrival = arrivals[taken] as Arrival;
+      if (!resident.isLoaded) await this.#residents.whenLoaded([resident.id]);
+      if (this.#context.hasEnded) break;
+      if (arrival.sequence > last()) {
+        // The rest stays in the sender's outbox, and comes again after this commit.
+        if (taken > 0 && resident.isBusy) break;
+        this.#counters.set(counter, arrival.sequence); // RV2
+        resident.replay(arrival); // RV1
+      }
+      taken++;
+      if (--resident.holds === 0) resident.drain();
     }
-    for (const resident of targets) if (--resident.holds === 0) resident.drain();
+    for (const resident of targets.slice(taken)) if (--resident.holds === 0) resident.drain();
     const through = last();
     if (await this.#committer.barrier()) return through;
     throw unavailable(this.#context.kind.name, null, "the shard has ended", "unknown");
   }
 
   async #arrivalOf(counter: string, sequence: number, data: Uint8Array): Promise<Arrival> {
-    const arrival = { type: "message", counter, sequence, data: new Uint8Array(data), problem: null } as const;
-    const message = decodeMessage(data);
-    if (message === null) return { ...arrival, problem: "it cannot be read" };
-    if (this.#context.kind.settings.events === undefined) return arrival;
-    const event = await validateEvent(this.#context.kind, message.event, this.#context.clock);
-    try {
-      return typeof event === "string"
-        ? { ...arrival, problem: event }
-        : { ...arrival, data: encodeMessage({ ...message, event }) };
-    } catch (thrown) {
-      return { ...arrival, problem: `the output of the schema cannot be stored: ${textOf(thrown)}` };
-    }
+    const original = new Uint8Array(data);
+    return { type: "message", counter, sequence, original, ...(await checkMessage(this.#context, original)) };
   }
 }
 

@@ -9,23 +9,41 @@ import type { StoredActor } from "../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
+import { Inbox } from "./inbox.js";
 import { Invocations } from "./invocations.js";
-import { type ActorRecord, fromRow } from "./record.js";
+import { bytesOfStep } from "./memory-budget.js";
+import { markUnchecked } from "./messages.js";
+import { Overflow } from "./overflow.js";
+import { type ActorRecord, fromRow, ROW_FORMAT } from "./record.js";
 import { Revision } from "./revision.js";
 import { Stepper } from "./stepper.js";
-import { type Call, type Change, type Input, isCall, type Step, type StepOwner } from "./steps.js";
+import {
+  type Arrival,
+  type Call,
+  type Change,
+  type Input,
+  isCall,
+  type OverflowPage,
+  type Step,
+  type StepOwner,
+} from "./steps.js";
 import { viewOf } from "./views.js";
 import { WallAlarm } from "./wall-alarm.js";
 
+/** Only a machine that answers each of its own events with several more comes near this. */
+const INBOX_SIZE_MAX = 1_000_000;
+
 export interface ResidentPort {
-  /** How many inputs and steps of one actor may wait. */
-  readonly pendingMax: number;
+  readonly callbackBytesMax: number;
+  /** By actor id. */
+  readonly overflows: Map<string, Overflow>;
   isClosing(): boolean;
   addStep(step: Step): void;
   hasOutboxCapacity(kind: string): boolean;
+  messageBytesMax(kind: string): number;
   /** Gives an input to the actor with this id, and loads the actor if it sleeps. */
   post(id: string, input: Input): void;
-  /** The inbox has grown or shrunk by this many inputs. */
+  /** The inbox has grown or shrunk by this many calls. */
   countInputs(change: number): void;
   setWake(id: string, atMs: number | null): void;
   publish(id: string, record: ActorRecord | null, emitted: readonly AnyEventObject[]): void;
@@ -41,6 +59,8 @@ export class Resident implements StepOwner, Callee {
   usedAtMs = 0;
   /** Monotonic time at which it went to the end of the idle actors; null while it is not among them. */
   queuedAtMs: number | null = null;
+  /** What it counts among the idle actors. */
+  idleBytes = 0;
   /** While above 0, it stays in memory. */
   holds = 0;
   isLoaded = false;
@@ -48,9 +68,11 @@ export class Resident implements StepOwner, Callee {
   tooNew: string | null = null;
   readonly #context: ShardContext;
   readonly #port: ResidentPort;
-  readonly #inbox: Input[] = [];
+  readonly #inbox: Inbox;
+  #overflow: Overflow | undefined;
   #committed: ActorRecord | null = null;
   #uncommitted = 0;
+  #uncommittedBytes = 0;
   #isDraining = false;
   #invocations: Invocations | undefined;
   /** For the timers of an actor whose stored wake time says only that it has an invocation. */
@@ -60,15 +82,18 @@ export class Resident implements StepOwner, Callee {
     this.id = id;
     this.#context = context;
     this.#port = port;
+    this.#inbox = new Inbox(port.callbackBytesMax);
+    this.#overflow = port.overflows.get(id);
     const stepperPort = {
       add: (change: Change) => this.#add(change),
       hasOutboxCapacity: (kind: string) => port.hasOutboxCapacity(kind),
+      messageBytesMax: (kind: string) => port.messageBytesMax(kind),
     };
     this.stepper = new Stepper(context, stepperPort, id, null);
   }
 
   get pending(): number {
-    return this.#inbox.length + this.#uncommitted;
+    return this.#inbox.size + this.#uncommitted;
   }
 
   get invocations(): number {
@@ -76,7 +101,16 @@ export class Resident implements StepOwner, Callee {
   }
 
   get exists(): boolean {
-    return this.#committed !== null;
+    return this.#committed !== null && this.tooNew === null;
+  }
+
+  get snapshotBytes(): number {
+    return this.#committed?.snapshot.length ?? 0;
+  }
+
+  /** Whether further messages should wait for a commit. */
+  get isBusy(): boolean {
+    return this.#context.budget.isFull || (this.#inbox.size > 0 && this.#uncommitted > 0);
   }
 
   /** Whether it can be dropped from memory. */
@@ -87,7 +121,7 @@ export class Resident implements StepOwner, Callee {
   loaded(row: StoredActor | undefined): void {
     this.isLoaded = true;
     this.tooNew = row === undefined ? null : tooNewReason(this.#context.kind, row);
-    if (row !== undefined && this.tooNew !== null) this.#context.observer.tooNew?.(row.version);
+    if (row !== undefined && this.tooNew !== null) this.#holdTooNew(row);
     else if (row !== undefined) {
       this.#committed = fromRow(row);
       this.stepper.reset(this.#committed);
@@ -97,10 +131,13 @@ export class Resident implements StepOwner, Callee {
   }
 
   post(input: Input): void {
-    const canPass = this.#inbox.length === 0 && this.#canDrain && !isValidating(input);
+    const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
     if (canPass) return this.#drain(input);
+    if (input.type === "local" && this.#inbox.size >= INBOX_SIZE_MAX) {
+      return this.#complain("send", `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait`);
+    }
     this.#inbox.push(input);
-    this.#port.countInputs(1);
+    if (isCall(input)) this.#port.countInputs(1);
     this.drain();
   }
 
@@ -108,7 +145,7 @@ export class Resident implements StepOwner, Callee {
     this.#port.post(this.id, call);
   }
 
-  /** Takes the inputs in the inbox, up to the first one that still waits for its schema. */
+  /** Takes the inputs in the inbox, up to the first one that must wait for its schema or for a commit. */
   drain(): void {
     if (this.#canDrain) this.#drain(undefined);
   }
@@ -119,19 +156,23 @@ export class Resident implements StepOwner, Callee {
     stepper.advance();
     if (input === undefined || input.type === "wake") return;
     if (isCall(input)) takeCall(this.#context, this, input);
-    else if (input.type === "report") stepper.report(input, this.pending > this.#port.pendingMax);
+    else if (input.type === "report") stepper.report(input);
     else if (input.type === "local") this.#takeLocal(input);
-    else stepper.park(input);
-    if (input.type === "message" || input.type === "resume") stepper.advance();
+    else if (input.type === "page") this.#takePage(input);
+    else this.#park(input);
+    if (input.type === "message" || input.type === "page" || input.type === "resume") stepper.advance();
   }
 
   rollBack(): void {
-    this.#uncommitted = 0;
+    this.#count(-this.#uncommitted, -this.#uncommittedBytes);
+    this.#overflow?.rollBack();
     this.keys.clear();
     this.stepper.reset(this.#committed);
   }
 
-  committed({ record, key, effects = [], cause }: Step): void {
+  committed(step: Step): void {
+    const { record, key, effects = [], cause, overflow } = step;
+    if (overflow !== undefined) this.#overflow?.committed(overflow);
     if (key !== undefined) this.keys.delete(key);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
@@ -157,32 +198,39 @@ export class Resident implements StepOwner, Callee {
     else tracing.step(current, cause, clock.wallNow(), (meta) => this.#runAll(effects, emitted, meta));
     if (record !== undefined) this.#invocations?.follow(record);
     if (cause !== undefined || record === null) this.#port.publish(this.id, current, emitted);
-    this.#uncommitted--;
+    this.#count(-1, -bytesOfStep(step));
     if (record !== undefined && this.#uncommitted > 0) this.#schedule();
-    this.#settle();
+    if (this.#inbox.size > 0) this.drain();
+    else this.#settle();
   }
 
-  /** Stops its invocations and its alarm. */
+  /** Stops its invocations and its alarm. Inputs that waited for a commit are taken, so that a close commits them. */
   halt(): void {
     this.#invocations?.close();
     this.#alarm?.clear();
+    if (this.#inbox.size > 0) this.drain();
   }
 
   /** Empties the inbox. */
   takeInputs(): readonly Input[] {
-    return this.#inbox.splice(0);
+    return Array.from({ length: this.#inbox.size }, () => this.#inbox.shift() as Input);
   }
 
   get #canDrain(): boolean {
     return this.isLoaded && !this.#isDraining && !this.#context.hasEnded;
   }
 
+  /** An actor without uncommitted steps never waits for a commit, since none would continue it. */
+  #mustWait(input: Input): boolean {
+    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull && !this.#port.isClosing());
+  }
+
   #drain(first: Input | undefined): void {
     this.#isDraining = true;
     if (first !== undefined) this.replay(first);
-    for (let input = this.#inbox[0]; input !== undefined && !isValidating(input); input = this.#inbox[0]) {
+    for (let input = this.#inbox.first; input !== undefined && !this.#mustWait(input); input = this.#inbox.first) {
       this.#inbox.shift();
-      this.#port.countInputs(-1);
+      if (isCall(input)) this.#port.countInputs(-1);
       this.replay(input);
     }
     this.#isDraining = false;
@@ -190,18 +238,58 @@ export class Resident implements StepOwner, Callee {
   }
 
   #add(change: Change): void {
-    this.#uncommitted++;
-    this.#port.addStep({ owner: this, ...change });
+    this.#count(1, bytesOfStep(change));
+    const overflow = change.record === null ? this.#overflow?.orphan() : undefined;
+    this.#port.addStep(overflow === undefined ? { owner: this, ...change } : { owner: this, ...change, overflow });
+  }
+
+  #count(steps: number, bytes: number): void {
+    this.#uncommitted += steps;
+    this.#uncommittedBytes += bytes;
+    this.#context.budget.countSteps(steps, bytes);
+  }
+
+  #park(input: Arrival): void {
+    const { head } = this.stepper;
+    const { bytesMax } = this.#context;
+    const { data, problem } = input;
+    const isKept = head !== null && !head.isDone && problem === null && data.length <= bytesMax;
+    const hasOverflow = this.#overflow !== undefined && this.#overflow.size > 0; // OV1
+    if (isKept && (hasOverflow || head.parked.reduce((sum, { length }) => sum + length, data.length) > bytesMax)) {
+      this.#parkBeside(input, data);
+    } else this.stepper.park(input);
+  }
+
+  #parkBeside(input: Arrival, data: Uint8Array): void {
+    this.#overflow ??= new Overflow(this.#context, this.id);
+    this.#port.overflows.set(this.id, this.#overflow);
+    this.stepper.add({ input, overflow: this.#overflow.append(data) });
+  }
+
+  #takePage(page: OverflowPage): void {
+    const change = this.#overflow?.take(page, this.stepper.head) ?? null;
+    if (change !== null) this.stepper.add(change);
+  }
+
+  async #readOverflow(overflow: Overflow): Promise<void> {
+    this.holds++;
+    const page = await overflow.read();
+    this.holds--;
+    if (page !== null) this.post(page);
   }
 
   #settle(): void {
+    const overflow = this.#overflow;
+    if (overflow?.isReading === false && this.tooNew === null && overflow.isDue(this.stepper.head)) {
+      if (!this.#port.isClosing()) void this.#readOverflow(overflow);
+    }
     if (this.#uncommitted > 0) return;
     this.#schedule();
     this.#port.onSettled(this);
   }
 
   #schedule(): void {
-    const record = this.#committed;
+    const record = this.tooNew === null ? this.#committed : null;
     const { doneMs } = this.#context.kind.settings;
     const atMs = record && Revision.nextWakeOf(record, doneMs);
     const isStored = record === null || atMs === Revision.storedWakeOf(record, doneMs);
@@ -211,7 +299,25 @@ export class Resident implements StepOwner, Callee {
     this.#alarm.setBy(atMs);
   }
 
+  /** The machine is never run. The record is kept only to park messages in it, where every release looks for them. */
+  #holdTooNew(row: StoredActor): void {
+    this.#context.observer.tooNew?.(row.version);
+    const record = row.format === ROW_FORMAT ? fromRow(row) : null;
+    this.#committed = record?.incarnation === "" ? null : record;
+    this.stepper.reset(this.#committed);
+  }
+
+  /** This host's schema is older than the actor, so it must neither reject a message nor change it. */
+  #parkTooNew(input: Arrival): void {
+    const { data, original, problem } = input;
+    const isUnchanged =
+      problem === null && data.length <= this.#context.bytesMax && Buffer.compare(data, original) === 0;
+    if (isUnchanged && this.stepper.head !== null) this.#park(input);
+    else this.#parkBeside(input, markUnchecked(original));
+  }
+
   #standBack(input: Input | undefined, reason: string): void {
+    if (input?.type === "message") return this.#parkTooNew(input);
     if (!isCall(input)) return;
     input.reject(new ActorError({ code: "ACTOR_TOO_NEW", kind: this.#context.kind.name, id: this.id, reason }));
   }
@@ -225,7 +331,6 @@ export class Resident implements StepOwner, Callee {
     const rejected = (thrown: unknown): void => stepper.add({ input, done: () => this.#complain("send", thrown) });
     if (typeof event === "string") return rejected(event);
     if (head.pause !== null) return rejected("the actor is paused");
-    if (this.pending > this.#port.pendingMax) return this.#complain("send", "too many events wait for a commit");
     const change = stepper.attempt({ type: "event", event, path }, { source: "action", event });
     if (change instanceof StepFailure) rejected(change.thrown ?? change);
     else stepper.add({ ...change, input });

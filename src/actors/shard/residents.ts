@@ -2,6 +2,12 @@
 import type { Timer } from "../../time/clock.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Resident, type ResidentPort } from "./resident.js";
+import { PromisedAnswer } from "./steps.js";
+
+export interface ResidentsPort extends ResidentPort {
+  /** Resolves when the steps taken so far are committed, or the shard has ended. */
+  whenCommitted(): Promise<unknown>;
+}
 
 const LOAD_SIZE = 256;
 /** The most sweeps within `idleMs`. */
@@ -9,16 +15,17 @@ const SWEEPS = 8;
 
 export class Residents {
   readonly #context: ShardContext;
-  readonly #port: ResidentPort;
+  readonly #port: ResidentsPort;
   readonly #maxAwake: number;
   readonly #all = new Map<string, Resident>();
   /** Those that were idle when they last settled, the least recently used first. */
   readonly #idle = new Set<Resident>();
-  readonly #loads = new Map<Resident, Promise<void>>();
-  #next: { readonly group: Resident[]; readonly loaded: Promise<void> } | undefined;
+  /** The loading actors that somebody waits for. */
+  readonly #loads = new Map<Resident, PromisedAnswer<void>>();
+  #next: Resident[] | undefined;
   #sweep: Timer | undefined;
 
-  constructor(context: ShardContext, port: ResidentPort, maxAwake: number) {
+  constructor(context: ShardContext, port: ResidentsPort, maxAwake: number) {
     this.#context = context;
     this.#port = port;
     this.#maxAwake = maxAwake;
@@ -45,19 +52,30 @@ export class Residents {
 
   /** Resolves when these actors, or all, are loaded, or the shard has ended. */
   async whenLoaded(ids: Iterable<string> = this.#all.keys()): Promise<void> {
-    const loads = Array.from(ids, (id) => this.#all.get(id)).flatMap((each) => (each && this.#loads.get(each)) ?? []);
-    await Promise.all(new Set(loads));
+    const loads: Promise<void>[] = [];
+    for (const id of ids) {
+      const resident = this.#all.get(id);
+      if (resident === undefined || resident.isLoaded) continue;
+      const load = this.#loads.get(resident) ?? new PromisedAnswer<void>();
+      this.#loads.set(resident, load);
+      loads.push(load.promise);
+    }
+    await Promise.all(loads);
   }
 
   settled(resident: Resident): void {
     if (!resident.isIdle || this.#context.hasEnded) return this.#dequeue(resident);
     if (!resident.exists) return this.#drop(resident);
     resident.usedAtMs = this.#context.clock.now();
-    if (this.#keepsPlace(resident)) return;
+    const { budget } = this.#context;
+    this.#countIdle(resident, resident.snapshotBytes);
+    if (this.#keepsPlace(resident) && !budget.hasTooManyIdle) return;
     this.#idle.delete(resident);
     resident.queuedAtMs = resident.usedAtMs;
     this.#idle.add(resident);
-    if (this.#idle.size > this.#maxAwake) this.#drop(this.#idle.values().next().value as Resident);
+    while (this.#idle.size > this.#maxAwake || (this.#idle.size > 1 && budget.hasTooManyIdle)) {
+      this.#drop(this.#idle.values().next().value as Resident);
+    }
     this.#sweepLater(this.#context.kind.settings.idleMs);
   }
 
@@ -65,6 +83,8 @@ export class Residents {
     if (this.#sweep !== undefined) this.#context.clock.clearTimeout(this.#sweep);
     this.#all.clear();
     this.#idle.clear();
+    for (const load of this.#loads.values()) load.resolve(undefined);
+    this.#loads.clear();
   }
 
   /** Well below `maxAwake`, the order matters only to the sweep, which is no more exact than this. */
@@ -76,24 +96,40 @@ export class Residents {
   #dequeue(resident: Resident): void {
     this.#idle.delete(resident);
     resident.queuedAtMs = null;
+    this.#countIdle(resident, 0);
+  }
+
+  #countIdle(resident: Resident, bytes: number): void {
+    this.#context.budget.countIdle(bytes - resident.idleBytes);
+    resident.idleBytes = bytes;
   }
 
   #load(resident: Resident): void {
-    if (this.#next === undefined || this.#next.group.length >= LOAD_SIZE) {
+    if (this.#next === undefined || this.#next.length >= LOAD_SIZE) {
       const group: Resident[] = [];
-      const turn = new Promise<void>((resolve) => this.#context.clock.defer(resolve));
-      this.#next = { group, loaded: turn.then(() => this.#read(group)) };
+      this.#context.clock.defer(() => void this.#read(group));
+      this.#next = group;
     }
-    this.#next.group.push(resident);
-    this.#loads.set(resident, this.#next.loaded);
+    this.#next.push(resident);
   }
 
+  /** The storage answers with a bounded number of bytes, and actors start only while their steps have room. */
   async #read(group: readonly Resident[]): Promise<void> {
-    if (this.#next?.group === group) this.#next = undefined;
-    const loaded = await readStorage(this.#context, () => this.#context.store.load(group.map(({ id }) => id)));
-    for (const resident of group) {
-      this.#loads.delete(resident);
-      if (loaded !== null) resident.loaded(loaded.actors.get(resident.id));
+    const context = this.#context;
+    if (this.#next === group) this.#next = undefined;
+    for (let left = group; left.length > 0;) {
+      const ids = left.map(({ id }) => id);
+      const loaded = await readStorage(context, () => context.store.load(ids));
+      if (loaded === null) return;
+      const unread = new Set(loaded.unread);
+      for (const resident of left.filter(({ id }) => !unread.has(id))) {
+        if (context.budget.isFull) await this.#port.whenCommitted();
+        if (context.hasEnded) return;
+        resident.loaded(loaded.actors.get(resident.id));
+        this.#loads.get(resident)?.resolve(undefined);
+        this.#loads.delete(resident);
+      }
+      left = left.filter(({ id }) => unread.has(id));
     }
   }
 

@@ -15,12 +15,14 @@ import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
+import { MemoryBudget } from "./memory-budget.js";
 import { guardObserver } from "./observer.js";
 import { Outbox } from "./outbox.js";
+import { type Overflow, storedOverflows } from "./overflow.js";
 import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
-import type { Resident, ResidentPort } from "./resident.js";
-import { Residents } from "./residents.js";
+import type { Resident } from "./resident.js";
+import { Residents, type ResidentsPort } from "./residents.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
@@ -36,22 +38,24 @@ class OwnedShard implements Shard {
   readonly #controller = new AbortController();
   readonly #maxPending: number;
   readonly #outbox: Outbox;
+  readonly #overflows: Map<string, Overflow>;
   readonly #committer: Committer;
   readonly #residents: Residents;
   readonly #receiver: Receiver;
   readonly #waker: Waker;
   readonly #feed: Feed;
   #resolveEnded: (end: ShardEnd) => void = () => {};
-  /** Inputs in the inboxes of all actors. */
+  /** Calls in the inboxes of all actors. */
   #inputs = 0;
   /** Why calls are rejected. */
   #closed: string | null = null;
 
   constructor(options: ShardOptions) {
     const { store, messages, clock } = options;
+    this.#maxPending = options.maxPending ?? 10_000;
     const context = (this.#context = this.#contextOf(options));
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
-    this.#maxPending = options.maxPending ?? 10_000;
+    this.#overflows = storedOverflows(context);
     this.#feed = new Feed(context);
     this.#outbox = new Outbox(context, {
       shardOf: (...args) => messages.shardOf(...args),
@@ -71,6 +75,7 @@ class OwnedShard implements Shard {
     void store.ended.then(() => this.#end("fenced", "the claim of the shard has ended"));
     this.#outbox.start();
     this.#waker.start();
+    for (const [id, { size }] of this.#overflows) if (size > 0) this.#post(id, { type: "wake" });
   }
 
   create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer> {
@@ -100,7 +105,8 @@ class OwnedShard implements Shard {
 
   async explain(id: string): Promise<ActorExplanation> {
     const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: undefined });
-    return withUndelivered(explanation, this.#outbox.undeliveredOf(id));
+    const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);
+    return withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
   }
 
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string, meta?: Meta): Promise<ActorView> {
@@ -158,6 +164,8 @@ class OwnedShard implements Shard {
       node,
       observer: guardObserver(observer),
       tracing,
+      // Work that can wait leaves most of `maxPending` to callers.
+      budget: new MemoryBudget(node, this.#maxPending / 4, options.awakeBytesMax ?? 134_217_728),
       bytesMax: snapshotBytesMax(kind, valueBytesMax),
       signal: this.#controller.signal,
       hasEnded: false,
@@ -167,12 +175,15 @@ class OwnedShard implements Shard {
     };
   }
 
-  #residentPort({ maxOutbox = 10_000 }: ShardOptions): ResidentPort {
+  #residentPort({ messages, maxOutbox = 10_000, callbackBytesMax = 33_554_432 }: ShardOptions): ResidentsPort {
     return {
-      pendingMax: Math.ceil(this.#maxPending / 2),
+      callbackBytesMax,
+      overflows: this.#overflows,
+      whenCommitted: () => this.#committer.barrier(),
       isClosing: () => this.#closed !== null,
       addStep: (step) => this.#committer.add(step),
       hasOutboxCapacity: (kind) => this.#outbox.sizeOf(kind) < maxOutbox,
+      messageBytesMax: (kind) => messages.bytesMax?.(kind) ?? Infinity,
       post: (id, input) => this.#post(id, input),
       countInputs: (change) => (this.#inputs += change),
       setWake: (id, atMs) => this.#waker.set(id, atMs),
@@ -257,6 +268,7 @@ class OwnedShard implements Shard {
     }
     this.#inputs = 0;
     this.#residents.stop();
+    this.#context.budget.release();
     void this.#context.store.release().then(() => this.#resolveEnded({ cause, reason }));
   }
 }

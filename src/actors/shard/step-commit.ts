@@ -3,10 +3,12 @@ import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessa
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
-import type { Numbered, Outbox } from "./outbox.js";
+import type { Numbered } from "./outbox-queue.js";
+import type { Outbox } from "./outbox.js";
+import { storePosition } from "./overflow.js";
 import { type ActorRecord, toRow } from "./record.js";
 import { Revision } from "./revision.js";
-import type { Step, StepOwner } from "./steps.js";
+import type { OverflowChange, Step, StepOwner } from "./steps.js";
 
 /** The counter that numbers a shard's dead letters. */
 export const DEAD_LETTERS = "deadLetters";
@@ -26,8 +28,8 @@ export class StepCommit implements Commit {
   readonly keys: StoredKey[] = [];
   readonly counters = new Map<string, number>();
   readonly deadLetters: DeadLetter[] = [];
-  readonly messages: readonly StoredMessage[];
-  readonly trims: readonly QueueTrim[];
+  readonly messages: StoredMessage[] = [];
+  readonly trims: QueueTrim[] = [];
   /** The messages as the outbox takes them after the commit. */
   readonly numbered: readonly Numbered[];
 
@@ -36,12 +38,13 @@ export class StepCommit implements Commit {
     const nowMs = wholeNowMs(context);
     const records = new Map<string, ActorRecord | null>();
     const outgoing: EncodedMessage[] = [];
-    for (const { owner, record, key, input, messages = [], deadLetters = [] } of steps) {
+    for (const { owner, record, key, input, overflow, messages = [], deadLetters = [] } of steps) {
       for (const letter of deadLetters) this.#addDeadLetter(port, letter, nowMs, Math.ceil(nowMs + deadLettersMs));
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
       if (key !== undefined) this.keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
       if (input?.type === "message") this.counters.set(input.counter, input.sequence);
+      if (overflow !== undefined) this.#addOverflow(owner.id, overflow);
       for (const message of messages) outgoing.push(message);
     }
     records.forEach((record, id) => {
@@ -49,8 +52,18 @@ export class StepCommit implements Commit {
       else this.actors.push(toRow(record, Revision.storedWakeOf(record, doneMs)));
     });
     this.numbered = port.outbox.number(outgoing, this.counters);
-    this.messages = this.numbered.map(({ kind, sequence, data }) => ({ box: "outbox", queue: kind, sequence, data }));
-    this.trims = port.outbox.trims();
+    for (const { kind, sequence, data } of this.numbered)
+      this.messages.push({ box: "outbox", queue: kind, sequence, data });
+    this.trims.push(...port.outbox.trims());
+  }
+
+  #addOverflow(id: string, { position, appended, isTrimmed }: OverflowChange): void {
+    storePosition(this.counters, id, position);
+    if (appended !== undefined)
+      this.messages.push({ box: "parked", queue: id, sequence: position.last, data: appended });
+    if (isTrimmed !== true) return;
+    const earlier = this.trims.findIndex(({ queue }) => queue === id);
+    this.trims[earlier === -1 ? this.trims.length : earlier] = { box: "parked", queue: id, through: position.taken };
   }
 
   #addDeadLetter(port: CommitPort, letter: Undeliverable, atMs: number, expiresAtMs: number): void {
@@ -81,7 +94,7 @@ function countWithin(
 ): number {
   let bytes = 0;
   let count = 0;
-  for (const { owner, record, key, messages = [], deadLetters = [] } of steps) {
+  for (const { owner, record, key, overflow, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
       bytes += size - (sizes?.get(owner) ?? 0);
@@ -89,6 +102,7 @@ function countWithin(
     }
     const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
     if (key !== undefined) bytes += 3 * key.length + idBytes;
+    if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
     for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
     for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;
     if (count >= stepsMax || (count > 0 && bytes > bytesMax)) break;

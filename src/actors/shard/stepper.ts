@@ -25,7 +25,7 @@ import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
-import { decodeMessage, type EncodedMessage, encodeOutgoing, type Undeliverable } from "./messages.js";
+import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
 import { Revision } from "./revision.js";
@@ -37,6 +37,8 @@ export interface StepperPort {
   add(change: Change): void;
   /** Whether more messages for this kind can be kept. */
   hasOutboxCapacity(kind: string): boolean;
+  /** The size of the largest message that can reach this kind. */
+  messageBytesMax(kind: string): number;
 }
 
 export class Stepper {
@@ -80,7 +82,11 @@ export class Stepper {
     if (this.#head.isDone) return this.add(this.deletion());
     // The bound makes a cycle of timers without delay wait for a commit.
     for (let left = this.#head.timers.length; left > 0 && this.#isDue(timerAtMs, nowMs); left--) this.#fireTimer();
-    while (this.#isDue(messageAtMs, nowMs)) this.#applyMessage();
+    while (this.#isDue(messageAtMs, nowMs)) {
+      this.#applyMessage();
+      // The rest stays due, so the actor is woken after the commit.
+      if (this.#context.budget.isFull) break;
+    }
     this.#restartInvocations(nowMs);
   }
 
@@ -151,8 +157,8 @@ export class Stepper {
   }
 
   /** Applies what an invocation reports, unless its state was left or its run was given up. */
-  report(input: Extract<Input, { type: "report" }>, isOverloaded: boolean): void {
-    const { incarnation, serial, report, meta } = input;
+  report(input: Extract<Input, { type: "report" }>): void {
+    const { incarnation, serial, report, meta, isOverrun = false } = input;
     const head = this.#head;
     // The step is added even so: if the steps before it are rolled back, the report may count after all.
     if (head?.incarnation !== incarnation || !isInvoked(head, serial)) return this.add({ input });
@@ -162,8 +168,8 @@ export class Stepper {
     const isHealthy = (retryOf(head, serial)?.retryAtMs ?? Infinity) + HEALTHY_MS <= this.#context.clock.wallNow();
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
     const step: Cause = { source: "invocation", event, meta };
-    const change = isOverloaded
-      ? new StepFailure("tooLarge", "it sends events faster than they can be committed")
+    const change = isOverrun
+      ? new StepFailure("tooLarge", "it sends events faster than they can be committed, and exceeds callbackBytesMax")
       : this.attempt({ type: "report", serial, report }, step, base);
     if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, change, input);
     else this.add({ ...change, input });
@@ -247,12 +253,7 @@ export class Stepper {
 
   #whyNotParked(data: Uint8Array): string | null {
     if (this.#head === null) return "the receiver does not exist";
-    const { isDone, parked } = this.#head;
-    if (isDone) return "the receiver has finished";
-    const bytes = parked.reduce((sum, { length }) => sum + length, data.length);
-    return bytes > this.#context.bytesMax
-      ? `the receiver cannot keep over ${this.#context.bytesMax} bytes of messages`
-      : null;
+    return this.#head.isDone ? "the receiver has finished" : sizeProblem(data, this.#context.bytesMax);
   }
 
   #undeliverable(messages: readonly Uint8Array[], reason: string): readonly Undeliverable[] {
@@ -276,13 +277,23 @@ export class Stepper {
     };
   }
 
-  #encode(outgoing: readonly OutgoingMessage[], { meta }: Cause): readonly EncodedMessage[] {
+  #encode(outgoing: readonly OutgoingMessage[], { source, meta }: Cause): readonly EncodedMessage[] {
     const { kind, bytesMax } = this.#context;
     const from = { kind: kind.name, id: this.#id };
     const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context), meta));
     const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
     if (bytes > bytesMax)
       throw new StepFailure("tooLarge", `its messages have ${bytes} bytes, and the limit is ${bytesMax}`);
+    for (const { kind: to, data } of messages) {
+      const limit = this.#port.messageBytesMax(to);
+      if (data.length <= limit) continue;
+      throw new StepFailure(
+        "tooLarge",
+        `a message to ${to} has ${data.length} bytes, and the transport carries ${limit}`,
+      );
+    }
+    // Only a caller can be turned away. Any other step may be the one that empties another outbox.
+    if (source !== "caller" && source !== "create") return messages;
     const full = messages.find((message) => !this.#port.hasOutboxCapacity(message.kind));
     if (full !== undefined) throw new StepFailure("overloaded", `too many messages to ${full.kind} are undelivered`);
     return messages;

@@ -6,7 +6,7 @@ import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../kind/views.js";
 import type { Validated } from "./checks.js";
-import type { EncodedMessage, Undeliverable } from "./messages.js";
+import type { CheckedMessage, EncodedMessage, Undeliverable } from "./messages.js";
 import type { ActorRecord } from "./record.js";
 import type { Content } from "./views.js";
 
@@ -81,25 +81,51 @@ export class Call {
 function ignore(): void {}
 
 /** A message from another actor. */
-export interface Arrival {
+export interface Arrival extends CheckedMessage {
   readonly type: "message";
   /** The name of the counter that holds the last sequence number from its shard. */
   readonly counter: string;
   readonly sequence: number;
-  readonly data: Uint8Array;
-  /** Why it is a dead letter, whatever the state of its receiver. */
-  readonly problem: string | null;
+  /** The message before the schema was applied. */
+  readonly original: Uint8Array;
+}
+
+/** The next messages of an actor's overflow. */
+export interface OverflowPage {
+  readonly type: "page";
+  /** The number of the message before them. */
+  readonly after: number;
+  readonly messages: readonly CheckedMessage[];
+}
+
+/** The messages of an actor's overflow are numbered from 1, without gaps. */
+export interface OverflowPosition {
+  readonly last: number;
+  /** Those up to this number have left. */
+  readonly taken: number;
+  /** Those up to this number were for an actor that has been deleted. */
+  readonly orphaned: number;
+}
+
+export interface OverflowChange {
+  /** After the step. */
+  readonly position: OverflowPosition;
+  readonly appended?: Uint8Array;
+  readonly isTrimmed?: boolean;
 }
 
 export type Input =
   | Call
   | Arrival
+  | OverflowPage
   | { readonly type: "wake" }
   | {
       readonly type: "report";
       readonly incarnation: string;
       readonly serial: number;
       readonly report: InvocationReport;
+      /** Too many bytes of earlier reports were waiting, so the run has failed. */
+      readonly isOverrun?: boolean;
       readonly meta: Meta | undefined;
     }
   | { readonly type: "local"; readonly incarnation: string; readonly path: ActorPath; readonly event: Validated };
@@ -140,6 +166,7 @@ export interface Step {
   readonly effects?: readonly Effect[] | undefined;
   readonly messages?: readonly EncodedMessage[] | undefined;
   readonly deadLetters?: readonly Undeliverable[] | undefined;
+  readonly overflow?: OverflowChange | undefined;
   /** Runs after the commit and the effects. */
   readonly done?: (() => void) | undefined;
   /** Runs in place of `done` if the shard ends first. */

@@ -7,7 +7,8 @@
  * AST3. A commit that repeats a stored idempotency key stores nothing.
  * AST4. A kind keeps the number of shards with which it was first opened.
  *
- * Ids, keys, queue names and counter names must pass `isStorableName`. The caller checks that. Other strings are free.
+ * Ids, keys, queue names and counter names must pass `isStorableName`, except that a counter may be named by a short
+ * prefix and an id. The caller checks that. Other strings are free.
  * Values that are passed in or returned must not be changed afterwards. Times are whole milliseconds since 1970.
  */
 import type { Clock, Random } from "../../time/clock.js";
@@ -147,9 +148,11 @@ export interface Loaded {
   readonly actors: ReadonlyMap<string, StoredActor>;
   /** Those of the given keys that are stored. */
   readonly keys: readonly ActorKey[];
+  /** The ids that were not looked up, because the answer would have had too many bytes. Load them again. */
+  readonly unread?: readonly string[];
 }
 
-/** An ordered queue of messages: in the outbox one for each receiving shard, and among the parked one for each actor. */
+/** An ordered queue of messages: in the outbox one for each receiving kind, and among the parked one for each actor. */
 export interface QueueName {
   readonly box: "outbox" | "parked";
   readonly queue: string;
@@ -170,6 +173,8 @@ export interface MessageQuery extends QueueName {
   /** Only messages with a higher sequence number. @default 0 */
   readonly after?: number;
   readonly limit: number;
+  /** The limit for the data of the page, which has its first message in any case. @default no limit */
+  readonly bytesMax?: number;
 }
 
 /** A message that could not be delivered. */

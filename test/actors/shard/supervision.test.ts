@@ -263,7 +263,7 @@ describe("an invocation", () => {
     const rig = new Rig();
     const src = fromCallback(({ sendBack }) => Array.from({ length: 20 }).forEach(() => sendBack({ type: "drop" })));
     const kind = actorKind("flooded", createMachine({ invoke: { src } }), { retry: { maxAttempts: 1 } });
-    await rig.run((await rig.host(kind, { maxPending: 10 })).create("f", 0));
+    await rig.run((await rig.host(kind, { maxPending: 10, callbackBytesMax: 1_000 })).create("f", 0));
     await rig.clock.advance(1);
     expect(rig.incidents).toEqual([expect.stringContaining("faster than they can be committed")]);
   });

@@ -147,7 +147,7 @@ describe("migrate", () => {
     expect(versions).toEqual(["1"]);
   });
 
-  it("makes an older host stand back, without a write", async () => {
+  it("makes an older host stand back, and leave the row as it is", async () => {
     const rig = await withStored(order({ version: "1.10" }));
     const before = await rowOf(rig);
     const old = await rig.host(order({ version: "1.9" }));
@@ -156,7 +156,7 @@ describe("migrate", () => {
       await expect(rig.run<unknown>(call())).rejects.toMatchObject({ code: "ACTOR_TOO_NEW" });
     }
     const messages = [{ sequence: 1, id: "o", data: new Uint8Array([0]) }];
-    expect(await rig.run(old.receive({ source: "x/0/1", messages }))).toBe(0);
+    expect(await rig.run(old.receive({ source: "x/0/1", messages }))).toBe(1);
     expect(await rowOf(rig)).toEqual(before);
   });
 

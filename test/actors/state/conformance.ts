@@ -40,6 +40,23 @@ export function conformsToActorState(stateOf: StateOf): void {
     await expect(first.claim(0, { signal: AbortSignal.abort(new Error("no")) })).rejects.toThrow("no");
   });
 
+  it("ends a page of messages at bytesMax, but not before its first message", async () => {
+    const { shard } = await stage();
+    await shard.commit({ messages: [1, 2, 3, 4].map((sequence) => message("parked", "a", sequence)) });
+    const page = async (bytesMax: number): Promise<number[]> =>
+      (await shard.messages({ box: "parked", queue: "a", after: 1, limit: 9, bytesMax })).map((each) => each.sequence);
+    expect([await page(1), await page(6), await page(99)]).toEqual([[2], [2, 3], [2, 3, 4]]);
+  });
+
+  it("names the actors that a large load leaves unread", async () => {
+    const { shard } = await stage();
+    const ids = Array.from({ length: 40 }, (_, at) => `a${at}`);
+    await shard.commit({ actors: ids.map((id) => actor(id, { snapshot: new Uint8Array(60_000) })) });
+    const { actors, unread = [] } = await shard.load(["nobody", ...ids]);
+    expect([...actors.keys(), ...unread]).toEqual(ids);
+    expect(unread.length > 0).toBe(stateOf(0).engine === "postgres");
+  });
+
   it("has a kind once it has been opened, and does not record one that it is asked for", async () => {
     const name = `kind-${++kinds}`;
     const state = stateOf(1);

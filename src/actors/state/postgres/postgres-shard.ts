@@ -75,7 +75,8 @@ export class PostgresShard implements ShardStore {
 
   async load(ids: readonly string[], keys: readonly ActorKey[] = []): Promise<Loaded> {
     const reading = await this.#connection.reads.add({ ids, keys, tokenOf: null });
-    return { actors: reading.actors, keys: reading.keys };
+    const { actors, unread } = reading;
+    return unread === undefined ? { actors, keys: reading.keys } : { actors, keys: reading.keys, unread };
   }
 
   async commit(changes: Commit): Promise<CommitOutcome> {
@@ -114,12 +115,22 @@ export class PostgresShard implements ShardStore {
     return rows.map(([id, wakeAtMs]) => ({ id: fromText(id), wakeAtMs }));
   }
 
-  async messages({ box, queue, after = 0, limit }: MessageQuery): Promise<readonly StoredMessage[]> {
+  async messages({
+    box,
+    queue,
+    after = 0,
+    limit,
+    bytesMax = Infinity,
+  }: MessageQuery): Promise<readonly StoredMessage[]> {
     const { sql, kind } = this.#connection;
     const rows = await sql.rows<readonly [number, string]>(
-      `select json_build_array(sequence, encode(data, 'base64'))::text as json from ${sql.schema}.actor_messages
-       where kind = $1 and shard = $2 and box = $3 and queue = $4 and sequence > $5 order by sequence limit $6`,
-      [kind, this.shard, box, toText(queue), after, toLimit(limit)],
+      `select json_build_array(sequence, encode(data, 'base64'))::text as json from (
+         select sequence, data, sum(octet_length(data)) over earlier as bytes, row_number() over earlier as place from (
+           select sequence, data from ${sql.schema}.actor_messages
+           where kind = $1 and shard = $2 and box = $3 and queue = $4 and sequence > $5 order by sequence limit $6) page
+         window earlier as (order by sequence)) sized
+       where place = 1 or $7::bigint is null or bytes <= $7 order by sequence`,
+      [kind, this.shard, box, toText(queue), after, toLimit(limit), toLimit(bytesMax)],
     );
     return rows.map(([sequence, data]) => ({ box, queue, sequence, data: fromBase64(data) }));
   }

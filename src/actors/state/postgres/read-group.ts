@@ -20,21 +20,43 @@ interface Answer {
   readonly tokens: readonly (readonly [shard: number, token: number])[] | null;
 }
 
+/** A statement for more actors than this first asks for their sizes, which costs the server a plan. */
+const UNSIZED_IDS_MAX = 32;
+/** Such a statement loads no further actor once it has this many bytes. */
+const LOAD_BYTES_MAX = 2_097_152;
+
 export async function readGroup(sql: Statements, kind: string, group: readonly ShardRead[]): Promise<ShardReading[]> {
-  const answer = await sql.call<Answer>("actors_load", [
+  const wanted = group.flatMap(({ ids }) => ids);
+  const [answer, count] = await load(sql, wanted.length, [
     kind,
-    toJsonList(group.flatMap(({ ids }) => ids)),
+    toJsonList(wanted),
     toJsonList(group.flatMap(({ keys }) => keys.map(({ id, key }) => ({ i: id, k: key })))),
     toJsonList(group.flatMap(({ tokenOf }) => tokenOf ?? [])),
   ]);
   const found = new Map((answer.actors ?? []).map((row) => [fromText(row[0]), row]));
   const stored = new Set((answer.keys ?? []).map(([id, key]) => `${fromText(id)}\0${fromText(key)}`));
   const tokens = new Map(answer.tokens);
+  const unread = new Set(wanted.slice(count).filter((id) => !found.has(id)));
   return group.map(({ ids, keys, tokenOf }) => ({
+    ...(unread.size > 0 && { unread: ids.filter((id) => unread.has(id)) }),
     actors: actorsOf(ids, found),
     keys: keys.filter(({ id, key }) => stored.has(`${id}\0${key}`)).map(({ id, key }) => ({ id, key })),
     token: tokenOf === null ? undefined : tokens.get(tokenOf),
   }));
+}
+
+/** Takes the arguments of `actors_load`. Returns its answer, and how many of the ids that covers; at least one. */
+async function load(sql: Statements, ids: number, values: unknown[]): Promise<readonly [Answer, number]> {
+  if (ids <= UNSIZED_IDS_MAX) return [await sql.call<Answer>("actors_load", values), ids];
+  const [row] = await sql.rows<readonly [Answer, number]>(
+    `select '[' || ${sql.schema}.actors_load($1, json_agg(id), $3, $4) || ',' || count(*) || ']' as json from (
+       select w.id, sum(a.bytes) over (order by w.place rows between unbounded preceding and 1 preceding) as before
+       from json_array_elements_text($2) with ordinality w (id, place) left join lateral (
+         select octet_length(snapshot) as bytes from ${sql.schema}.actors where kind = $1 and id = w.id limit 1) a on true
+     ) sized where coalesce(before, 0) < ${LOAD_BYTES_MAX}`,
+    values,
+  );
+  return row as readonly [Answer, number];
 }
 
 function actorsOf(ids: readonly string[], found: ReadonlyMap<string, ActorRow>): Map<string, StoredActor> {

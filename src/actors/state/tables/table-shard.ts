@@ -90,11 +90,20 @@ export class TableShard implements ShardStore {
     return earliest.sorted();
   }
 
-  async messages({ box, queue, after = 0, limit }: MessageQuery): Promise<readonly StoredMessage[]> {
+  async messages({
+    box,
+    queue,
+    after = 0,
+    limit,
+    bytesMax = Infinity,
+  }: MessageQuery): Promise<readonly StoredMessage[]> {
     const messages: StoredMessage[] = [];
+    let bytes = 0;
     for (const [key, data] of this.#claim.tables().entries(queueTable({ box, queue }))) {
-      if (messages.length >= limit) break;
-      if (Number(key) > after) messages.push({ box, queue, sequence: Number(key), data: data as Uint8Array });
+      if (Number(key) <= after) continue;
+      bytes += (data as Uint8Array).length;
+      if (messages.length >= limit || (messages.length > 0 && bytes > bytesMax)) break;
+      messages.push({ box, queue, sequence: Number(key), data: data as Uint8Array });
     }
     return messages;
   }
