@@ -48,7 +48,7 @@ export interface HostsPort {
   routerOf(kind: string): Router;
 }
 
-const LIMITS = ["maxAwake", "maxPending", "maxOutbox"] as const;
+const LIMITS = ["maxAwake", "maxPending", "maxOutbox", "awakeBytesMax", "callbackBytesMax"] as const;
 const LEASE_MIN_MS = 1_000;
 
 /** All kinds that one node hosts. */

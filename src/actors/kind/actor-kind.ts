@@ -58,7 +58,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly retention?: ActorRetention;
   /** How long an unused actor stays in memory. @default 30_000 */
   readonly idleMs?: number;
-  /** The limit for a snapshot, for the messages of one step, and for an actor's parked messages. @default 262_144 */
+  /** The limit for a snapshot, for the messages of one step, and for a received message. @default 262_144 */
   readonly maxSnapshotBytes?: number;
   /** How many transitions one event may cause, those of children included. @default 10_000 */
   readonly maxMicrosteps?: number;

@@ -198,7 +198,9 @@ export class History {
     if (!startsWith(log, stored.log) || row.revision < (before?.row.revision ?? 1) + added.length) {
       return this.#journal.violated("one-history", `revision ${row.revision} of ${id} does not continue its history`);
     }
-    if (Number(stored.row.version) > Math.min(writer.version, Number(row.version))) {
+    // An older host may park a message in the row, which takes no step.
+    const isStepped = row.revision !== stored.row.revision || row.version !== stored.row.version;
+    if (isStepped && Number(stored.row.version) > Math.min(writer.version, Number(row.version))) {
       this.#journal.violated("contained-failure", `${writer.name} overwrote version ${stored.row.version} of ${id}`);
     }
     stored.row = row;
