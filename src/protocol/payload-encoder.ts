@@ -35,8 +35,13 @@ export interface Surround {
   readonly depth: number;
 }
 
+/** Counts the fields that `writeEntry` has left out. */
+let omissions = 0;
+
 /** Its payloads share slabs: it is for such as live about equally long. */
 export class PayloadEncoder {
+  /** Whether the latest value had a field that is `undefined`, which its bytes leave out. */
+  hasOmitted = false;
   readonly #writer: Writer;
   #isWriting = false;
   /** The value that is being written, until it has been measured. */
@@ -54,7 +59,9 @@ export class PayloadEncoder {
     this.#unmeasured = value;
     try {
       if (surround !== undefined) this.#writer.raw(surround.before);
+      const before = omissions;
       const found = write(this.#writer, value, surround?.depth ?? 0);
+      this.hasOmitted = omissions !== before;
       if (surround !== undefined) this.#writer.raw(surround.after);
       return found ?? this.#writer.take();
     } catch (error) {
@@ -161,7 +168,10 @@ function writeMap(writer: Writer, record: Record<string, unknown>, depth: number
 /** What is undefined is left out, as JSON does it. */
 function writeEntry(writer: Writer, key: string, value: unknown, depth: number): Fault | null {
   if (key === "__proto__") return { place: `.${key}`, rule: "is a reserved property name" };
-  if (value === undefined) return null;
+  if (value === undefined) {
+    omissions++;
+    return null;
+  }
   if (writeText(writer, key) !== null) return fault("has a property name with a lone surrogate");
   const found = write(writer, value, depth + 1);
   return found === null ? null : { ...found, place: `.${key}${found.place}` };
