@@ -35,6 +35,7 @@ import type { MachineView } from "./view.js";
 export interface PlainActorOptions extends LoopLimits {
   readonly machine: AnyStateMachine;
   readonly input: unknown;
+  readonly systemId?: string | undefined;
   readonly clock: Clock;
   /** Whether `send` holds the user's actions until it has accepted the step. If null, unless the context has a live object. */
   readonly deferActions: boolean | null;
@@ -106,6 +107,7 @@ export class PlainActor {
     this.#bounds = new LoopBounds(options);
     this.#actor = createActor(options.machine, {
       input: options.input,
+      ...(options.systemId !== undefined && { systemId: options.systemId }),
       clock: {
         setTimeout: (callback: () => void, delayMs: number) => this.#setTimer(callback, delayMs),
         clearTimeout: (entry: TimerEntry) => this.#clearTimer(entry),
@@ -190,7 +192,7 @@ export class PlainActor {
   #adopt(actor: AnyActor): void {
     const ids = (this.#ids ??= this.#adoptSystem(actor.system));
     const logic = actor.logic as AnyActorLogic;
-    const hasActions = isMachine(logic);
+    const hasActions = isMachine(propertyOf(propertyOf(logic, "root"), "machine")); // Also for `{ ...machine }`.
     let guarded: AnyActorScope | undefined;
     const guard = (scope: AnyActorScope): AnyActorScope =>
       hasActions ? (guarded ??= this.#guardedScope(scope, ids)) : scope;

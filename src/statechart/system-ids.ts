@@ -3,6 +3,7 @@
  * child's stop, and has no public way to register the child again if that stop never happens.
  */
 import type { AnyActor, AnyActorRef } from "xstate";
+import { InvalidOptionError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 
 /** Older versions of XState have no `getAll`. */
@@ -11,7 +12,13 @@ export interface ListingSystem {
   getAll?: () => object;
 }
 
-/** Reads the option, because older versions of XState have no `actor.systemId`. */
+/** @throws InvalidOptionError */
+export function checkSystemId(option: string, id: unknown): string {
+  if (typeof id === "string" && id !== "") return id;
+  throw new InvalidOptionError(option, id, "a string that is not empty");
+}
+
+/** Reads the actor's options, because older versions of XState have no `systemId` on the actor. */
 export function systemIdOf(actor: AnyActorRef): unknown {
   return propertyOf(propertyOf(actor, "options"), "systemId");
 }

@@ -64,13 +64,14 @@ export class MachineHost {
 
   #start(): void {
     const { core } = this.#runtime;
-    const { machine, input, maxIterations, maxChainedEvents, deferActions } = this.#spec;
+    const { machine, input, maxIterations, maxChainedEvents, deferActions, systemId } = this.#spec;
     this.#actor = new PlainActor({
       machine,
       input,
       maxIterations,
       maxChainedEvents,
       deferActions,
+      systemId,
       clock: core.options.clock,
       host: this.#node,
       inspect: core.options.inspect,

@@ -3,6 +3,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyStateMachine, ContextFrom, InputFrom } from "xstate";
 import { callable, flag, known, positiveInteger, record } from "../../option-checks.js";
 import { assertSupportedMachine } from "../../statechart/xstate-version.js";
+import { checkSystemId } from "../../statechart/system-ids.js";
 import type { ChildSpec, ChildTemplate, SupervisionOptions } from "../options/child-options.js";
 import { assertSchema } from "../options/commands.js";
 
@@ -22,6 +23,8 @@ export interface MachineOptions<Machine extends AnyStateMachine = AnyStateMachin
    * such as a socket
    */
   readonly deferActions?: boolean;
+  /** The id under which the machine's children find it with `system.get`. @default none */
+  readonly systemId?: string;
   /** How many recent steps the node keeps for watchers and the dashboard. @default 100 */
   readonly historyMax?: number;
 }
@@ -64,6 +67,7 @@ export interface ResolvedMachine {
   readonly maxIterations: number;
   readonly maxChainedEvents: number;
   readonly deferActions: boolean | null;
+  readonly systemId: string | undefined;
   readonly historyMax: number;
 }
 
@@ -81,9 +85,10 @@ export function resolveMachine(prefix: string, { machine, input, machineOptions 
     "maxIterations",
     "maxChainedEvents",
     "deferActions",
+    "systemId",
     "historyMax",
   ]);
-  const { events, publicContext, deferActions } = options;
+  const { events, publicContext, deferActions, systemId } = options;
   const { maxIterations = 10_000, maxChainedEvents = 100_000, historyMax = 100 } = options;
   if (events !== undefined) assertSchema(`${option}.events`, events);
   return {
@@ -94,6 +99,7 @@ export function resolveMachine(prefix: string, { machine, input, machineOptions 
     maxIterations: positiveInteger(`${option}.maxIterations`, maxIterations),
     maxChainedEvents: positiveInteger(`${option}.maxChainedEvents`, maxChainedEvents),
     deferActions: deferActions === undefined ? null : flag(`${option}.deferActions`, deferActions),
+    systemId: systemId === undefined ? undefined : checkSystemId(`${option}.systemId`, systemId),
     historyMax: positiveInteger(`${option}.historyMax`, historyMax),
   };
 }
