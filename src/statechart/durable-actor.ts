@@ -5,6 +5,7 @@
  * XS1. A step runs no action, invocation or listener of the user's.
  * XS2. Restoring a snapshot takes no transition.
  * XS3. A step ends, or fails, within `maxMicrosteps`.
+ * XS4. Outside a step, a reference to one of the tree's actors shows only committed steps.
  */
 import {
   type AnyActor,
@@ -21,14 +22,25 @@ import {
   type Subscription,
 } from "xstate";
 import { textOf } from "../mishaps.js";
-import { type Effect, type Member, members, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
+import { type Effect, type Member, members, newMember, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
 import { Outline } from "./durable-outline.js";
-import { findMember, isAttached, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
+import { findMember, isInvoked, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
 import { restoreTimers, reviveMarkers } from "./durable-restore.js";
 import { TimerTable } from "./durable-timers.js";
-import { activeNodes } from "./fit.js";
+import {
+  endChild,
+  type EndedLimits,
+  forgetResults,
+  pruneFinished,
+  referenceTo,
+  trimObservable,
+} from "./ended-children.js";
+import { Handle } from "./handle.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
+import { actorsOf, findListed, type ListedActors } from "./listed-actors.js";
+import { type Entry, Publisher } from "./publisher.js";
+import { exposeActor, exposeSystem, withOwnReferences } from "./references.js";
 import { type ActorPath, type DecodedSnapshot, type StoredReference } from "./snapshot-codec.js";
 import { StepFailure } from "./step-failure.js";
 
@@ -39,6 +51,15 @@ export interface DurableOptions {
   /** The id of the top machine. */
   readonly id: string;
   readonly maxMicrosteps: number;
+  /** The limit for a snapshot. */
+  readonly bytesMax?: number | undefined;
+  readonly finishedChildrenMax?: number | undefined;
+  /** The `systemId` of the top machine. */
+  readonly systemId?: string | undefined;
+  /** Logic that the machines may spawn by value, besides that in their `setup`. */
+  readonly actors?: ListedActors | undefined;
+  /** That of the actor's previous tree, if it had one. */
+  readonly publisher?: Publisher | undefined;
   readonly node?: object | undefined;
   /** Receives an event that the user's code sent to one of the tree's actors outside a step. */
   send(path: ActorPath, event: AnyEventObject): void;
@@ -61,6 +82,7 @@ export interface StepResult extends Pending {
   readonly effects: readonly Effect[];
   /** What the step's `messageAction`s returned. */
   readonly messages: readonly unknown[];
+  readonly actor: DurableActor;
 }
 
 const NONE: readonly never[] = [];
@@ -68,13 +90,14 @@ const NONE: readonly never[] = [];
 /** After a method has thrown a `StepFailure`, drop the object and restore the last snapshot. */
 export class DurableActor implements Tree {
   readonly name: string;
+  readonly publisher: Publisher;
   readonly #options: DurableOptions;
   readonly #timers = new TimerTable(() => this.nextSerial());
   /** The children that may be running. */
   #children: Set<Member> | undefined;
   #root: Member | undefined;
   #inspection: Subscription | undefined;
-  #mode: "idle" | "stepping" | "restoring" = "idle";
+  #mode: "idle" | "stepping" | "restoring" | "reading" = "idle";
   #serial = 1;
   #microsteps = 0;
   #failure: StepFailure | undefined;
@@ -82,10 +105,23 @@ export class DurableActor implements Tree {
   #messages: unknown[] | undefined;
   /** That of the last saved snapshot. */
   #outline: Outline | undefined;
+  /** During a restore: finds the handle that an actor had in the previous tree. */
+  #handleAt: ((path: ActorPath) => Handle | undefined) | undefined;
+  /** The actors outside the tree whose snapshots the current encoding includes. */
+  #departed: Set<Member> | undefined;
 
   constructor(options: DurableOptions) {
     this.name = options.name;
+    this.publisher = options.publisher ?? new Publisher();
     this.#options = options;
+  }
+
+  get isIdle(): boolean {
+    return this.#mode === "idle";
+  }
+
+  get isStepping(): boolean {
+    return this.#mode === "stepping";
   }
 
   /** Takes the initial step. @throws StepFailure */
@@ -94,24 +130,39 @@ export class DurableActor implements Tree {
     return this.save();
   }
 
-  /** Continues from a snapshot that fits the machine, and takes it over. Returns the starts of its invocations. */
-  restore({ root, serial, isMarked }: DecodedSnapshot): readonly Effect[] {
+  /**
+   * Continues from a snapshot that fits the machine, and takes it over. `bytes` is the stored snapshot. Returns the starts
+   * of its invocations.
+   */
+  restore({ root, serial, isMarked }: DecodedSnapshot, bytes?: Uint8Array): readonly Effect[] {
     this.#serial = serial;
+    this.#handleAt = this.publisher.resume(bytes);
     this.#run("restoring", 0, () => {
       const ref = this.#createRoot({ snapshot: root as unknown as Snapshot<unknown> });
       if (isMarked) reviveMarkers(this.#root as Member, root);
       restoreTimers(this.#root as Member, root, this.#timers);
       ref.start();
     });
+    this.#handleAt = undefined;
+    const entries = this.reading(() => [this.#root as Member, ...(this.#children ?? NONE)].map(entryOf));
+    for (const { member, snapshot } of entries) {
+      if (snapshot.status !== "active") Object.assign(member.handle, { snapshot, hasEnded: true });
+    }
+    if (!this.publisher.isSettled) return this.#publishing(bytes, entries);
+    this.publisher.publish(this.publisher.add(bytes, entries));
     return this.#takeEffects();
   }
 
   /** @throws StepFailure */
   step(input: StepInput, nowMs: number): StepResult {
     this.#run("stepping", nowMs, () => {
-      if (input.type === "event") this.#deliver(findMember(this.#root, input.path ?? []), input.event);
-      else if (input.type === "report") this.#report(input.serial, input.report);
-      else {
+      const root = this.#root as Member;
+      if (input.type === "report") this.#report(input.serial, withOwnReferences(root, input.report));
+      else if (input.type === "event") {
+        const { path, event } = input;
+        if (path === undefined) this.#deliver(root, event);
+        else this.#deliver(findMember(root, path), withOwnReferences(root, event));
+      } else {
         const timer = this.#timers.take(input.serial);
         if (timer !== undefined && input.isDiscarded !== true) this.#deliver(members.get(timer.target), timer.event);
       }
@@ -121,11 +172,40 @@ export class DurableActor implements Tree {
 
   /** Encodes the present state. @throws StepFailure */
   save(): StepResult {
+    this.#mode = "reading";
     try {
       return this.#save(this.#root as Member);
     } catch (thrown) {
       throw toFailure(thrown);
+    } finally {
+      this.#mode = "idle";
     }
+  }
+
+  /** Runs code for which references show the latest step, although that is not committed yet. */
+  reading<Result>(read: () => Result): Result {
+    this.#mode = "reading";
+    try {
+      return read();
+    } finally {
+      this.#mode = "idle";
+    }
+  }
+
+  listedActors(): ListedActors {
+    return { ...actorsOf(this.#options.machine), ...this.#options.actors };
+  }
+
+  post(path: ActorPath, event: AnyEventObject): void {
+    this.#options.send(path, event);
+  }
+
+  notify(run: () => unknown): void {
+    if (!this.isIdle) this.effect({ type: "action", name: "subscribe", run }); // XS4
+  }
+
+  watch(member: Member): void {
+    (this.#children ??= new Set()).add(member);
   }
 
   admits(member: Member, event: AnyEventObject): boolean {
@@ -177,7 +257,7 @@ export class DurableActor implements Tree {
   }
 
   #createRoot(from: { readonly input: unknown } | { readonly snapshot: Snapshot<unknown> }): AnyActorRef {
-    const { machine, id } = this.#options;
+    const { machine, id, systemId } = this.#options;
     const { logic } = wrapLogic(machine);
     // The root is adopted through its logic: an inspector that is given to `createActor` can never be removed.
     const first = <Result>(scope: AnyActorScope, work: () => Result): Result => {
@@ -188,9 +268,8 @@ export class DurableActor implements Tree {
       getInitialSnapshot: (scope, input) => first<unknown>(scope, () => logic.getInitialSnapshot(scope, input)),
       restoreSnapshot: (stored, scope) => first<unknown>(scope, () => logic.restoreSnapshot?.(stored, scope)),
     };
-    const ref = createActor(Object.assign(Object.create(logic) as AnyActorLogic, adopting), { ...from, id });
-    ref.subscribe({ error: (thrown) => this.fail(thrown) });
-    return ref;
+    const options = { ...from, id, ...(systemId !== undefined && { systemId }) };
+    return createActor(Object.assign(Object.create(logic) as AnyActorLogic, adopting), options);
   }
 
   readonly #inspect = (event: InspectionEvent): void => {
@@ -208,33 +287,31 @@ export class DurableActor implements Tree {
   }
 
   /** XState announces each actor before it computes the actor's first snapshot. */
-  #adopt(ref: AnyActor, inner: AnyActorLogic): void {
+  #adopt(ref: AnyActor, given: AnyActorLogic): void {
     const parentRef = optionsOf(ref).parent;
     const parent = parentRef && members.get(parentRef);
     // XState's default id comes from a counter of the process, and would repeat after a restart.
     if (ref.id === ref.sessionId && this.#mode === "stepping" && parent !== undefined)
       ref.id = `spawn:${this.nextSerial()}`;
+    const inner = parent === undefined || typeof ref.src === "string" ? given : this.#nameLogic(ref, parent);
     const { type, logic } = wrapLogic(inner);
     const path = parent === undefined ? [] : [...parent.path, ref.id];
-    const member = {
-      tree: this,
-      ref,
-      parent,
-      path,
-      logic: inner,
-      type,
-      serial: 0,
-      isStopped: false,
-      scope: undefined,
-    };
-    members.set(ref, member);
+    const handle = this.#handleAt?.(path) ?? new Handle();
+    const member = newMember({ tree: this, ref, parent, path, logic: inner, type, handle });
     ref.logic = logic;
-    const send = ref.send.bind(ref);
-    ref.send = (event: AnyEventObject) => (this.#mode === "idle" ? this.#options.send(path, event) : send(event));
-    if (parent !== undefined) return void (this.#children ??= new Set()).add(member);
+    exposeActor(member); // XS4
+    if (parent !== undefined) return this.watch(member);
     this.#root = member;
+    exposeSystem(member);
     ref.system.scheduler = this.#timers;
     if (this.#options.node !== undefined) bindHost(ref.system, this.#options.node);
+  }
+
+  /** Gives a child that is spawned by value the name under which its logic is listed. Returns the listed logic. */
+  #nameLogic(ref: AnyActor, parent: Member): AnyActorLogic {
+    const listed = findListed(ref.logic, actorsOf(parent.logic), this.listedActors());
+    if (listed !== undefined) ref.src = listed.src;
+    return listed?.logic ?? (ref.logic as AnyActorLogic);
   }
 
   #deliver(member: Member | undefined, event: AnyEventObject): void {
@@ -243,20 +320,31 @@ export class DurableActor implements Tree {
 
   #report(serial: number, report: InvocationReport): void {
     const member = [...(this.#children ?? NONE)].find((each) => each.serial === serial);
-    if (report.type === "event") this.#deliver(member?.parent, report.event);
-    else this.#deliver(member, updateEvent(report.snapshot));
+    if (report.type === "event") return this.#deliver(member?.parent, report.event);
+    this.#deliver(member, updateEvent(report.snapshot));
+    if (member !== undefined && isRunning(member)) trimObservable(member, this.#limits, this.#locate);
+  }
+
+  get #limits(): EndedLimits {
+    const { bytesMax = Infinity, finishedChildrenMax = Infinity } = this.#options;
+    return { bytesMax, finishedChildrenMax };
   }
 
   #save(root: Member): StepResult {
+    const hasChildren = (this.#children?.size ?? 0) > 0;
+    const twin = hasChildren ? [...(this.#children ?? NONE)].find(isDisplaced) : undefined;
+    const entries = this.#settleChildren(root);
     const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
     const { value, context, tags, status } = snapshot;
-    const isSame =
-      (this.#children?.size ?? 0) === 0 &&
-      this.#outline?.describes(snapshot, this.#timers.timers, this.#serial) === true;
+    const isSame = !hasChildren && this.#outline?.describes(snapshot, this.#timers.timers, this.#serial) === true;
     const outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
+    if (twin !== undefined) {
+      throw new StepFailure("notStorable", `two running children have the id ${twin.ref.id}; stop the first one`);
+    }
     this.#outline = outline;
+    const bytes = this.#encode(outline, context);
     return {
-      bytes: outline.encode(context, this.#locate),
+      bytes,
       value,
       context,
       states: outline.states,
@@ -264,18 +352,49 @@ export class DurableActor implements Tree {
       isDone: status !== "active",
       timers: outline.timers,
       invocations: outline.invocations,
-      effects: this.#takeEffects(),
+      effects: this.#publishing(bytes, entries),
       messages: this.#takeMessages(),
+      actor: this,
     };
+  }
+
+  /** Completes the children that have ended in this step. Returns the actors as the step's commit is to show them. */
+  #settleChildren(root: Member): readonly Entry[] {
+    if (this.#children === undefined) return [entryOf(root)];
+    const ended = [...this.#children].filter((member) => !isRunning(member));
+    const entries = ended.map((member) => ({ member, snapshot: endChild(member, this.#limits, this.#locate) }));
+    for (const member of ended) this.#children.delete(member);
+    const running = [root, ...this.#children];
+    if (isRunning(root)) pruneFinished(running, this.#timers.timers, this.#limits, this.#locate);
+    return [...running.map(entryOf), ...entries];
+  }
+
+  /** The snapshots of children that have left the tree are kept only if there is room for them. */
+  #encode(outline: Outline, context: unknown): Uint8Array {
+    const { bytesMax = Infinity } = this.#options;
+    this.#departed?.clear();
+    try {
+      const bytes = outline.encode(context, this.#locate, bytesMax);
+      if (bytes.length <= bytesMax || !this.#departed?.size) return bytes;
+    } catch (thrown) {
+      if (!this.#departed?.size) throw thrown;
+    }
+    this.#departed?.forEach(forgetResults);
+    return outline.encode(context, this.#locate, bytesMax);
+  }
+
+  /** Returns the step's effects, after one that shows the step to the references outside (XS4). */
+  #publishing(bytes: Uint8Array | undefined, entries: readonly Entry[]): readonly Effect[] {
+    const { publisher } = this;
+    const publication = publisher.add(bytes, entries);
+    return [{ type: "action", name: "publish", run: () => publisher.publish(publication) }, ...this.#takeEffects()];
   }
 
   #newOutline(root: Member): Outline {
     this.#timers.timers = this.#timers.timers.filter(
       ({ source, target }) => isRunning(members.get(source)) && (source === target || this.#canReceive(target)),
     );
-    const outline = new Outline(root, this.#timers.timers, this.#serial);
-    this.#forgetEndedChildren();
-    return outline;
+    return new Outline(root, this.#timers.timers, this.#serial);
   }
 
   #takeEffects(): readonly Effect[] {
@@ -296,28 +415,26 @@ export class DurableActor implements Tree {
     throw new StepFailure("notStorable", `a delayed event is addressed to ${target.id}, which is outside this actor`);
   }
 
-  #forgetEndedChildren(): void {
-    for (const member of this.#children ?? NONE) {
-      if (isRunning(member)) continue;
-      this.#children?.delete(member);
-      if (!member.isStopped && statusOf(member.ref) === "active" && isRunning(member.parent) && !isInvoked(member)) {
-        throw new StepFailure("notStorable", `two running children have the id ${member.ref.id}; stop the first one`);
-      }
-    }
-  }
-
   readonly #locate = (value: object): StoredReference | undefined => {
     const member = members.get(value);
     if (member?.tree.name !== this.name) return undefined;
-    return { path: member.path, isStopped: member.isStopped || !isAttached(member) };
+    const reference = referenceTo(member);
+    if (reference.snapshot !== undefined) (this.#departed ??= new Set()).add(member);
+    return reference;
   };
 }
 
-/** A history target can make XState enter a state that it has not left. The new invocation then replaces the old one. */
-function isInvoked({ parent, ref }: Member): boolean {
-  const { root } = (parent as Member).logic as AnyStateMachine;
-  const { value } = (parent as Member).ref.getSnapshot() as AnyMachineSnapshot;
-  return activeNodes(root, value).some(({ invoke }) => invoke.some(({ id }) => id === ref.id));
+function entryOf(member: Member): Entry {
+  return { member, snapshot: member.ref.getSnapshot() as Snapshot<unknown> };
+}
+
+/**
+ * Whether another child has taken the id of this running one. That is no fault for an `invoke`: a history target can make
+ * XState enter a state that it has not left, and the new invocation then replaces the old one.
+ */
+function isDisplaced(member: Member): boolean {
+  const isDetached = !member.isStopped && statusOf(member.ref) === "active" && !isRunning(member);
+  return isDetached && isRunning(member.parent) && !isInvoked(member);
 }
 
 export function toFailure(thrown: unknown): StepFailure {

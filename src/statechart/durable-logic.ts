@@ -2,21 +2,24 @@
  * Wraps the logic of every actor in a durable actor's tree, so that a step has no effect outside memory. Actions and
  * emitted events are collected, and a promise, callback or observable is replaced by a placeholder.
  */
-import type {
-  AnyActorLogic,
-  AnyActorRef,
-  AnyActorScope,
-  AnyEventObject,
-  AnyStateMachine,
-  ExecutableActionObject,
-  Snapshot,
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type ExecutableActionObject,
+  isMachineSnapshot,
+  type Snapshot,
 } from "xstate";
 import { WrongStateError } from "../errors.js";
 import { isMachine } from "./describe.js";
-import { stateById } from "./fit.js";
+import type { Handle } from "./handle.js";
 import type { InvocationSpec } from "./invocation.js";
+import type { ListedActors } from "./listed-actors.js";
+import { restoreMachine } from "./machine-restorer.js";
 import type { ActorPath } from "./snapshot-codec.js";
-import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
+import type { StoredSnapshot } from "./stored-snapshot.js";
 
 /** What is to be done once a step is committed. */
 export type Effect =
@@ -26,10 +29,28 @@ export type Effect =
   | { readonly type: "send"; readonly serial: number; readonly event: AnyEventObject }
   | { readonly type: "stop"; readonly serial: number };
 
+/** The committed state of a durable actor, which its successive trees share. */
+export interface Registry {
+  /** The running actors that have a `systemId`, by that id. */
+  registered(): ReadonlyMap<string, AnyActorRef>;
+}
+
 /** The tree to which the wrapped logic reports. */
 export interface Tree {
   /** The same for every activation of one durable actor. */
   readonly name: string;
+  readonly publisher: Registry;
+  /** Whether the running code is outside the tree's steps. */
+  readonly isIdle: boolean;
+  readonly isStepping: boolean;
+  /** The logic that every machine of the tree may spawn by value. */
+  listedActors(): ListedActors;
+  /** Gives an event from outside a step to one of the tree's actors, in a step of its own. */
+  post(path: ActorPath, event: AnyEventObject): void;
+  /** Runs the function after the commit of the current step. */
+  notify(run: () => unknown): void;
+  /** Adds a child to those whose end the tree completes. */
+  watch(member: Member): void;
   /** Whether the actor is to handle the event now. */
   admits(member: Member, event: AnyEventObject): boolean;
   /** Runs XState code that may create actors or take microsteps. */
@@ -49,11 +70,19 @@ export interface Member {
   readonly path: ActorPath;
   /** As the user wrote it. */
   readonly logic: AnyActorLogic;
-  readonly type: "machine" | "invocation" | "reducer";
+  /** Logic that wraps a machine becomes a `machine` with its first snapshot. */
+  type: "machine" | "invocation" | "reducer";
+  readonly handle: Handle;
   /** Of an invocation. */
   serial: number;
   isStopped: boolean;
   scope: AnyActorScope | undefined;
+  /** Orders the children that have ended; 0 before that. */
+  endOrder: number;
+  /** The stored size of its largest result. */
+  resultBytes: number;
+  /** Takes the place of XState's snapshot `of`, for as long as that is the actor's latest. */
+  trimmed: { readonly of: AnySnapshot; readonly snapshot: AnySnapshot } | undefined;
 }
 
 type AnySnapshot = Snapshot<unknown>;
@@ -65,9 +94,45 @@ const INTERNAL_ACTIONS: ReadonlySet<string> = new Set(
 );
 
 export const members = new WeakMap<object, Member>();
+/** The XState actors that run an invocation outside the tree, each with the member that it stands for. */
+export const aliases = new WeakMap<object, Member>();
 const wrappers = new WeakMap<AnyActorLogic, { readonly type: Member["type"]; readonly logic: AnyActorLogic }>();
 const resolvers = new WeakMap<object, Resolver>();
 const updates = new WeakMap<object, AnySnapshot>();
+
+export function newMember(
+  given: Pick<Member, "tree" | "ref" | "parent" | "path" | "logic" | "type" | "handle">,
+): Member {
+  const { tree, ref, parent, path, logic, type, handle } = given;
+  const member = {
+    tree,
+    ref,
+    parent,
+    path,
+    logic,
+    type,
+    handle,
+    serial: 0,
+    isStopped: false,
+    scope: undefined,
+    endOrder: 0,
+    resultBytes: 0,
+    trimmed: undefined,
+  };
+  members.set(ref, member);
+  return member;
+}
+
+/** Replaces the actor's snapshot without a transition. */
+export function trim(member: Member, snapshot: object): void {
+  // The actor's own `getSnapshot` has been replaced.
+  const of = (Object.getPrototypeOf(member.ref) as AnyActorRef).getSnapshot.call(member.ref) as AnySnapshot;
+  member.trimmed = { of, snapshot: snapshot as AnySnapshot };
+}
+
+export function trimmedOf({ trimmed }: Member, snapshot: AnySnapshot): AnySnapshot {
+  return trimmed !== undefined && trimmed.of === snapshot ? trimmed.snapshot : snapshot;
+}
 
 /** Returns an action that runs inside the step. What `resolve` returns is among the step's messages. */
 export function messageAction(name: string, resolve: Resolver): () => void {
@@ -89,8 +154,8 @@ export function wrapLogic(inner: AnyActorLogic): { readonly type: Member["type"]
   let wrapper = wrappers.get(inner);
   if (wrapper === undefined) {
     const type = isMachine(inner) ? "machine" : inner.start === undefined ? "reducer" : "invocation";
-    const overrides = type === "invocation" ? placeholderOf(inner) : steppedLogicOf(inner);
-    wrapper = { type, logic: Object.assign(Object.create(inner) as AnyActorLogic, overrides) };
+    const logic = derived(inner, type === "invocation" ? placeholderOf(inner) : steppedLogicOf(inner, type));
+    wrapper = { type, logic: type === "machine" ? logic : derived(logic, machineDetection(inner, logic)) };
     wrappers.set(inner, wrapper);
   }
   return wrapper;
@@ -100,17 +165,57 @@ function memberOf(scope: AnyActorScope): Member {
   return members.get(scope.self) as Member;
 }
 
-function steppedLogicOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
-  const restore = isMachine(inner) ? machineRestorer(inner) : inner.restoreSnapshot?.bind(inner);
+function derived(logic: AnyActorLogic, overrides: Partial<AnyActorLogic>): AnyActorLogic {
+  return Object.setPrototypeOf({ ...overrides }, logic) as AnyActorLogic;
+}
+
+function steppedLogicOf(inner: AnyActorLogic, type: Member["type"]): Partial<AnyActorLogic> {
+  const restore = type === "machine" ? machineRestorer(inner) : inner.restoreSnapshot?.bind(inner);
   return {
     getInitialSnapshot: (scope, input) => inner.getInitialSnapshot(collectingScope(scope), input),
     transition: (snapshot: AnySnapshot, event: AnyEventObject, scope) => {
       const member = memberOf(scope);
       if (!member.tree.admits(member, event)) return snapshot;
-      return member.tree.inspecting(() => inner.transition(snapshot, event, member.scope ?? collectingScope(scope)));
+      const before = trimmedOf(member, snapshot);
+      return member.tree.inspecting(() => inner.transition(before, event, member.scope ?? collectingScope(scope)));
     },
     restoreSnapshot: (stored, scope) => guarded(scope, () => restore?.(stored, scope) ?? stored),
   };
+}
+
+/** Only its snapshot shows that logic wraps a machine. Such a child is then stepped and stored as a machine. */
+function machineDetection(inner: AnyActorLogic, plain: AnyActorLogic): Partial<AnyActorLogic> {
+  let stepped: AnyActorLogic | undefined;
+  const promote = (member: Member): AnyActorLogic => {
+    const start = inner.start?.bind(inner) ?? ((snapshot: AnyMachineSnapshot) => snapshot.machine.start(snapshot));
+    stepped ??= derived(inner, { ...steppedLogicOf(inner, "machine"), start });
+    member.type = "machine";
+    Object.assign(member.ref, { logic: stepped });
+    return stepped;
+  };
+  return {
+    getInitialSnapshot: (scope, input) => {
+      const snapshot: unknown = plain.getInitialSnapshot(scope, input);
+      if (isMachineSnapshot(snapshot) && persistsAsMachine(inner, snapshot)) promote(memberOf(scope));
+      return snapshot;
+    },
+    restoreSnapshot: (stored: AnySnapshot & { readonly serial?: number }, scope) => {
+      if (!("isWrapped" in stored)) return plain.restoreSnapshot?.(stored, scope) as unknown;
+      memberOf(scope).serial = stored.serial ?? 0;
+      return promote(memberOf(scope)).restoreSnapshot?.(stored, scope) as unknown;
+    },
+  };
+}
+
+/** A wrapper that persists its machine in a form of its own keeps doing so. */
+function persistsAsMachine(logic: AnyActorLogic, snapshot: AnyMachineSnapshot): boolean {
+  try {
+    const context = {};
+    const persisted = logic.getPersistedSnapshot({ ...snapshot, children: {}, context }) as Partial<StoredSnapshot>;
+    return logic.restoreSnapshot !== undefined && persisted.value !== undefined && persisted.context === context;
+  } catch {
+    return false;
+  }
 }
 
 /** XState turns an error in `restoreSnapshot` into a failed child, which its parent never hears of. */
@@ -123,30 +228,16 @@ function guarded(scope: AnyActorScope, restore: () => unknown): unknown {
   }
 }
 
-function machineRestorer(machine: AnyStateMachine): (stored: AnySnapshot, scope: AnyActorScope) => unknown {
+function machineRestorer(logic: AnyActorLogic): (stored: AnySnapshot, scope: AnyActorScope) => unknown {
   return (persisted, scope) => {
-    const stored = persisted as unknown as StoredSnapshot & AnySnapshot;
-    const { status, context, output, error } = stored;
-    const history = Object.entries(stored.historyValue ?? {}).filter(([id]) => stateById(machine, id) !== undefined);
-    const children: Readonly<Record<string, StoredChild>> = stored.children ?? {};
-    const historyValue = Object.fromEntries(
-      history.map(([id, states]) => [id, states.map((state) => stateById(machine, state.id))]),
-    );
-    // A child that has ended may be in a state that no longer exists.
-    const value = status === "active" || hasValue(machine, stored) ? stored.value : {};
-    // The context is added afterwards, so that XState does not search users' data for its own markers.
-    const bare = { status, value, output, error, children, context: {} };
-    return { ...(machine.restoreSnapshot(bare as AnySnapshot, scope) as object), context, historyValue };
+    const stored = persisted as unknown as StoredSnapshot;
+    const restored = restoreMachine(logic, stored, scope, () => memberOf(scope).tree.listedActors());
+    for (const [id, { endOrder = 0 }] of Object.entries(stored.children ?? {})) {
+      const child = members.get(restored.children[id] as AnyActorRef);
+      if (child !== undefined && child.ref.getSnapshot().status !== "active") child.endOrder = endOrder;
+    }
+    return restored;
   };
-}
-
-function hasValue(machine: AnyStateMachine, { value }: StoredSnapshot): boolean {
-  try {
-    machine.resolveState({ value, context: {} });
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function collectingScope(scope: AnyActorScope): AnyActorScope {
@@ -162,7 +253,7 @@ function collectingScope(scope: AnyActorScope): AnyActorScope {
       ),
     emit: (event: AnyEventObject) => {
       if (member.parent === undefined) tree.effect({ type: "emit", event });
-      tree.effect({ type: "action", name: "emit", run: () => scope.emit(event) });
+      tree.effect({ type: "action", name: "emit", run: () => member.handle.emit(event) });
     },
     stopChild: (child) => {
       const stopped = members.get(child);
@@ -186,7 +277,7 @@ function placeholderOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
     getInitialSnapshot: (scope, input) => {
       const member = memberOf(scope);
       member.serial = member.tree.nextSerial();
-      return inner.getInitialSnapshot(scope, input);
+      return inner.getInitialSnapshot(collectingScope(scope), input);
     },
     restoreSnapshot: (persisted, scope) => {
       const { serial, ...stored } = persisted as AnySnapshot & { readonly serial?: number };
@@ -195,12 +286,14 @@ function placeholderOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
       return guarded(scope, () => inner.restoreSnapshot?.(stored, scope) ?? stored);
     },
     start: (live: AnySnapshot, scope) => {
-      const { tree, serial, ref } = memberOf(scope);
+      const member = memberOf(scope);
+      const { tree, serial, ref } = member;
       const spec = {
         serial,
         id: ref.id,
         logic: inner,
         system: scope.system,
+        identify: (self: object, parent: object) => void aliases.set(self, member).set(parent, member.parent as Member),
         snapshot: inner.getPersistedSnapshot(live),
       };
       tree.effect({ type: "start", spec });
@@ -213,7 +306,7 @@ function placeholderOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
       if (update !== undefined) return update;
       const isStop = event.type === "xstate.stop";
       tree.effect(isStop ? { type: "stop", serial } : { type: "send", serial, event });
-      return isStop ? { ...snapshot, status: "stopped" } : snapshot;
+      return isStop ? { ...snapshot, status: "stopped" } : trimmedOf(member, snapshot);
     },
   };
 }

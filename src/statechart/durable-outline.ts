@@ -55,12 +55,12 @@ export class Outline implements Pending {
   }
 
   /** Encodes the stored form with this context. @throws StepFailure */
-  encode(context: unknown, locate: Locate): Uint8Array {
+  encode(context: unknown, locate: Locate, bytesMax: number): Uint8Array {
     this.#stored.context = context;
     // Only an outline that is used again is worth the encoding of its surround.
     if (this.#uses++ === 1) this.#surround = surroundOfContext(this.#stored, this.#serial);
-    const bytes = this.#surround && encodeContext(context, this.#surround);
-    return bytes ?? encodeSnapshot(this.#stored, this.#serial, locate);
+    const bytes = this.#surround && encodeContext(context, this.#surround, bytesMax);
+    return bytes ?? encodeSnapshot(this.#stored, this.#serial, locate, bytesMax);
   }
 }
 

@@ -1,11 +1,13 @@
 /** Reads a live tree into its stored form, and lists what a stored form waits for. */
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, Snapshot } from "xstate";
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, Snapshot } from "xstate";
+import { isMachine } from "./describe.js";
 import { type Member, members } from "./durable-logic.js";
 import type { LiveTimer } from "./durable-timers.js";
 import { activeNodes, afterEventType } from "./fit.js";
 import type { ActorPath } from "./snapshot-codec.js";
 import { StepFailure } from "./step-failure.js";
 import type { StoredChild, StoredSnapshot, StoredTimer } from "./stored-snapshot.js";
+import { definedFields } from "./undefined-fields.js";
 
 type Stored = StoredSnapshot<unknown>;
 
@@ -63,12 +65,18 @@ export function isRunning(member: Member | undefined): boolean {
   return member !== undefined && statusOf(member.ref) === "active" && isAttached(member);
 }
 
+/** Whether an active state of its parent invokes a child with this id. */
+export function isInvoked({ parent, ref }: Member): boolean {
+  const { machine, value } = (parent as Member).ref.getSnapshot() as AnyMachineSnapshot;
+  return activeNodes(machine.root, value).some(({ invoke }) => invoke.some(({ id }) => id === ref.id));
+}
+
 /** @throws StepFailure for a child that could not be restored */
 export function persistMachine(member: Member, timers: readonly LiveTimer[]): Stored {
   const snapshot = member.ref.getSnapshot() as AnyMachineSnapshot;
   const { status, value, context, output, error } = snapshot;
-  if (status !== "active") return { status, value, context, output, error } as Stored;
-  const nodes = activeNodes((member.logic as AnyStateMachine).root, value);
+  if (status !== "active") return definedFields({ status, value, context, output, error }) as Stored;
+  const nodes = activeNodes(snapshot.machine.root, value);
   const own = timers.filter(({ source }) => source === member.ref);
   const stored = {
     status,
@@ -79,7 +87,7 @@ export function persistMachine(member: Member, timers: readonly LiveTimer[]): St
     timers: own.length === 0 ? undefined : own.map((timer) => persistTimer(timer, nodes)),
     settled: settledOf(nodes, own, snapshot),
   };
-  return stored as Stored;
+  return definedFields(stored) as Stored;
 }
 
 function persistHistory({ historyValue }: AnyMachineSnapshot): Stored["historyValue"] {
@@ -99,17 +107,36 @@ function persistChild(id: string, child: AnyActorRef | undefined, timers: readon
   if (member === undefined) throw notStorable(`the child ${id} has a source that is not among the machine's actors`);
   const { src } = member.ref;
   if (typeof src !== "string") {
-    throw notStorable(`the child ${id} was spawned from inline logic; name the logic in setup({ actors })`);
+    throw notStorable(
+      `the child ${id} was spawned from inline logic that is not listed; keep the logic in a constant, and add it to ` +
+        "setup({ actors: { name: logic } }) or to actorKind(name, machine, { actors: { name: logic } })",
+    );
   }
   if (id !== member.ref.id) throw notStorable(`a child that runs ${src} has no id; give spawnChild an id`);
   const { systemId, syncSnapshot } = optionsOf(member.ref);
   const isActive = statusOf(member.ref) === "active";
+  const snapshot = member.type === "machine" ? persistMachine(member, timers) : persistLeaf(member);
   return {
     src,
-    snapshot: member.type === "machine" ? persistMachine(member, timers) : persistLeaf(member),
+    snapshot: member.type === "machine" && !isMachine(member.logic) ? asWrapped(member, snapshot) : snapshot,
     ...(isActive && systemId !== undefined && { systemId }),
     ...(syncSnapshot === true && { syncSnapshot }),
+    ...(member.endOrder !== 0 && { endOrder: member.endOrder }),
   };
+}
+
+/**
+ * Adds the fields that the wrapper of a machine persists. Earlier releases run such a child as an invocation, for which
+ * they need `serial` and `children`.
+ */
+function asWrapped({ logic, ref, serial }: Member, stored: object): object {
+  const own = logic.getPersistedSnapshot({ ...(ref.getSnapshot() as AnyMachineSnapshot), children: {}, context: {} });
+  return definedFields({ ...own, ...stored, serial: serial || undefined, isWrapped: true });
+}
+
+/** Whether this is the stored form of a machine inside other logic. */
+export function isWrapped(stored: object): boolean {
+  return "isWrapped" in stored;
 }
 
 interface RefOptions {
@@ -123,7 +150,7 @@ export function optionsOf(ref: object): RefOptions {
 }
 
 function persistLeaf({ logic, ref, type, serial }: Member): object {
-  const persisted = logic.getPersistedSnapshot(ref.getSnapshot());
+  const persisted = definedFields(logic.getPersistedSnapshot(ref.getSnapshot()));
   return type === "invocation" ? { ...persisted, serial } : persisted;
 }
 
@@ -132,7 +159,7 @@ function persistTimer({ serial, dueAtMs, id, event, target }: LiveTimer, nodes: 
     const after = node.after.find(({ eventType }) => eventType === id);
     if (after !== undefined) return { serial, dueAtMs, state: node.id, after: String(after.delay) };
   }
-  return { serial, dueAtMs, id, event, target: (members.get(target) as Member).path };
+  return definedFields({ serial, dueAtMs, id, event, target: (members.get(target) as Member).path });
 }
 
 function settledOf(
@@ -174,7 +201,8 @@ export function pendingOf(root: Stored): Pending {
   const invocations: InvocationEntry[] = [];
   visitStored(root, (stored, path, src) => {
     const { serial } = stored as { readonly serial?: number };
-    if (serial !== undefined && stored.status === "active") invocations.push({ serial, src, path });
+    if (serial !== undefined && stored.status === "active" && !isWrapped(stored))
+      invocations.push({ serial, src, path });
     for (const timer of stored.timers ?? []) {
       const type = timer.state === undefined ? timer.event.type : afterEventType(timer);
       timers.push({ serial: timer.serial ?? 0, dueAtMs: timer.dueAtMs, type, path });

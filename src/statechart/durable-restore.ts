@@ -1,15 +1,17 @@
 /** Completes a tree that XState has restored with what XState knows nothing of: errors, references to actors, and timers. */
-import { type AnyActorRef, createEmptyActor } from "xstate";
-import { type Member, members } from "./durable-logic.js";
+import type { AnyActorRef } from "xstate";
+import type { Member } from "./durable-logic.js";
 import { findMember, visitStored } from "./durable-persist.js";
 import type { TimerTable } from "./durable-timers.js";
+import { toLiveSnapshot } from "./ended-children.js";
 import { afterEventType } from "./fit.js";
-import { type Reviver, type StoredReference, toLiveError, unmark } from "./snapshot-codec.js";
+import { endedReference } from "./references.js";
+import { type EndedSnapshot, type Reviver, type StoredReference, toLiveError, unmark } from "./snapshot-codec.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 
 /** The live snapshots share their contexts with the stored form. Other fields are copied to them. */
 export function reviveMarkers(root: Member, snapshot: StoredSnapshot<unknown>): void {
-  const reviver: Reviver = { reference: (reference) => resolve(root, reference), error: toLiveError };
+  const reviver = reviverOf(root);
   const seen = new Set<object>();
   visitStored(snapshot, (stored, path) => {
     const live = findMember(root, path)?.ref.getSnapshot() as Record<string, unknown> | undefined;
@@ -20,13 +22,19 @@ export function reviveMarkers(root: Member, snapshot: StoredSnapshot<unknown>): 
   });
 }
 
-function resolve(root: Member, { path, isStopped }: StoredReference): AnyActorRef {
-  const found = isStopped ? undefined : findMember(root, path);
-  if (found !== undefined) return found.ref;
-  const ref = Object.assign(createEmptyActor(), { id: path.at(-1) ?? "" });
-  ref.stop();
-  members.set(ref, { ...root, ref, path, parent: root, type: "reducer", isStopped: true });
-  return ref;
+function reviverOf(root: Member): Reviver {
+  /** References to one stopped actor stay equal. */
+  const ended = new Map<number, AnyActorRef>();
+  const reference = ({ path, isStopped, endOrder = 0, snapshot }: StoredReference): AnyActorRef => {
+    const found = isStopped ? ended.get(endOrder) : findMember(root, path)?.ref;
+    if (found !== undefined) return found;
+    const last = unmark(snapshot ?? { status: "stopped" }, reviver) as EndedSnapshot;
+    const ref = endedReference(root, path, toLiveSnapshot(last), endOrder);
+    if (endOrder !== 0) ended.set(endOrder, ref);
+    return ref;
+  };
+  const reviver: Reviver = { reference, error: toLiveError };
+  return reviver;
 }
 
 export function restoreTimers(root: Member, snapshot: StoredSnapshot<unknown>, table: TimerTable): void {

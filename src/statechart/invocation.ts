@@ -23,6 +23,8 @@ export interface InvocationSpec {
   readonly snapshot: Snapshot<unknown>;
   /** The system of the actor's tree. */
   readonly system: AnyActorRef["system"];
+  /** Makes the tree accept the running actor and its parent as references to its own actors. */
+  identify(self: object, parent: object): void;
 }
 
 /** What a running invocation tells its actor: an event for its parent, or its own new snapshot. */
@@ -71,6 +73,7 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
   if (options.node !== undefined) bindHost(parent.system, options.node);
   const actor: AnyActorRef = createActor(spec.logic, { id: spec.id, parent, snapshot: { ...spec.snapshot } });
   details.set(actor, options.details);
+  spec.identify(actor, parent);
   let last: unknown = actor.getSnapshot();
   const changed = (): void => {
     const snapshot = actor.getSnapshot() as Snapshot<unknown>;

@@ -27,6 +27,8 @@ export interface StoredChild {
   readonly snapshot: object;
   readonly systemId?: string;
   readonly syncSnapshot?: boolean;
+  /** Orders the children that have finished. The earliest ones are removed first. */
+  readonly endOrder?: number;
 }
 
 /** A pending `after` transition or delayed event. */

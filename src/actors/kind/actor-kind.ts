@@ -1,10 +1,20 @@
 /** Declares a kind of durable actor: a name, a machine and their options. Hosts and callers import the same kind. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { AnyStateMachine, EmittedFrom, EventFromLogic, EventObject, InputFrom } from "xstate";
+import type { AnyActorLogic, AnyStateMachine, EmittedFrom, EventFromLogic, EventObject, InputFrom } from "xstate";
 import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { atLeast, callable, delay, duration, known, positiveInteger, record } from "../../option-checks.js";
+import {
+  atLeast,
+  callable,
+  delay,
+  duration,
+  known,
+  positiveInteger,
+  record,
+  withMethods,
+} from "../../option-checks.js";
+import { checkSystemId } from "../../statechart/system-ids.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { MachineView } from "../../statechart/view.js";
 import { assertSupportedMachine } from "../../statechart/xstate-version.js";
@@ -62,6 +72,15 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly maxSnapshotBytes?: number;
   /** How many transitions one event may cause, those of children included. @default 10_000 */
   readonly maxMicrosteps?: number;
+  /** The id under which the machine's children and invocations find it with `system.get`. @default none */
+  readonly systemId?: string;
+  /**
+   * Logic that the machine or its children spawn by value, as in `spawn(childMachine)`, and that is not in
+   * `setup({ actors })`. A child is stored under its name here, so keep the names. @default none
+   */
+  readonly actors?: Readonly<Record<string, AnyActorLogic>>;
+  /** How many finished spawned children a machine keeps in `children` if no context refers to them. @default 16 */
+  readonly finishedChildrenMax?: number;
   /** How many events `explain` lists. They are stored with the snapshot. @default 10 */
   readonly recentEvents?: number;
   /** How long a message to another actor is offered before it becomes a dead letter. @default 86_400_000 (24 hours) */
@@ -69,7 +88,10 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
 }
 
 /** A kind's options with their defaults filled in. */
-export interface KindSettings extends Pick<ActorKindOptions, "migrate" | "index" | "onEmit"> {
+export interface KindSettings extends Pick<
+  ActorKindOptions,
+  "migrate" | "index" | "onEmit" | "systemId" | "actors" | "finishedChildrenMax"
+> {
   readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
   readonly validationTimeoutMs: number;
   readonly retry: RetryPolicy;
@@ -104,6 +126,9 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "idleMs",
   "maxSnapshotBytes",
   "maxMicrosteps",
+  "systemId",
+  "actors",
+  "finishedChildrenMax",
   "recentEvents",
   "deliveryTimeoutMs",
 ];
@@ -147,8 +172,24 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
     idleMs: duration("idleMs", options.idleMs ?? 30_000),
     maxSnapshotBytes: positiveInteger("maxSnapshotBytes", options.maxSnapshotBytes ?? 262_144),
     maxMicrosteps: positiveInteger("maxMicrosteps", options.maxMicrosteps ?? 10_000),
+    ...resolveChildren(options),
     recentEvents: recentEvents === 0 ? 0 : positiveInteger("recentEvents", recentEvents),
     deliveryTimeoutMs: duration("deliveryTimeoutMs", options.deliveryTimeoutMs ?? DAY_MS),
+  };
+}
+
+function resolveChildren({
+  systemId,
+  actors = {},
+  finishedChildrenMax = 16,
+}: ActorKindOptions): Pick<KindSettings, "systemId" | "actors" | "finishedChildrenMax"> {
+  for (const [name, logic] of Object.entries(record("actors", actors))) {
+    withMethods(`actors.${name}`, logic, ["transition", "getInitialSnapshot"]);
+  }
+  return {
+    ...(systemId !== undefined && { systemId: checkSystemId("systemId", systemId) }),
+    actors: { ...actors },
+    finishedChildrenMax: finishedChildrenMax === 0 ? 0 : positiveInteger("finishedChildrenMax", finishedChildrenMax),
   };
 }
 

@@ -4,8 +4,9 @@ import { compareVersions } from "../../../machines/actors/versions.js";
 import { textOf } from "../../mishaps.js";
 import { DurableActor, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import type { Effect } from "../../statechart/durable-logic.js";
-import { misfitOf } from "../../statechart/fit.js";
 import { withInvokeOptions } from "../../statechart/invoke-options.js";
+import { ownMisfitOf } from "../../statechart/listed-actors.js";
+import type { Publisher } from "../../statechart/publisher.js";
 import { type ActorPath, type DecodedSnapshot, decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
@@ -47,29 +48,37 @@ export function tooNewReason(kind: ActorKind, { format, version }: StoredActor):
   return `version ${version} of the machine wrote it, and this host runs ${kind.version || "one without a version"}`;
 }
 
-export function newActor(around: Surroundings, id: string, incarnation: string): DurableActor {
+export function newActor(around: Surroundings, id: string, incarnation: string, publisher?: Publisher): DurableActor {
   const { machine, settings } = around.kind;
   return new DurableActor({
     machine,
     id,
     name: incarnation,
     maxMicrosteps: settings.maxMicrosteps,
+    bytesMax: around.bytesMax,
+    finishedChildrenMax: settings.finishedChildrenMax,
+    systemId: settings.systemId,
+    actors: settings.actors,
+    publisher,
     node: around.node,
     send: (path, event) => around.sendLocal(id, incarnation, path, event),
   });
 }
 
-export function activate(around: Surroundings, record: ActorRecord): Activation {
+export function activate(around: Surroundings, record: ActorRecord, publisher?: Publisher): Activation {
   const { kind } = around;
   try {
     const isOlder = record.version !== kind.version;
     const stored = decodeSnapshot(record.snapshot);
     const decoded = isOlder ? migrate(kind, stored, record.version) : stored;
-    const misfit = misfitOf(kind.machine, decoded.root);
+    const misfit = ownMisfitOf(kind.machine, decoded.root);
     if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
-    const actor = newActor(around, record.id, record.incarnation);
-    const effects = actor.restore({ ...decoded, root: withInvokeOptions(kind.machine, decoded.root, isOlder) });
-    return { actor, effects, migrated: isOlder ? steppedBy(around, actor.save()) : null };
+    const actor = newActor(around, record.id, record.incarnation, publisher);
+    const root = withInvokeOptions(kind.machine, decoded.root, isOlder);
+    const effects = actor.restore({ ...decoded, root }, record.snapshot);
+    if (!isOlder) return { actor, effects, migrated: null };
+    const saved = actor.save();
+    return { actor, effects: [...effects, ...saved.effects], migrated: steppedBy(around, saved) };
   } catch (thrown) {
     return { actor: null, reason: `the snapshot cannot be restored: ${textOf(thrown)}` };
   }
@@ -113,10 +122,13 @@ export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult):
   };
 }
 
-function indexOf({ settings }: ActorKind, { value, context }: StepResult): Readonly<Record<string, IndexValue>> {
-  if (settings.index === undefined) return NO_INDEX;
+function indexOf({ settings }: ActorKind, { value, context, actor }: StepResult): Readonly<Record<string, IndexValue>> {
+  const { index } = settings;
+  if (index === undefined) return NO_INDEX;
   try {
-    const fields = Object.entries(settings.index({ value, context })).filter(([, field]) => field !== undefined);
+    const fields = Object.entries(actor.reading(() => index({ value, context }))).filter(
+      ([, field]) => field !== undefined,
+    );
     const [name] =
       fields.find(([key, field]) => !isStorableName(key) || key === "__proto__" || !isIndexValue(field)) ?? [];
     if (name !== undefined) {

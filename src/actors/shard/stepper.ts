@@ -19,6 +19,7 @@ import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
+import { Publisher } from "../../statechart/publisher.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
@@ -45,6 +46,7 @@ export class Stepper {
   readonly #context: ShardContext;
   readonly #port: StepperPort;
   readonly #id: string;
+  readonly #publisher = new Publisher();
   /** The record after the last step. */
   #head: ActorRecord | null;
   #actor: DurableActor | null = null;
@@ -93,7 +95,7 @@ export class Stepper {
   /** Takes the initial step. The caller adds the change. @throws StepFailure */
   creation(input: unknown, meta: Meta | undefined): Change {
     const incarnation = randomId(this.#context.random, 20);
-    const actor = newActor(this.#context, this.#id, incarnation);
+    const actor = newActor(this.#context, this.#id, incarnation, this.#publisher);
     const atMs = wholeNowMs(this.#context);
     const result = actor.create(input, this.#context.clock.wallNow());
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
@@ -122,6 +124,8 @@ export class Stepper {
       return this.#changeOf(base, steppedBy(this.#context, result), result, cause);
     } catch (thrown) {
       this.#actor = null; // SP1
+      // The step may have changed a context in place, which running invocations can read.
+      if ((this.#head?.invocations.length ?? 0) > 0) this.#activate();
       return toFailure(thrown);
     }
   }
@@ -182,7 +186,7 @@ export class Stepper {
   #activate(): void {
     const head = this.#head;
     if (this.#actor !== null || this.#isMisfit || head === null || head.isDone) return;
-    const activation = activate(this.#context, head);
+    const activation = activate(this.#context, head, this.#publisher);
     if (activation.actor === null) return this.#pauseAsMisfit(head, shortened(activation.reason));
     this.#actor = activation.actor;
     const { migrated, effects } = activation;

@@ -46,7 +46,7 @@ export function actorAnswerOf(record: ActorRecord, isDuplicate: boolean, content
 
 export function contentOf(snapshot: Uint8Array): Content {
   try {
-    const { root, isMarked } = decodeSnapshot(snapshot);
+    const { root, isMarked } = decodeSnapshot(snapshot, "caller");
     if (!isMarked) return root;
     return {
       value: root.value,

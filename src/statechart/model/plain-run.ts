@@ -14,14 +14,18 @@ import {
 } from "xstate";
 import { callUser } from "../../mishaps.js";
 import { isMachine } from "../describe.js";
+import { optionsOf } from "../durable-persist.js";
 import { TimerTable } from "../durable-timers.js";
 import { activeNodes } from "../fit.js";
+import { actorsOf, findListed, type ListedActors } from "../listed-actors.js";
 import { type StandIn, StandIns } from "./stand-ins.js";
 
 export interface PlainRunOptions {
   readonly id: string;
   readonly input: unknown;
   readonly maxMicrosteps: number;
+  readonly systemId?: string | undefined;
+  readonly actors?: ListedActors | undefined;
 }
 
 /** A pending timer. */
@@ -39,13 +43,16 @@ export class PlainRun {
   readonly #timers = new TimerTable(() => ++this.#serial);
   readonly #maxMicrosteps: number;
   readonly #actor: AnyActorRef;
+  readonly #listed: ListedActors;
   #serial = 0;
   #microsteps = 0;
 
-  constructor(machine: AnyStateMachine, { id, input, maxMicrosteps }: PlainRunOptions) {
+  constructor(machine: AnyStateMachine, { id, input, maxMicrosteps, systemId, actors }: PlainRunOptions) {
     this.#maxMicrosteps = maxMicrosteps;
     const inspect = (event: InspectionEvent): void => this.#inspect(event);
-    this.#actor = createActor(this.#standIns.replaceIn(machine), { id, input, inspect });
+    const replaced = this.#standIns.replaceIn(machine);
+    this.#listed = { ...actorsOf(replaced), ...this.#standIns.replaceAll(actors) };
+    this.#actor = createActor(replaced, { id, input, inspect, ...(systemId !== undefined && { systemId }) });
     this.#actor.subscribe({ error: (thrown) => (this.failure ??= { thrown }) });
     this.step(() => this.#actor.start());
   }
@@ -114,11 +121,15 @@ export class PlainRun {
     if (ref.id === ref.sessionId) ref.id = `spawn:${++this.#serial}`;
     ref.system.scheduler = this.#timers;
     const isSpawnedInline = typeof ref.src !== "string" && ref.sessionId !== event.rootId;
-    ref.logic = withLenientActions(isSpawnedInline ? this.#withoutEffects(ref.logic) : ref.logic);
+    ref.logic = withLenientActions(isSpawnedInline ? this.#withoutEffects(ref) : ref.logic);
   }
 
-  /** A host rejects a child that is spawned from inline logic, and never starts it. It has no name for a stand-in. */
-  #withoutEffects(logic: AnyActorLogic): AnyActorLogic {
+  /** A host rejects a child that is spawned from logic that is not listed, and never starts it. */
+  #withoutEffects(ref: AnyActorRef & { readonly logic: AnyActorLogic }): AnyActorLogic {
+    const { logic } = ref;
+    const parent = optionsOf(ref).parent as typeof ref;
+    const listed = findListed(logic, actorsOf(parent.logic), this.#listed);
+    if (listed !== undefined) return listed.logic;
     if (isMachine(logic)) return this.#standIns.replaceIn(logic);
     return logic.start === undefined ? logic : fromCallback(ignore);
   }

@@ -9,6 +9,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { isMachine } from "../describe.js";
+import { type ListedActors, originals } from "../listed-actors.js";
 
 /** What an invocation may do: resolve with an output, fail with an error, or send an event to its parent and go on. */
 export type InvocationOutcome =
@@ -51,8 +52,18 @@ export class StandIns {
     // Before its actors are replaced, since a machine may be among its own.
     this.#copies.set(machine, copy);
     const actors = copy.implementations.actors as Record<string, AnyActorLogic>;
-    for (const [name, logic] of Object.entries(actors)) actors[name] = this.#logic(logic, name);
+    Object.assign(actors, this.replaceAll(actors));
     return copy;
+  }
+
+  /** Returns the named logic with stand-ins. Logic that is spawned by value finds its replacement among them. */
+  replaceAll(actors: ListedActors = {}): ListedActors {
+    const entries = Object.entries(actors).map(([name, logic]) => {
+      const replacement = this.#logic(logic, name);
+      originals.set(replacement, logic);
+      return [name, replacement] as const;
+    });
+    return Object.fromEntries(entries);
   }
 
   #state(config: StateConfig, key: string): StateConfig {

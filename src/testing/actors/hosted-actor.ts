@@ -102,7 +102,11 @@ export class HostedActor {
     const standIns = (this.#standIns = new StandIns());
     const node = this.world.process(name, (here) => createNode({ path: `${ROOT}.${name}`, ...this.#optionsOf(here) }));
     await this.#settle(node.until("SYNCHRONIZED"));
-    const settings = { ...kind.settings, retry: exactRetryPolicy(kind) };
+    const settings = {
+      ...kind.settings,
+      retry: exactRetryPolicy(kind),
+      actors: standIns.replaceAll(kind.settings.actors),
+    };
     const hosted = { ...kind, machine: standIns.replaceIn(kind.machine), settings };
     await this.#settle(actors(node).host([hosted], { state: this.#state }));
   }

@@ -41,7 +41,8 @@ export class ModelRun {
   #nowMs = 0;
 
   constructor(kind: ActorKind, input: unknown) {
-    this.plain = new PlainRun(kind.machine, { id: ACTOR_ID, input, maxMicrosteps: kind.settings.maxMicrosteps });
+    const { maxMicrosteps, systemId, actors } = kind.settings;
+    this.plain = new PlainRun(kind.machine, { id: ACTOR_ID, input, maxMicrosteps, systemId, actors });
     this.#policy = exactRetryPolicy(kind);
   }
 

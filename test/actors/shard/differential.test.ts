@@ -1,6 +1,7 @@
 /**
  * A durable actor must behave like a plain XState actor. Both run the same random machine and get the same inputs, and
  * the durable one either stays in memory, or moves to a new owner, and so is restored from storage, before every step.
+ * The durable one also gets events whose steps fail at their very end, which its invocations must not notice.
  *
  * `FUZZ_RUNS=5000` tries more machines.
  */
@@ -54,7 +55,12 @@ async function compare(seed: number, isMoved: boolean): Promise<readonly string[
   plain.subscribe({ error: () => {} });
   plain.on("*", (event) => plainWorld.log.push(`emits ${JSON.stringify(event)}`));
   const onEmit = (event: unknown): unknown => world.log.push(`emits ${JSON.stringify(event)}`);
-  const kind = actorKind("random", randomMachine(seed, world), { onEmit });
+  let isFailing = false;
+  const index = (): Record<string, never> => {
+    if (isFailing) throw new Error("an injected failure");
+    return {};
+  };
+  const kind = actorKind("random", randomMachine(seed, world), { onEmit, index, finishedChildrenMax: 1_000 });
   const random = seededRandom(seed + 1);
   const upTo = (count: number): number => Math.floor(random() * count);
   let shard = await rig.host(kind);
@@ -77,9 +83,16 @@ async function compare(seed: number, isMoved: boolean): Promise<readonly string[
       world.log.slice(plainWorld.log.length).filter((line) => !/ (starts|stops)$/.test(line)),
       where,
     ).toEqual([]);
-    const names = plainWorld.names();
-    expect(world.names(), where).toEqual(names);
     world.log.length = plainWorld.log.length = 0;
+    if (upTo(3) === 0) {
+      isFailing = true;
+      const failed = rig.run(shard.send("r", { type: EVENTS[upTo(EVENTS.length)] as string }));
+      await expect(failed, where).rejects.toMatchObject({ outcome: "notStarted" });
+      isFailing = false;
+    }
+    const names = plainWorld.names();
+    expect([world.names(), world.log], where).toEqual([names, []]);
+    expect(world.sights(), where).toEqual(plainWorld.sights());
     const [choice, number, name] = [upTo(4), upTo(100), names[upTo(names.length)]];
     if (choice === 0) await rig.clock.advance(number);
     else if (choice === 1 && name !== undefined) for (const each of [plainWorld, world]) each.act(name, number);

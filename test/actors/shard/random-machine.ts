@@ -25,15 +25,25 @@ export const EVENTS = ["A", "B", "C", "D", "E"];
 export class World {
   readonly log: string[] = [];
   /** The running promises and callbacks. `act` makes one settle, or send to its parent. */
-  readonly running = new Set<{ readonly name: string; act(number: number): void }>();
+  readonly running = new Set<{ readonly name: string; act(number: number): void; look(): string }>();
 
   names(): string[] {
     return Array.from(this.running, ({ name }) => name).toSorted();
   }
 
+  /** What each running invocation sees through its references. */
+  sights(): string[] {
+    return Array.from(this.running, (each) => `${each.name} ${each.look()}`).toSorted();
+  }
+
   act(name: string, number: number): void {
     [...this.running].find((each) => each.name === name)?.act(number);
   }
+}
+
+interface Invoked {
+  readonly input: { readonly name: string; readonly parent: AnyActorRef };
+  readonly system: AnyActorRef["system"];
 }
 
 type Config = Record<string, unknown>;
@@ -220,10 +230,17 @@ class Generator {
   }
 
   /** Registers a running invocation, and returns the function to call when it is stopped. */
-  #register(name: string, act: (number: number) => void, isOnce = false): () => void {
+  #register({ input: { name, parent }, system }: Invoked, act: (number: number) => void, isOnce = false): () => void {
     const { log, running } = this.#world;
+    let notified = parent.getSnapshot();
+    const subscription = parent.subscribe({ next: (snapshot) => (notified = snapshot), error: () => {} });
     const entry = {
       name,
+      look: (): string => {
+        const found = [0, 1, 2, 3].map((place) => system.get(`in_s_m${place}`)?.getSnapshot());
+        const seen = [parent.getSnapshot(), notified, ...found];
+        return JSON.stringify(seen.map((each) => each && [each.status, each.value, each.context?.n ?? each.context]));
+      },
       act: (number: number): void => {
         if (isOnce) running.delete(entry);
         act(number);
@@ -233,24 +250,27 @@ class Generator {
     running.add(entry);
     return () => {
       log.push(`${name} stops`);
+      subscription.unsubscribe();
       running.delete(entry);
     };
   }
 
   #promise(): unknown {
-    return fromPromise<number, { name: string }>(
-      ({ input, signal }) =>
+    return fromPromise<number, Invoked["input"]>(
+      ({ input, system, signal }) =>
         new Promise((resolve, reject) => {
           const settle = (number: number): void => (number % 3 === 0 ? reject(new Error("declined")) : resolve(number));
-          signal.addEventListener("abort", this.#register(input.name, settle, true));
+          signal.addEventListener("abort", this.#register({ input, system }, settle, true));
         }),
     );
   }
 
   #callback(): unknown {
-    return fromCallback<{ type: string }, { name: string }>(({ input, receive, sendBack }) => {
+    return fromCallback<{ type: string }, Invoked["input"]>(({ input, system, receive, sendBack }) => {
       receive(({ type }) => this.#world.log.push(`${input.name} receives ${type}`));
-      return this.#register(input.name, (number) => sendBack({ type: EVENTS[number % EVENTS.length] as string }));
+      return this.#register({ input, system }, (number) =>
+        sendBack({ type: EVENTS[number % EVENTS.length] as string }),
+      );
     });
   }
 }

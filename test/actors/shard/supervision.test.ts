@@ -354,7 +354,7 @@ describe("bad input", () => {
         spin: ".left",
         echo: { actions: raise({ type: "echo" }) },
         rally: { actions: sendTo("partner", { type: "ping" }) },
-        inline: { actions: spawnChild(child, { id: "kid" }) },
+        inline: { actions: spawnChild(createMachine({}), { id: "kid" }) },
         unnamed: { actions: spawnChild("child") },
         twins: { actions: [spawnChild("child", { id: "kid" }), spawnChild("child", { id: "kid" })] },
         guard: { guard: fail },

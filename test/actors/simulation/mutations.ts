@@ -5,6 +5,7 @@ const SHARD = "src/actors/shard";
 const COMMITTER = `${SHARD}/committer.ts`;
 const CALLS = "src/actors/cluster/actor-calls.ts";
 const LOGIC = "src/statechart/durable-logic.ts";
+const RESTORER = "src/statechart/machine-restorer.ts";
 const PERSIST = "src/statechart/durable-persist.ts";
 const PROGRESS = "machines/actors/progress.ts";
 const WRITES = "src/actors/state/tables/writes.ts";
@@ -28,7 +29,7 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   [
     "state-not-restored",
     "a restored machine is in its initial state",
-    LOGIC,
+    RESTORER,
     "const bare = { status, value,",
     "const bare = { status, value: {},",
   ],
@@ -207,9 +208,9 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   [
     "child-state-not-restored",
     "a restored child machine is in its initial state",
-    LOGIC,
+    RESTORER,
     "const bare = { status, value,",
-    "const bare = { status, value: memberOf(scope).parent ? {} : value,",
+    "const bare = { status, value: scope.self._parent ? {} : value,",
   ],
   [
     "child-invocation-ignored",

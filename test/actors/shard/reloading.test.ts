@@ -1,0 +1,197 @@
+/** The same events give the same state, whether the actor stays in memory or is loaded again before each of them. */
+import { describe, expect, it, vi } from "vitest";
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  enqueueActions,
+  fromObservable,
+  fromPromise,
+  sendTo,
+  spawnChild,
+  stopChild,
+} from "xstate";
+import { actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
+import { fromRow } from "../../../src/actors/shard/record.js";
+import type { StoredActor } from "../../../src/actors/state/state.js";
+import { decodePayload } from "../../../src/protocol/payload.js";
+import { Rig } from "./rig.js";
+
+class Rows {
+  readonly count = 7;
+}
+
+const machineOf = (config: object, actors: object = {}): AnyStateMachine =>
+  createMachine(config as never, { actors } as never);
+const look = (read: (context: Record<string, any>, self: AnyActorRef) => unknown) => ({
+  actions: assign({ seen: ({ context, self }) => read(context, self) }),
+});
+const timed = createMachine({
+  initial: "waiting",
+  states: { waiting: { after: { 3_000: "over" } }, over: { type: "final" } },
+});
+
+describe.for([
+  ["in memory", false],
+  ["loaded before each event", true],
+] as const)("an actor that is %s", ([, isMoved]) => {
+  async function start(machine: AnyStateMachine, options: ActorKindOptions = {}) {
+    const rig = new Rig();
+    const kind = actorKind("subject", machine, options);
+    let shard = await rig.host(kind);
+    await rig.run(shard.create("a", undefined));
+    const send = async (type: string, fields: object = {}) => {
+      await rig.clock.advance(1);
+      if (isMoved) {
+        await rig.run(shard.close());
+        shard = await rig.host(kind);
+      }
+      return await rig.run(shard.send("a", { type, ...fields }));
+    };
+    const stored = async () => fromRow((await (await rig.store(kind)).scan({ limit: 1 }))[0] as StoredActor).snapshot;
+    return { rig, send, stored };
+  }
+
+  it.for([null, new Error("needs a marker")])("keeps undefined fields in their order, beside %s", async (other) => {
+    const context = { list: [{ a: undefined, b: { c: undefined }, d: undefined, e: 1 }], other };
+    const keys = look(({ list: [item] }) => Object.keys({ ...item, ...item.b }).join(""));
+    const { send, stored } = await start(machineOf({ context, on: { look: keys } }));
+    for (let round = 0; round < 3; round++) expect((await send("look")).context.seen).toBe("abdec");
+    expect((await send("look")).context.list).toStrictEqual([{ b: {}, e: 1 }]);
+    const [root] = decodePayload(await stored(), "the snapshot") as [{ context: { list: unknown } }];
+    expect(root.context.list).toStrictEqual([{ b: {}, e: 1 }]);
+  });
+
+  it("accepts a context that fits only without its undefined fields", async () => {
+    const context = Object.fromEntries(Array.from({ length: 200 }, (_, place) => [`field${place}`, undefined]));
+    const { send } = await start(machineOf({ context }), { maxSnapshotBytes: 500 });
+    expect((await send("any")).revision).toBe(2);
+  });
+
+  it("reads the last snapshot of a stopped child", async () => {
+    const child = machineOf({
+      context: ({ self }: { self: unknown }) => ({ n: 3, self }),
+      initial: "busy",
+      states: { busy: { tags: "slow" } },
+    });
+    const read = look(({ one, same }) => {
+      const last = one.getSnapshot();
+      return [last.status, last.context.n, last.matches("busy"), last.hasTag("slow"), one === same];
+    });
+    const entry = [
+      assign({ one: ({ spawn }) => spawn("child" as never, { id: "kid" } as never) }),
+      assign({ same: ({ context }) => context["one"] }),
+    ];
+    const { send } = await start(
+      machineOf({ context: {}, entry, on: { stop: { actions: stopChild("kid") }, look: read } }, { child }),
+    );
+    await send("stop");
+    for (let round = 0; round < 2; round++)
+      expect((await send("look")).context.seen).toEqual(["stopped", 3, true, true, true]);
+  });
+
+  it("forgets the snapshot of a stopped child when it needs the room", async () => {
+    const child = machineOf({ context: { text: "x".repeat(600) } });
+    const on = {
+      stop: { actions: [stopChild("kid"), assign({ text: "y".repeat(600) })] },
+      look: look(({ kid }) => [kid.getSnapshot().status, "context" in kid.getSnapshot()]),
+    };
+    const entry = assign({ kid: ({ spawn }) => spawn("child" as never, { id: "kid" } as never) });
+    const { send } = await start(machineOf({ context: {}, entry, on }, { child }), { maxSnapshotBytes: 1_000 });
+    await send("stop");
+    expect((await send("look")).context.seen).toEqual(["stopped", false]);
+  });
+
+  it.for<[string, AnyActorLogic]>([
+    ["a copy", { ...timed }],
+    [
+      "a delegate",
+      {
+        getInitialSnapshot: timed.getInitialSnapshot,
+        transition: timed.transition,
+        start: timed.start,
+        getPersistedSnapshot: timed.getPersistedSnapshot,
+        restoreSnapshot: timed.restoreSnapshot,
+      },
+    ],
+  ])("fires the timer of a child machine inside %s", async ([, src]) => {
+    const { rig, send } = await start(
+      machineOf({ initial: "open", states: { open: { invoke: { src, onDone: "shut" } }, shut: {} } }),
+    );
+    await rig.clock.advance(2_000);
+    expect((await send("any")).value).toBe("open");
+    await rig.clock.advance(1_001);
+    expect((await send("any")).value).toBe("shut");
+  });
+
+  it.for<[string, unknown, unknown]>([
+    ["a class instance", new Rows(), null],
+    ["too large", { count: 7, text: "x".repeat(300_000) }, null],
+    ["large", { count: 7, text: "x".repeat(5_000) }, null],
+    ["small", { count: 7 }, { count: 7 }],
+  ])("runs a promise once whose result is %s", async ([, result, kept]) => {
+    const run = vi.fn<() => Promise<unknown>>(async () => result);
+    const invoke = {
+      id: "job",
+      src: fromPromise(run),
+      onDone: { actions: assign({ count: ({ event }) => event["output"].count }) },
+    };
+    const read = look((_, self) => self.getSnapshot().children.job.getSnapshot().output ?? null);
+    const { send } = await start(machineOf({ context: {}, invoke, on: { look: read } }));
+    expect((await send("look")).context).toEqual({ count: 7, seen: kept });
+    expect(run).toHaveBeenCalledOnce();
+  });
+
+  it("takes a number from an observable's value that cannot be stored", async () => {
+    const subscribe = (observer: any) => (observer.next(new Rows()), { unsubscribe() {} });
+    const count = assign({ count: ({ context, event }) => event["snapshot"].context?.count ?? context["count"] });
+    const invoke = { src: fromObservable(() => ({ subscribe })), onSnapshot: { actions: count } };
+    const { send } = await start(machineOf({ context: { count: 0 }, invoke }));
+    expect((await send("any")).context.count).toBe(7);
+  });
+
+  it("keeps the latest finished children, and those that the context refers to", async () => {
+    using _ = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const on = {
+      work: { actions: enqueueActions(({ event, enqueue }) => enqueue.spawnChild("job", { id: event["id"] })) },
+      late: { actions: sendTo("job-9", { type: "cancel" }) },
+      look: look(({ first }, self) => [Object.keys(self.getSnapshot().children), first.getSnapshot().output.length]),
+    };
+    const entry = assign({ first: ({ spawn }) => spawn("job" as never, { id: "first" } as never) });
+    const job = fromPromise(async () => "x".repeat(2_000));
+    const { send, stored } = await start(machineOf({ context: {}, entry, on }, { job }), { finishedChildrenMax: 2 });
+    for (let place = 0; place < 10; place++) await send("work", { id: `job-${place}` });
+    await send("late");
+    expect((await send("look")).context.seen).toEqual([["first", "job-8", "job-9"], 2_000]);
+    expect((await stored()).length).toBeLessThan(2_500);
+  });
+
+  it.for(["setup", "the top machine", "the kind"])("spawns logic by value that is listed in %s", async (place) => {
+    const middle = machineOf(
+      {
+        entry: spawnChild(timed, { id: "kid" }),
+        initial: "a",
+        states: { a: { on: { "xstate.done.actor.kid": "b" } }, b: { type: "final" } },
+      },
+      place === "setup" ? { timed } : {},
+    );
+    const states = { open: { invoke: { src: middle, onDone: "shut" } }, shut: {} };
+    const machine = machineOf({ initial: "open", states }, place === "the top machine" ? { timed } : {});
+    const { rig, send } = await start(machine, place === "the kind" ? { actors: { timed } } : {});
+    expect((await send("any")).value).toBe("open");
+    await rig.clock.advance(3_000);
+    expect((await send("any")).value).toBe("shut");
+  });
+});
+
+it("says how to list logic that is spawned by value, and pauses an actor whose logic is no longer listed", async () => {
+  const rig = new Rig();
+  const machine = machineOf({ entry: spawnChild(timed, { id: "kid" }) });
+  await rig.run((await rig.host(actorKind("subject", machine, { actors: { timed } }))).create("a", undefined));
+  const shard = await rig.host(actorKind("subject", machine));
+  await expect(rig.run(shard.create("b", undefined))).rejects.toThrow("setup({ actors: { name: logic } })");
+  await expect(rig.run(shard.send("a", { type: "any" }))).rejects.toThrow("the child kid runs timed");
+  expect(() => actorKind("subject", machine, { actors: { timed: {} as never } })).toThrow("actors.timed");
+});
