@@ -3,12 +3,14 @@ import { describe, expect, it, vi } from "vitest";
 import {
   type AnyActorLogic,
   type AnyActorRef,
+  type AnyEventObject,
   type AnyStateMachine,
   assign,
   createMachine,
   enqueueActions,
   fromObservable,
   fromPromise,
+  type MachineContext,
   sendTo,
   spawnChild,
   stopChild,
@@ -25,7 +27,7 @@ class Rows {
 
 const machineOf = (config: object, actors: object = {}): AnyStateMachine =>
   createMachine(config as never, { actors } as never);
-const look = (read: (context: Record<string, any>, self: AnyActorRef) => unknown) => ({
+const look = (read: (context: MachineContext, self: AnyActorRef) => unknown) => ({
   actions: assign({ seen: ({ context, self }) => read(context, self) }),
 });
 const timed = createMachine({
@@ -105,7 +107,7 @@ describe.for([
   });
 
   it.for<[string, AnyActorLogic]>([
-    ["a copy", { ...timed }],
+    ["a copy", { ...(timed as AnyActorLogic) }],
     [
       "a delegate",
       {
@@ -145,7 +147,10 @@ describe.for([
   });
 
   it("takes a number from an observable's value that cannot be stored", async () => {
-    const subscribe = (observer: any) => (observer.next(new Rows()), { unsubscribe() {} });
+    const subscribe = (observer: unknown) => {
+      (observer as { next(value: Rows): void }).next(new Rows());
+      return { unsubscribe() {} };
+    };
     const count = assign({ count: ({ context, event }) => event["snapshot"].context?.count ?? context["count"] });
     const invoke = { src: fromObservable(() => ({ subscribe })), onSnapshot: { actions: count } };
     const { send } = await start(machineOf({ context: { count: 0 }, invoke }));
@@ -155,7 +160,11 @@ describe.for([
   it("keeps the latest finished children, and those that the context refers to", async () => {
     using _ = vi.spyOn(console, "warn").mockImplementation(() => {});
     const on = {
-      work: { actions: enqueueActions(({ event, enqueue }) => enqueue.spawnChild("job", { id: event["id"] })) },
+      work: {
+        actions: enqueueActions(({ event, enqueue }) =>
+          enqueue.spawnChild("job", { id: (event as AnyEventObject)["id"] }),
+        ),
+      },
       late: { actions: sendTo("job-9", { type: "cancel" }) },
       look: look(({ first }, self) => [Object.keys(self.getSnapshot().children), first.getSnapshot().output.length]),
     };
