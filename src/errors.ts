@@ -69,6 +69,7 @@ export type ActorErrorCode =
   | "ACTOR_PAUSED"
   | "ACTOR_DONE"
   | "ACTOR_TOO_NEW"
+  | "ACTOR_KEY_REUSED"
   | "ACTOR_OVERLOADED"
   | "ACTOR_UNAVAILABLE"
   | "ACTOR_HOST_CONFLICT";

@@ -2,26 +2,31 @@
 
 /** Events that a slow consumer can fall behind before the oldest are dropped. */
 const BUFFER_MAX = 1_024;
+/** The same in bytes, for events whose size is given. */
+const BUFFER_BYTES_MAX = 134_217_728;
 
 type Resolve<T> = (result: IteratorResult<T, undefined>) => void;
 
 const DONE = { done: true, value: undefined } as const;
 
 export class EventStream<T> implements AsyncIterableIterator<T> {
-  readonly #buffer: T[] = [];
+  readonly #buffer: { readonly event: T; readonly bytes: number }[] = [];
   /** Readers that wait for an event; empty while there is a buffer. */
   readonly #readers: Resolve<T>[] = [];
   readonly #onEnd: () => void;
+  #bytes = 0;
   #isEnded = false;
 
   constructor(onEnd: () => void) {
     this.#onEnd = onEnd;
   }
 
-  push(event: T): void {
+  push(event: T, bytes = 0): void {
     const reader = this.#readers.shift();
-    if (reader !== undefined) reader({ done: false, value: event });
-    else if (this.#buffer.push(event) > BUFFER_MAX) this.#buffer.shift();
+    if (reader !== undefined) return reader({ done: false, value: event });
+    this.#bytes += bytes;
+    if (this.#buffer.push({ event, bytes }) > BUFFER_MAX) this.#take();
+    while (this.#bytes > BUFFER_BYTES_MAX && this.#buffer.length > 1) this.#take();
   }
 
   /** No more events come; what is kept can still be read. */
@@ -33,18 +38,25 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   next(): Promise<IteratorResult<T, undefined>> {
-    if (this.#buffer.length > 0) return Promise.resolve({ done: false, value: this.#buffer.shift() as T });
+    if (this.#buffer.length > 0) return Promise.resolve({ done: false, value: this.#take() });
     if (this.#isEnded) return Promise.resolve(DONE);
     return new Promise((resolve) => this.#readers.push(resolve));
   }
 
   return(): Promise<IteratorResult<T, undefined>> {
     this.#buffer.length = 0;
+    this.#bytes = 0;
     this.end();
     return Promise.resolve(DONE);
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #take(): T {
+    const oldest = this.#buffer.shift();
+    this.#bytes -= oldest?.bytes ?? 0;
+    return oldest?.event as T;
   }
 }

@@ -71,7 +71,7 @@ export class KindHost {
       answered: (rejection) => this.#answered(rejection),
       failed: (error) => this.#failed(toError(error)),
     });
-    this.#operations = new HostOperations(kind, store, this.keeper, router.clock);
+    this.#operations = new HostOperations(kind, store, this.keeper, router.runtime.core);
     router.local = this.#operations;
     this.#withdraw = this.#serve();
     this.keeper.refresh();

@@ -10,6 +10,7 @@ import { textOf } from "../../mishaps.js";
 import type { ActorKey, WriteFailure } from "../state/state.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, STORAGE_RETRY_DELAYS_MS, wholeNowMs } from "./context.js";
+import { deletionKey } from "./deletion-key.js";
 import type { Outbox } from "./outbox.js";
 import { type CommitPort, countFitting, DEAD_LETTERS, StepCommit } from "./step-commit.js";
 import { isCall, type Step, type StepOwner } from "./steps.js";
@@ -154,7 +155,8 @@ export class Committer {
     const owners = new Set<StepOwner>();
     for (const { owner, input } of [...rejected, ...later]) {
       if (owner === undefined || !isCall(input) || input.key === undefined) continue;
-      if (!names.has(`${owner.id}\0${input.key}`)) continue;
+      const keys = input.type === "delete" ? [input.key, deletionKey(input.key)] : [input.key];
+      if (!keys.some((key) => names.has(`${owner.id}\0${key}`))) continue;
       input.isDuplicate = true;
       owners.add(owner);
     }

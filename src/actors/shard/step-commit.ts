@@ -2,6 +2,7 @@
 import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../state/state.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
+import { deletionKey } from "./deletion-key.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { Numbered } from "./outbox-queue.js";
 import type { Outbox } from "./outbox.js";
@@ -43,6 +44,8 @@ export class StepCommit implements Commit {
       if (owner === undefined) continue;
       if (record !== undefined) records.set(owner.id, record);
       if (key !== undefined) this.keys.push({ id: owner.id, key, expiresAtMs: Math.ceil(nowMs + keysMs) });
+      if (key !== undefined && input?.type === "delete")
+        this.keys.push({ id: owner.id, key: deletionKey(key), expiresAtMs: Math.ceil(nowMs + keysMs) });
       if (input?.type === "message") this.counters.set(input.counter, input.sequence);
       if (overflow !== undefined) this.#addOverflow(owner.id, overflow);
       for (const message of messages) outgoing.push(message);

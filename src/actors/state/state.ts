@@ -60,12 +60,12 @@ export interface KindStore {
    */
   claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
   /** Returns up to `limit` matching actors in the order of `compareIds`. */
-  list(query: PageQuery): Promise<readonly ActorSummary[]>;
+  list(query: PageQuery, options?: StateWaitOptions): Promise<readonly ActorSummary[]>;
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
   scan(query: PageQuery): Promise<readonly StoredActor[]>;
-  count(filter?: ActorFilter): Promise<ActorCounts>;
+  count(filter?: ActorFilter, options?: StateWaitOptions): Promise<ActorCounts>;
   /** Returns the latest dead letters, newest first. */
-  deadLetters(query: DeadLetterQuery): Promise<readonly DeadLetter[]>;
+  deadLetters(query: DeadLetterQuery, options?: StateWaitOptions): Promise<readonly DeadLetter[]>;
 }
 
 /**
@@ -193,6 +193,8 @@ export interface DeadLetterQuery {
   /** @default all */
   readonly shards?: readonly number[];
   readonly limit: number;
+  /** The result may end with the letter whose `data` brings the total to this size. @default no limit */
+  readonly bytesMax?: number;
 }
 
 /** An id appears at most once in `actors` and `deletions` together; a key, message or trimmed queue at most once. */

@@ -82,20 +82,20 @@ export class PostgresKind implements KindStore {
     return this.#register(new PostgresShard(this.#connection, shard, row));
   }
 
-  async list(query: PageQuery): Promise<readonly ActorSummary[]> {
-    return (await page<SummaryRow>(this.#options.sql, this.kind, query, SUMMARY_COLUMNS)).map(summaryOf);
+  async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
+    return (await page<SummaryRow>(this.#options.sql, this.kind, query, SUMMARY_COLUMNS, wait)).map(summaryOf);
   }
 
   async scan(query: PageQuery): Promise<readonly StoredActor[]> {
     return (await page<ActorRow>(this.#options.sql, this.kind, query, ACTOR_COLUMNS)).map(actorOf);
   }
 
-  count(filter: ActorFilter = {}): Promise<ActorCounts> {
-    return count(this.#options.sql, this.kind, filter);
+  count(filter: ActorFilter = {}, wait?: StateWaitOptions): Promise<ActorCounts> {
+    return count(this.#options.sql, this.kind, filter, wait);
   }
 
-  deadLetters(query: DeadLetterQuery): Promise<readonly DeadLetter[]> {
-    return deadLetters(this.#options.sql, this.kind, query);
+  deadLetters(query: DeadLetterQuery, wait?: StateWaitOptions): Promise<readonly DeadLetter[]> {
+    return deadLetters(this.#options.sql, this.kind, query, wait);
   }
 
   /** Ends the older of two claims of a shard, so that a statement never has two commits for one shard. */

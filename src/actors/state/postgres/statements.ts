@@ -4,7 +4,7 @@ import { StateManagerError } from "../../../errors.js";
 import { codeOf, propertyOf } from "../../../mishaps.js";
 import type { Database } from "../../../postgres/database.js";
 import { realClock } from "../../../time/real-clock.js";
-import type { WriteFailure } from "../state.js";
+import type { StateWaitOptions, WriteFailure } from "../state.js";
 
 export type StatementFailure = Exclude<WriteFailure, { readonly status: "fenced" }>;
 export type Written<Row> = { readonly status: "written"; readonly row: Row } | StatementFailure;
@@ -43,7 +43,13 @@ export class Statements {
       if (deadline.isOver) throw timedOut();
       onSend?.();
     };
-    return await deadline.race(this.#database.rows<Row>(statement, values, send));
+    return await deadline.race(this.#database.rows<Row>(statement, values, send, deadline.signal));
+  }
+
+  /** Runs a query over a whole kind. The caller's time, if it is given, takes the place of the limit. @throws StateManagerError */
+  query<Row>(statement: string, values: unknown[], { timeoutMs, signal }: StateWaitOptions): Promise<Row[]> {
+    const beginMs = this.#timeoutMs;
+    return this.#database.longRead<Row>(statement, values, { timeoutMs: timeoutMs ?? beginMs, beginMs, signal });
   }
 
   /** Calls one of the schema's functions. @throws StateManagerError */
