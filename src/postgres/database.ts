@@ -3,15 +3,18 @@
  *
  * PG1. A heartbeat never waits behind work: it has its own connection, or the one that work leaves free in a user's pool.
  * PG2. The library's own statements run at read committed, whatever the application's default is.
+ * PG3. A connection whose statement was given up is closed, also in a user's pool.
  */
 import { InvalidOptionError, StateManagerError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import { flag } from "../option-checks.js";
-import { type ConnectionLimit, limitOf } from "./connection-limit.js";
+import { Checkout } from "./checkout.js";
+import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { secretsIn, toStateError } from "./errors.js";
+import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { quotedSchema } from "./schema-name.js";
-import { queryJson, type SqlConnection, type SqlPool, type SqlSession } from "./session.js";
+import { queryJson, type SqlPool, type SqlSession } from "./session.js";
 
 export interface DatabaseOptions {
   /** Such as `postgresql://localhost/shop`. @default what PGHOST, PGDATABASE and the like say */
@@ -25,7 +28,7 @@ export interface DatabaseOptions {
 }
 
 type Lane = "work" | "heartbeat";
-type Work<Result> = (session: SqlSession) => Promise<Result>;
+type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
 const SILENCE_MIN_MS = 30_000;
@@ -40,6 +43,8 @@ export class Database {
   readonly #options: DatabaseOptions;
   readonly #ledger: Ledger;
   readonly #limit: ConnectionLimit;
+  /** Long reads leave most connections to the commits. */
+  readonly #longReads: ConnectionLimit;
   readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
   #opening: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -56,6 +61,7 @@ export class Database {
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#limit = limitOf(options.pool);
+    this.#longReads = new ConnectionLimit(Math.ceil(this.#limit.max / 3));
   }
 
   /** How many connections work may use at a time. */
@@ -88,13 +94,33 @@ export class Database {
 
   /**
    * Runs one statement as `queryJson` does, in a transaction of its own. `onSend` is called once there is a connection:
-   * after a failure without that call, the statement has certainly not run.
+   * after a failure without that call, the statement has certainly not run. `signal` gives the statement up (PG3).
    */
-  rows<Row>(statement: string, values: unknown[] = [], onSend: () => void = ignore): Promise<Row[]> {
-    return this.use((session) => {
+  async rows<Row>(
+    statement: string,
+    values: unknown[] = [],
+    onSend: () => void = ignore,
+    signal?: AbortSignal,
+  ): Promise<Row[]> {
+    await this.open();
+    const work = (session: SqlSession): Promise<Row[]> => {
       onSend();
       return this.#readCommitted<Row>(session, statement, values);
-    });
+    };
+    return this.#limited(work, signal);
+  }
+
+  /** As `rows`, for a read that may take as long as its caller waits. The server stops it when the caller gives up. */
+  async longRead<Row>(statement: string, values: unknown[], limits: LongReadLimits): Promise<Row[]> {
+    const read = new LongRead(limits);
+    await this.open();
+    await this.#longReads.acquire();
+    try {
+      return await this.#limited((session) => read.run<Row>(session, statement, values, this.silenceMs), limits.signal);
+    } finally {
+      if (read.needsCancel) await this.#limited((session) => read.cancel(session)).catch(ignore);
+      this.#longReads.release();
+    }
   }
 
   /** As `rows`, for the statement that renews a lease (PG1). */
@@ -143,37 +169,37 @@ export class Database {
     return rows;
   }
 
-  async #limited<Result>(work: Work<Result>): Promise<Result> {
+  async #limited<Result>(work: Work<Result>, signal?: AbortSignal): Promise<Result> {
     await this.#limit.acquire();
     try {
-      return await this.#connected("work", work);
+      signal?.throwIfAborted();
+      return await this.#connected("work", work, signal);
     } finally {
       this.#limit.release();
     }
   }
 
-  async #connected<Result>(lane: Lane, work: Work<Result>): Promise<Result> {
-    const connection = await this.#connect(lane);
+  async #connected<Result>(lane: Lane, work: Work<Result>, signal?: AbortSignal): Promise<Result> {
+    const checkout = await this.#connect(lane, signal);
     this.#connections += 1;
     try {
-      connection.on("error", ignore); // the next statement reports it
-      const result = await work(connection);
-      connection.off("error", ignore);
-      connection.release();
+      const result = await work(checkout);
+      checkout.release(false);
       return result;
     } catch (error) {
-      connection.release(true);
+      checkout.release(true); // PG3
       throw this.#explain(error);
     } finally {
       this.#connections -= 1;
     }
   }
 
-  async #connect(lane: Lane): Promise<SqlConnection> {
+  async #connect(lane: Lane, signal: AbortSignal | undefined): Promise<Checkout> {
     if (this.#closing !== null)
       throw new StateManagerError("the PostgreSQL state is closed", "close it after the nodes that use it");
     try {
-      return await (this.#options.pool ?? (await (this.#pools[lane] ??= this.#createPool(lane)))).connect();
+      const pool = this.#options.pool ?? (await (this.#pools[lane] ??= this.#createPool(lane)));
+      return await Checkout.from(pool, this.silenceMs, signal);
     } catch (thrown) {
       const error = this.#explain(thrown);
       if (this.#connections === 0) this.#limit.rejectWaiting(error);
@@ -193,10 +219,9 @@ export class Database {
       fallback_application_name: "fractal-tree",
       max: lane === "work" ? this.#limit.max : 1,
       connectionTimeoutMillis: CONNECT_MS,
-      query_timeout: this.silenceMs,
       keepAlive: true,
       allowExitOnIdle: true,
-    }).on("error", ignore);
+    });
   }
 }
 

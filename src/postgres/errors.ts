@@ -36,7 +36,8 @@ const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
 export function secretsIn(connectionString: unknown): readonly string[] {
   if (typeof connectionString !== "string") return [];
-  const inUrl = /^(?:[^/]*\/\/)?[^:]*:(.*)@/s.exec(connectionString)?.[1];
+  const afterScheme = connectionString.replace(/^[^/@]*?:\/\//, "");
+  const inUrl = /^[^:]*:(.*)@/s.exec(afterScheme)?.[1];
   const asParameter = /password\s*=\s*('[^']*'|[^&\s]*)/i.exec(connectionString)?.[1];
   return [inUrl ?? "", asParameter ?? ""]
     .flatMap((secret) => [secret, unescape(secret), ...secret.split(/[/#?@:']/)])

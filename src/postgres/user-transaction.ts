@@ -7,6 +7,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { WaitTimeoutError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
+import type { Checkout } from "./checkout.js";
 import type { Database } from "./database.js";
 import type { SqlSession } from "./session.js";
 
@@ -32,7 +33,7 @@ const OUTAGES: ReadonlySet<string> = new Set(["25006", "53100"]);
 /** @throws StateManagerError if it is unknown whether the transaction has committed */
 export async function transact(database: Database, transaction: UserTransaction): Promise<TransactionOutcome> {
   let overdue: WaitTimeoutError | undefined;
-  const work = async (session: SqlSession): Promise<TransactionOutcome> => {
+  const work = async (session: Checkout): Promise<TransactionOutcome> => {
     for (let collisions = 1; ; collisions += 1) {
       try {
         return await attempt(session, transaction, database.silenceMs);
@@ -54,7 +55,7 @@ export async function transact(database: Database, transaction: UserTransaction)
   });
 }
 
-async function attempt(session: SqlSession, transaction: UserTransaction, silenceMs: number) {
+async function attempt(session: Checkout, transaction: UserTransaction, silenceMs: number) {
   const { timeoutMs, userWrites, ownWrite } = transaction;
   // The server does not notice a closed connection while a statement waits for a lock. SHOW takes no snapshot, so the
   // application can still choose an isolation level.
@@ -63,7 +64,7 @@ async function attempt(session: SqlSession, transaction: UserTransaction, silenc
      set local lock_timeout = ${Math.min(timeoutMs + 500, silenceMs)}; show role`,
   );
   const role = propertyOf([results].flat().at(-1)?.rows[0], "role");
-  await withinTime(userWrites(session), timeoutMs);
+  await withinTime(userWrites(session.connection), timeoutMs);
   // The writes may have switched to a tenant's role, which has no privileges on the library's tables.
   if (typeof role === "string") await session.query("select set_config('role', $1, false)", [role]);
   const isWritten = await ownWrite(session).catch(falseIfLocked);

@@ -1,26 +1,47 @@
 /** The queries over a whole kind. Every value of a filter is a parameter. */
 import { Tally } from "../tally.js";
-import type { ActorCounts, ActorFilter, ActorStatus, DeadLetter, DeadLetterQuery, PageQuery } from "../state.js";
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorStatus,
+  DeadLetter,
+  DeadLetterQuery,
+  PageQuery,
+  StateWaitOptions,
+} from "../state.js";
 import { fromBase64, fromText, toJson, toLimit, toText } from "./encoding.js";
 import type { Statements } from "./statements.js";
 
-export function page<Row>(sql: Statements, kind: string, query: PageQuery, columns: string): Promise<Row[]> {
+export function page<Row>(
+  sql: Statements,
+  kind: string,
+  query: PageQuery,
+  columns: string,
+  wait: StateWaitOptions = {},
+): Promise<Row[]> {
   const where = new Conditions(kind, query);
   if (query.after !== undefined) where.add("id > ?", toText(query.after));
-  return sql.rows<Row>(
+  return sql.query<Row>(
     `select json_build_array(${columns})::text as json
      from (select * from ${sql.schema}.actors where ${where.text} order by id limit $${where.values.length + 1}) page
      order by id`,
     [...where.values, toLimit(query.limit)],
+    wait,
   );
 }
 
-export async function count(sql: Statements, kind: string, filter: ActorFilter): Promise<ActorCounts> {
+export async function count(
+  sql: Statements,
+  kind: string,
+  filter: ActorFilter,
+  wait: StateWaitOptions = {},
+): Promise<ActorCounts> {
   const where = new Conditions(kind, filter);
-  const groups = await sql.rows<readonly [ActorStatus, string, readonly string[], number]>(
+  const groups = await sql.query<readonly [ActorStatus, string, readonly string[], number]>(
     `select json_build_array(status, version, states, count(*))::text as json from ${sql.schema}.actors
      where ${where.text} group by status, version, states`,
     where.values,
+    wait,
   );
   const tally = new Tally();
   for (const [status, version, states, actors] of groups)
@@ -28,12 +49,23 @@ export async function count(sql: Statements, kind: string, filter: ActorFilter):
   return tally.counts;
 }
 
-export async function deadLetters(sql: Statements, kind: string, query: DeadLetterQuery): Promise<DeadLetter[]> {
+export async function deadLetters(
+  sql: Statements,
+  kind: string,
+  query: DeadLetterQuery,
+  wait: StateWaitOptions = {},
+): Promise<DeadLetter[]> {
   const where = new Conditions(kind, query);
-  const rows = await sql.rows<readonly [string, string, string, string, number, number]>(
+  const rows = await sql.query<readonly [string, string, string, string, number, number]>(
     `select json_build_array(key, id, reason, encode(data, 'base64'), at_ms, expires_at_ms)::text as json
-     from ${sql.schema}.actor_dead_letters where ${where.text} order by at_ms desc, key limit $${where.values.length + 1}`,
-    [...where.values, toLimit(query.limit)],
+     from (
+       select *, sum(octet_length(data)) over (order by at_ms desc, key rows unbounded preceding) - octet_length(data) as bytes_before
+       from (
+         select * from ${sql.schema}.actor_dead_letters where ${where.text}
+         order by at_ms desc, key limit $${where.values.length + 1}) latest) measured
+     where bytes_before < $${where.values.length + 2} order by at_ms desc, key`,
+    [...where.values, toLimit(query.limit), query.bytesMax ?? Number.MAX_SAFE_INTEGER],
+    wait,
   );
   return rows.map(([key, id, reason, data, atMs, expiresAtMs]) => ({
     key: fromText(key),

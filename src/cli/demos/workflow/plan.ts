@@ -62,6 +62,6 @@ export async function clearUp({ connectionString, schema }: Setting): Promise<vo
 
 async function query(connectionString: string, text: string): Promise<unknown[][]> {
   const { default: pg } = await import("pg");
-  const pool = new pg.Pool({ connectionString });
+  const pool = new pg.Pool({ connectionString }).on("error", () => {});
   return (await pool.query({ text, rowMode: "array" }).finally(() => pool.end())).rows;
 }
