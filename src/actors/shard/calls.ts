@@ -5,6 +5,7 @@ import { StepFailure } from "../../statechart/step-failure.js";
 import type { ActorView } from "../kind/views.js";
 import { failureError, type Validated } from "./checks.js";
 import { readStorage, type ShardContext } from "./context.js";
+import { deletionKey } from "./deletion-key.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import type { Call, Cause, Change } from "./steps.js";
@@ -34,8 +35,8 @@ export function takeCall(context: ShardContext, callee: Callee, call: Call): voi
   const done = (): void => {
     afterChange?.();
     if (isDuplicate) context.observer.count?.("duplicate");
-    // A repeated deletion answers as the first one did, because only a deletion that found its actor stores its key.
-    if (call.type === "delete") call.resolve(isNew || isDuplicate);
+    if (call.type === "delete" && (isNew || key === undefined)) call.resolve(isNew);
+    else if (call.type === "delete") void answerUnapplied(context, callee.id, call, key as string, record !== null);
     else if (record === null) answerMissing(context, callee.id, call);
     else call.resolve(answerOf(context, call, record, !isNew, content));
   };
@@ -87,6 +88,27 @@ function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFail
   } catch (thrown) {
     return toFailure(thrown);
   }
+}
+
+/**
+ * Answers a deletion with a key that has deleted nothing. A repeated one answers as the first did. If the actor exists,
+ * the key is used: by a deletion, whose successor this actor is, or by another call.
+ */
+async function answerUnapplied(
+  context: ShardContext,
+  id: string,
+  call: Call,
+  key: string,
+  exists: boolean,
+): Promise<void> {
+  const kind = context.kind.name;
+  const keys = [{ id, key: exists ? deletionKey(key) : key }];
+  const loaded = await readStorage(context, () => context.store.load([], keys));
+  if (loaded === null) return call.reject(unavailable(kind, id, "its shard has ended", "notStarted"));
+  if (loaded.keys.length > 0) return call.resolve(true);
+  if (!exists) return call.resolve(false);
+  const reason = "it was not deleted, because another call has used the idempotency key; give delete a key of its own";
+  call.reject(new ActorError({ code: "ACTOR_KEY_REUSED", kind, id, reason }));
 }
 
 function answerMissing({ kind }: ShardContext, id: string, call: Call): void {
