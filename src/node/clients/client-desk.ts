@@ -1,7 +1,7 @@
 /**
  * The clients of a root. They have sessions as children do, in a `Children` of their own that the rest of the node never sees.
  *
- * CD1. A client can call and answer, and no more: nothing that it says changes the root's state, epoch or counts.
+ * CD1. A client can call, answer and report its own failures, and no more: nothing that it says changes the root's state, epoch or counts.
  * CD2. Every call of a client is known as its own, and is put to the root's `authorize`: requests too.
  * CD3. A client without a session is forgotten; if it lives, it comes back by itself.
  */
@@ -123,6 +123,7 @@ export class ClientDesk implements ChildrenPort {
       case "error.command":
       case "error.unsupported":
       case "status.progress":
+      case "status.incidents":
       case "status.cancelRequest":
       case "ack.frame":
       case "unknown":

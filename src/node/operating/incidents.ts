@@ -5,7 +5,9 @@
  * IN1. Each kind is bounded by itself: a storm of restarts pushes out no action of an operator.
  * IN2. A child tells only of its own subtree, and of no time that has not come.
  * IN3. A new session is told the latest ones again; what comes twice counts once.
+ * IN4. Clients report only failures, such as a paused actor. These have a bound of their own, and push out none of a node.
  */
+import { isAmongClients } from "../../protocol/client-path.js";
 import { sendableText } from "../../protocol/fields.js";
 import { type Incident, type IncidentKind, toIncident } from "../../protocol/incident.js";
 import { VERSION_WITH_ORIGINS } from "../../protocol/messages.js";
@@ -32,7 +34,7 @@ export class Incidents {
   readonly troubled = new WeakSet<object>();
   readonly #port: IncidentsPort;
   /** Oldest first. */
-  readonly #byKind = new Map<IncidentKind, Incident[]>();
+  readonly #byKind = new Map<IncidentKind | "client", Incident[]>();
   /** The same, in the order of their arrival, which decides within one millisecond. */
   readonly #byId = new Map<string, Incident>();
   readonly #untold = new Set<Incident>();
@@ -60,7 +62,9 @@ export class Incidents {
     if (told === null) return this.#port.core.drop(link.id, "garbled incidents");
     for (const incident of told.map(toIncident)) {
       if (incident === null || pathBelow(link.path, incident.path) === null) continue; // IN2
-      this.#keep({ ...incident, atMs: Math.min(incident.atMs, this.#nowMs) });
+      const atMs = Math.min(incident.atMs, this.#nowMs);
+      if (!isAmongClients(link.path)) this.#keep({ ...incident, atMs });
+      else if (incident.kind === "failure") this.#keep({ ...incident, ...NOBODY, atMs }, "client"); // IN4
     }
     this.tellSoon();
   }
@@ -79,11 +83,11 @@ export class Incidents {
     return Math.floor(this.#port.core.options.clock.wallNow());
   }
 
-  #keep(incident: Incident): void {
+  #keep(incident: Incident, kind: IncidentKind | "client" = incident.kind): void {
     if (this.#byId.has(keyOf(incident))) return;
-    const ofKind = this.#byKind.get(incident.kind) ?? [];
+    const ofKind = this.#byKind.get(kind) ?? [];
     ofKind.splice(ofKind.findLastIndex(({ atMs }) => atMs <= incident.atMs) + 1, 0, incident);
-    this.#byKind.set(incident.kind, ofKind);
+    this.#byKind.set(kind, ofKind);
     this.#byId.set(keyOf(incident), incident);
     if (this.#port.uplink !== null) this.#untold.add(incident);
     if (ofKind.length > OF_A_KIND_MAX) this.#forget(ofKind.shift() as Incident); // IN1
