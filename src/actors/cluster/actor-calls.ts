@@ -5,15 +5,17 @@
  * AQ2. Every attempt of a call has the same idempotency key.
  * AQ3. An error says `notStarted` only if no attempt can have been committed.
  * AQ4. Waiting calls are bounded, and so are the requests in flight to each shard.
+ * AQ5. A call is not repeated because of the size of an answer. Large answers make the next requests shorter.
  */
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, type ActorErrorDetails } from "../../errors.js";
 import { codeOf, propertyOf, textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
-import { payloadBytes } from "../../protocol/payload.js";
+import { encodePayload, payloadBytes } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import { CallQueue } from "./call-queue.js";
+import { attemptInParts } from "./large-answers.js";
 import { LocalSend, type LocalSendPort } from "./local-send.js";
 import type { ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
@@ -27,6 +29,8 @@ interface Window {
 }
 
 const BATCH_MAX = 128;
+/** What the answers to one request should take together. They may take more, because an actor can grow. */
+const ANSWERS_BYTES = 524_288;
 /** Divided among the shards. A single host takes that many with its default `concurrency` and `queueMax`. */
 const IN_FLIGHT_MAX = 1_024;
 const IN_FLIGHT_PER_SHARD_MIN = 8;
@@ -38,6 +42,8 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
   readonly #queues = new Map<string, CallQueue>();
   readonly #windows = new Map<number, Window>();
   #size = 0;
+  /** The size of the latest answer that was measured. It stands in for that of an actor that has not answered yet. */
+  #answerBytes = Infinity;
 
   constructor(router: Router) {
     this.core = router.runtime.core;
@@ -84,8 +90,9 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
     pending.resolve(answer);
     this.#router.succeeded(shard);
     this.#leave(shard);
-    if (queue.isEmpty) this.#queues.delete(pending.id);
-    else void Promise.resolve().then(() => this.#work(pending.id, queue));
+    if (queue.isEmpty) return void this.#queues.delete(pending.id);
+    this.#measure(answer);
+    void Promise.resolve().then(() => this.#work(pending.id, queue));
   }
 
   async notSent({ host, shard, pending, queue }: LocalSend, error: unknown): Promise<void> {
@@ -122,14 +129,19 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
   async #work(id: string, queue: CallQueue): Promise<void> {
     const router = this.#router;
     let batchMax = BATCH_MAX;
+    let answerBytes: number | undefined;
     while (!queue.isEmpty && router.shards === 0) await this.#discover(queue);
     while (!queue.isEmpty) {
       const shard = shardOf(id, router.shards);
       const turn = this.#enter(shard);
       if (turn !== null) await turn;
-      const batch = queue.nextBatch(batchMax);
+      const messageBytes = this.core.maxBodyBytes();
+      const fitting = Math.min(ANSWERS_BYTES, messageBytes / 2) / (answerBytes ?? this.#answerBytes); // AQ5
+      const batch = queue.nextBatch(Math.min(batchMax, Math.floor(fitting)), messageBytes);
       try {
-        const pause = batch.length === 0 ? null : this.#settle(shard, batch, await this.#attempt(shard, batch));
+        const attempt = batch.length === 0 ? null : await this.#attempt(shard, batch);
+        const pause = attempt && this.#settle(shard, batch, attempt);
+        if (attempt !== null && "value" in attempt && !queue.isEmpty) answerBytes = this.#measure(attempt.value.at(-1));
         if (pause !== null) await pause;
       } catch (error) {
         if (!this.#settleThrown(batch, error)) batchMax = 1;
@@ -137,6 +149,16 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
       this.#leave(shard);
     }
     this.#queues.delete(id);
+  }
+
+  /** Only answers that other calls wait behind are measured, so a single call pays nothing. */
+  #measure(answer: unknown): number {
+    try {
+      return (this.#answerBytes = encodePayload(answer, "answer").length);
+    } catch {
+      // An answer of the caller's own node need not be sendable.
+      return this.#answerBytes;
+    }
   }
 
   async #discover(queue: CallQueue): Promise<void> {
@@ -178,9 +200,9 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
   #attempt(shard: number, batch: readonly PendingCall[]): Promise<Attempt<readonly ItemResult[]>> {
     const { id, operation } = batch[0] as PendingCall;
     const items = batch.map(({ key, data, meta }) => ({ key, data: payloadBytes(data), meta })); // AQ2
-    const request: ActorRequest = { id, items };
+    const request: ActorRequest = { id, items, takesParts: true };
     for (const pending of batch) pending.isInFlight = true;
-    return this.#router.attempt(shard, operation, request);
+    return attemptInParts(this.#router, shard, operation, request); // AQ5
   }
 
   /** Ends the calls that were answered. Returns the pause before the others are repeated, if they need one. */
@@ -202,6 +224,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
   /** Rejects the calls of an attempt that threw. Returns false if they are to be repeated one by one instead. */
   #settleThrown(batch: readonly PendingCall[], error: unknown): boolean {
     for (const pending of batch) pending.landed(mayHaveRun(error));
+    // A host of an older release sends no parts.
     if (codeOf(error) === "RESULT_NOT_SENDABLE" && batch.length > 1) return false;
     for (const pending of batch) this.#fail(pending, error);
     return true;

@@ -93,14 +93,14 @@ export class KindHandle implements ActorsOf {
     const { after } = options;
     const limit = positiveInteger("limit", options.limit ?? 1_000);
     const query = { ...filterOf(options), limit, ...(after !== undefined && { after: text("after", after) }) };
-    return await withinWait(router, options, (signal) => listActors(router, query, signal));
+    return await withinWait(router, options, (signal, untilMs) => listActors({ router, signal, untilMs }, query));
   }
 
   async count(options: ActorCountOptions = {}): Promise<ActorCount> {
     known("options", record("options", options), FILTER);
     const { router } = this.#client;
     const query = { ...filterOf(options), limit: 0 };
-    return await withinWait(router, options, (signal) => countActors(router, query, signal));
+    return await withinWait(router, options, (signal, untilMs) => countActors({ router, signal, untilMs }, query));
   }
 
   async explain(id: string, options: ActorCallOptions = {}): Promise<ActorExplanation & ActorLocation> {
@@ -130,13 +130,15 @@ export class KindHandle implements ActorsOf {
     known("options", record("options", options), ["limit", ...WAIT]);
     const { router } = this.#client;
     const limit = positiveInteger("limit", options.limit ?? 100);
-    return await withinWait(router, options, (signal) => listDeadLetters(router, limit, signal));
+    return await withinWait(router, options, (signal, untilMs) => listDeadLetters({ router, signal, untilMs }, limit));
   }
 
   async describe(options: ActorCallOptions = {}): Promise<MachineChart> {
     known("options", record("options", options), WAIT);
     const { router } = this.#client;
-    return await withinWait(router, options, (signal) => untilAnswered(router, 0, "describe", {}, signal));
+    return await withinWait(router, options, (signal) =>
+      untilAnswered(router, 0, "describe", { takesParts: true }, signal),
+    );
   }
 
   #write<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorWriteOptions): Promise<Value> {

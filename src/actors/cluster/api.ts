@@ -157,9 +157,13 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   explain(id: string, options?: ActorCallOptions): Promise<ActorExplanation<Machine> & ActorLocation>;
   /** Continues a paused actor. */
   resume(id: string, options?: ActorResumeOptions): Promise<ActorView<Machine>>;
-  /** Deletes an actor with its timers, and stops its invocations. Resolves with whether it existed. */
+  /**
+   * Deletes an actor with its timers, and stops its invocations. Resolves with whether it existed.
+   *
+   * @throws ActorError (`ACTOR_KEY_REUSED`) if the actor exists, and another kind of call has used the idempotency key
+   */
   delete(id: string, options?: ActorWriteOptions): Promise<boolean>;
-  /** Lists the messages that this kind's shards have given up, the newest first. @default at most 100 */
+  /** Lists the messages that this kind's shards have given up, the newest first, up to 32 MiB for each host. @default at most 100 */
   deadLetters(options?: ActorCallOptions & { readonly limit?: number }): Promise<readonly ActorDeadLetter[]>;
   /** Returns the statechart of the machine that one of the kind's hosts runs. */
   describe(options?: ActorCallOptions): Promise<MachineChart>;

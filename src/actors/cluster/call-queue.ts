@@ -6,6 +6,8 @@ import { LinkedList } from "../../../machines/state/linked-list.js";
 import type { PendingCall } from "./pending-call.js";
 
 const BATCH_BYTES_MAX = 32_768;
+/** What surrounds the data and the key of a call in a request. */
+const ITEM_BYTES = 32;
 
 export class CallQueue extends LinkedList<PendingCall> {
   rejectAll(error: unknown): void {
@@ -13,14 +15,20 @@ export class CallQueue extends LinkedList<PendingCall> {
   }
 
   /** Returns the first calls that have the same operation. They stay in the queue until they end. */
-  nextBatch(batchMax: number): readonly PendingCall[] {
+  nextBatch(batchMax: number, messageBytes: number): readonly PendingCall[] {
     const { first } = this;
     if (first === null) return [];
     const batch = [first];
+    if (first.next === null) return batch;
+    const bytesMax = Math.min(BATCH_BYTES_MAX, messageBytes / 2);
     let bytes = bytesOf(first);
-    for (let pending = first.next; pending !== null && batch.length < batchMax; pending = pending.next) {
+    for (
+      let pending: PendingCall | null = first.next;
+      pending !== null && batch.length < batchMax;
+      pending = pending.next
+    ) {
       bytes += bytesOf(pending);
-      if (pending.operation !== first.operation || bytes > BATCH_BYTES_MAX) break;
+      if (pending.operation !== first.operation || bytes > bytesMax) break;
       batch.push(pending);
     }
     return batch;
@@ -28,5 +36,6 @@ export class CallQueue extends LinkedList<PendingCall> {
 }
 
 function bytesOf({ data, key, meta }: PendingCall): number {
-  return data.length + (key?.length ?? 0) + (meta === undefined ? 0 : JSON.stringify(meta).length);
+  const texts = Buffer.byteLength(key ?? "") + (meta === undefined ? 0 : Buffer.byteLength(JSON.stringify(meta)));
+  return ITEM_BYTES + data.length + texts;
 }

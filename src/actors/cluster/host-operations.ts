@@ -3,6 +3,7 @@ import { shardOf } from "../../../machines/actors/placement.js";
 import { sleep } from "../../async/sleep.js";
 import { ActorError } from "../../errors.js";
 import { textOf } from "../../mishaps.js";
+import type { NodeCore } from "../../node/core/core.js";
 import { InvalidInput } from "../../node/handlers/executor.js";
 import { isMeta, isUint } from "../../protocol/fields.js";
 import { decodePayload } from "../../protocol/payload.js";
@@ -13,6 +14,7 @@ import type { MessageBatch, Shard } from "../shard/ports.js";
 import type { SentEvent } from "../shard/steps.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
+import { HeldAnswers, isPartRequest } from "./large-answers.js";
 import type {
   ActorOperation,
   ActorRequest,
@@ -23,9 +25,10 @@ import type {
   QueryOperation,
   Reply,
   RequestItem,
+  TakesParts,
   WatchPoll,
 } from "./messages.js";
-import { QUERIES } from "./queries.js";
+import { isQueryTime, QUERIES } from "./queries.js";
 import { detailsOf } from "./results.js";
 import type { HostCall, LocalHost } from "./router.js";
 import type { ShardKeeper } from "./shard-keeper.js";
@@ -54,17 +57,29 @@ export class HostOperations implements LocalHost {
   readonly #store: KindStore;
   readonly #keeper: ShardKeeper;
   readonly #clock: Clock;
+  readonly #held: HeldAnswers;
 
-  constructor(kind: ActorKind, store: KindStore, keeper: ShardKeeper, clock: Clock) {
+  constructor(kind: ActorKind, store: KindStore, keeper: ShardKeeper, core: NodeCore) {
     this.#kind = kind;
     this.#store = store;
     this.#keeper = keeper;
-    this.#clock = clock;
+    this.#clock = core.options.clock;
+    this.#held = new HeldAnswers(core);
   }
 
   /** @throws InvalidInput */
   answer(operation: HostOperation, input: unknown, call: HostCall): Promise<Reply<unknown>> {
     if (typeof input !== "object" || input === null) throw malformed(operation);
+    if (isPartRequest(input)) return Promise.resolve(this.#held.nextPart(operation, input));
+    const isLocal = call.remainingMs() === Infinity;
+    if (isLocal || (input as TakesParts).takesParts !== true) return this.#answer(operation, input, call);
+    // A poll adds little, and the changes that wait for it would pile up.
+    if (this.#held.isFull && operation !== "watch")
+      return Promise.resolve({ owner: null, why: "holds too many answers that their callers have not fetched" });
+    return this.#answer(operation, input, call).then((reply) => this.#held.firstPart(operation, reply));
+  }
+
+  #answer(operation: HostOperation, input: object, call: HostCall): Promise<Reply<unknown>> {
     switch (operation) {
       case "watch":
         return this.#watch(input as WatchPoll, call);
@@ -75,7 +90,7 @@ export class HostOperations implements LocalHost {
       case "list":
       case "count":
       case "deadLetters":
-        return this.#query(operation, input as Query);
+        return this.#query(operation, input as Query, call);
       default:
         return this.#apply(operation, input as ActorRequest);
     }
@@ -145,15 +160,15 @@ export class HostOperations implements LocalHost {
   }
 
   /** On a log, a host reads only the shards that it has open. */
-  async #query(operation: QueryOperation, query: Query): Promise<Reply<QueryAnswer<unknown>>> {
-    if (!isUint(query.limit)) throw malformed(operation);
-    const asked = query.shards ?? [];
+  async #query(operation: QueryOperation, query: Query, { signal }: HostCall): Promise<Reply<QueryAnswer<unknown>>> {
+    const { shards: asked = [], takesParts: _, timeoutMs, ...all } = query;
+    if (!isUint(query.limit) || !(timeoutMs === undefined || isQueryTime(timeoutMs))) throw malformed(operation);
     const shards = this.#store.isCentral ? null : asked.filter((shard) => this.#keeper.slots.get(shard)?.open);
     const [first = 0] = asked;
     if (shards !== null && !shards.includes(first)) return this.#notHere(first);
     try {
-      const { shards: _, ...all } = query;
-      return { value: { shards, result: await QUERIES[operation](this.#store, shards ? { ...all, shards } : all) } };
+      const wait = { signal, ...(timeoutMs !== undefined && { timeoutMs }) };
+      return { value: { shards, ...(await QUERIES[operation](this.#store, shards ? { ...all, shards } : all, wait)) } };
     } catch (error) {
       return { owner: null, why: `cannot read its state: ${textOf(error)}` };
     }

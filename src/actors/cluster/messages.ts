@@ -17,8 +17,27 @@ export type HostOperation = (typeof HOST_OPERATIONS)[number];
 /** A host's answer. A rejection means that the call changed nothing, and `owner` is where to try next. */
 export type Reply<Value> = { readonly value: Value } | { readonly owner: string | null; readonly why: string };
 
+export interface TakesParts {
+  /** Set by a caller that accepts an `AnswerPart` in place of the answer. Callers of older releases do not. */
+  readonly takesParts?: boolean;
+}
+
+/** A piece of an encoded answer. */
+export interface AnswerPart {
+  /** Names the answer while its host holds it. */
+  readonly partOf: string;
+  readonly totalBytes: number;
+  readonly data: Uint8Array;
+}
+
+/** Asks for the next `AnswerPart`. The host answers null if it no longer holds the answer. */
+export interface PartRequest extends TakesParts {
+  readonly partOf: string;
+  readonly offset: number;
+}
+
 /** Calls of one caller to one actor, in their order. */
-export interface ActorRequest {
+export interface ActorRequest extends TakesParts {
   readonly id: string;
   readonly items: readonly RequestItem[];
 }
@@ -34,19 +53,23 @@ export interface RequestItem {
 
 export type ItemResult = { readonly value: unknown } | { readonly error: ActorErrorDetails };
 
-export interface Query extends ActorFilter {
+export interface Query extends ActorFilter, TakesParts {
   readonly after?: string;
   readonly limit: number;
+  /** How long the caller still waits, in milliseconds. */
+  readonly timeoutMs?: number;
 }
 
 export interface QueryAnswer<Result> {
   /** The shards that the result covers; null for all. */
   readonly shards: readonly number[] | null;
   readonly result: Result;
+  /** True if the result ends early because of its size. */
+  readonly isCut?: boolean;
 }
 
 /** One long poll for the changes of the actors that a caller watches in a shard. */
-export interface WatchPoll {
+export interface WatchPoll extends TakesParts {
   readonly shard: number;
   /** The number of shards that the caller assumes. */
   readonly shards: number;

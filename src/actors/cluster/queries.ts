@@ -1,9 +1,11 @@
 /** Reads over all shards of a kind: what a host answers, and how a caller gathers and merges the answers. */
 import { codeOf } from "../../mishaps.js";
+import { isUint } from "../../protocol/fields.js";
 import type { ActorDeadLetter, ActorView } from "../kind/views.js";
 import { toDeadLetter } from "../shard/messages.js";
 import { compareIds } from "../state/names.js";
-import type { ActorSummary, IndexValue, KindStore } from "../state/state.js";
+import type { ActorSummary, IndexValue, KindStore, StateWaitOptions } from "../state/state.js";
+import { attemptInParts } from "./large-answers.js";
 import type { Query, QueryAnswer, QueryOperation } from "./messages.js";
 import type { Router } from "./router.js";
 
@@ -36,15 +38,40 @@ interface Tallies {
   readonly byVersion: Tally;
 }
 
-export const QUERIES: Readonly<Record<QueryOperation, (store: KindStore, query: Query) => Promise<unknown>>> = {
-  list: async (store, query) => (await store.list(query)).map(toListed),
-  count: async (store, query): Promise<Tallies> => {
+type Read = (store: KindStore, query: Query, wait: StateWaitOptions) => Promise<Omit<QueryAnswer<unknown>, "shards">>;
+
+/** The default of 100 dead letters fits, also if each is as large as the default allows. */
+const DEAD_LETTER_BYTES_MAX = 33_554_432;
+/** The longest time that one attempt of a query gets, in milliseconds. It leaves room below the limit of a timer. */
+const QUERY_MAX_MS = 2 ** 30;
+
+export const QUERIES: Readonly<Record<QueryOperation, Read>> = {
+  list: async (store, query, wait) => ({ result: (await store.list(query, wait)).map(toListed) }),
+  count: async (store, query, wait) => {
     const { limit: _, ...filter } = query;
-    const { total, byStatus, byState, byVersion } = await store.count(filter);
-    return { total, byStatus: [...byStatus], byState: [...byState], byVersion: [...byVersion] };
+    const { total, byStatus, byState, byVersion } = await store.count(filter, wait);
+    const result: Tallies = { total, byStatus: [...byStatus], byState: [...byState], byVersion: [...byVersion] };
+    return { result };
   },
-  deadLetters: async (store, query) => (await store.deadLetters(query)).map(toDeadLetter),
+  deadLetters: async (store, query, wait) => {
+    const letters = await store.deadLetters({ ...query, bytesMax: DEAD_LETTER_BYTES_MAX }, wait);
+    let bytes = 0;
+    const last = letters.findIndex(({ data }) => (bytes += data.length) >= DEAD_LETTER_BYTES_MAX);
+    return { result: (last === -1 ? letters : letters.slice(0, last + 1)).map(toDeadLetter), isCut: last !== -1 };
+  },
 };
+
+export function isQueryTime(timeoutMs: number): boolean {
+  return isUint(timeoutMs) && timeoutMs > 0 && timeoutMs <= QUERY_MAX_MS;
+}
+
+/** A caller that waits for a query. */
+export interface Asker {
+  readonly router: Router;
+  readonly signal: AbortSignal;
+  /** When it gives up, by the router's clock. */
+  readonly untilMs: number;
+}
 
 function toListed(actor: ActorSummary): ListedActor {
   const { id, status, version, revision, states, tags, index, createdAtMs, updatedAtMs } = actor;
@@ -54,8 +81,8 @@ function toListed(actor: ActorSummary): ListedActor {
 
 const PAGE_MAX = 1_000;
 
-/** Lists page by page, with smaller pages if one does not fit into a message. */
-export async function listActors(router: Router, query: Query, signal: AbortSignal): Promise<readonly ListedActor[]> {
+/** Lists page by page. A host of an older release needs smaller pages if one does not fit into a message. */
+export async function listActors(asker: Asker, query: Query): Promise<readonly ListedActor[]> {
   const listed: ListedActor[] = [];
   let pageMax = PAGE_MAX;
   while (listed.length < query.limit) {
@@ -63,8 +90,8 @@ export async function listActors(router: Router, query: Query, signal: AbortSign
     const after = listed.at(-1)?.id ?? query.after;
     const pageQuery = { ...query, limit, ...(after !== undefined && { after }) };
     try {
-      const pages = await gather<readonly ListedActor[]>(router, "list", pageQuery, signal);
-      const page = pages.flat().toSorted((a, b) => compareIds(a.id, b.id));
+      const pages = await gather<readonly ListedActor[]>(asker, "list", pageQuery);
+      const page = pages.flatMap(({ result }) => result).toSorted((a, b) => compareIds(a.id, b.id));
       listed.push(...page.slice(0, limit));
       if (page.length < limit) break;
     } catch (error) {
@@ -75,8 +102,8 @@ export async function listActors(router: Router, query: Query, signal: AbortSign
   return listed;
 }
 
-export async function countActors(router: Router, query: Query, signal: AbortSignal): Promise<ActorCount> {
-  const parts = await gather<Tallies>(router, "count", query, signal);
+export async function countActors(asker: Asker, query: Query): Promise<ActorCount> {
+  const parts = (await gather<Tallies>(asker, "count", query)).map(({ result }) => result);
   return {
     total: parts.reduce((sum, { total }) => sum + total, 0),
     byStatus: { active: 0, paused: 0, done: 0, ...summed(parts.flatMap(({ byStatus }) => byStatus)) },
@@ -91,32 +118,32 @@ function summed(tally: Tally): Readonly<Record<string, number>> {
   return Object.fromEntries(sums);
 }
 
-export async function listDeadLetters(
-  router: Router,
-  limit: number,
-  signal: AbortSignal,
-): Promise<readonly ActorDeadLetter[]> {
-  const parts = await gather<readonly ActorDeadLetter[]>(router, "deadLetters", { limit }, signal);
+export async function listDeadLetters(asker: Asker, limit: number): Promise<readonly ActorDeadLetter[]> {
+  const parts = await gather<readonly ActorDeadLetter[]>(asker, "deadLetters", { limit });
+  // Where one host's answer is cut, older letters of the other hosts would leave a gap.
+  const oldestMs = Math.max(...parts.map(({ result, isCut }) => (isCut === true ? (result.at(-1)?.atMs ?? 0) : 0)));
   return parts
-    .flat()
+    .flatMap(({ result }) => result.filter(({ atMs }) => atMs >= oldestMs))
     .toSorted((a, b) => b.atMs - a.atMs)
     .slice(0, limit);
 }
 
 /** Returns results that cover each shard exactly once. One host answers for all if the state is central. */
 async function gather<Result>(
-  router: Router,
+  { router, signal, untilMs }: Asker,
   operation: QueryOperation,
   query: Query,
-  signal: AbortSignal,
-): Promise<readonly Result[]> {
-  const results: Result[] = [];
+): Promise<readonly QueryAnswer<Result>[]> {
+  const results: QueryAnswer<Result>[] = [];
   const missing = new Set(Array.from({ length: router.shards }, (_, shard) => shard));
   const ask = async (shards: readonly number[]): Promise<void> => {
     const [first = 0] = shards;
-    const attempt = await router.attempt<QueryAnswer<Result>>(first, operation, { ...query, shards }, { signal });
+    const timeoutMs = Math.min(Math.max(1, Math.ceil(untilMs - router.clock.now())), QUERY_MAX_MS);
+    const input: Query = { ...query, shards, timeoutMs, takesParts: true };
+    const options = { holdMs: timeoutMs, signal };
+    const attempt = await attemptInParts<QueryAnswer<Result>>(router, first, operation, input, options);
     if (!("value" in attempt)) return signal.aborted ? undefined : router.backOff(first);
-    results.push(attempt.value.result);
+    results.push(attempt.value);
     if (attempt.value.shards === null) missing.clear();
     for (const shard of attempt.value.shards ?? []) missing.delete(shard);
   };

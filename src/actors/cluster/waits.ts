@@ -2,6 +2,7 @@
 import { Deadline, type WaitOptions } from "../../async/deadline.js";
 import { ActorError } from "../../errors.js";
 import { delay } from "../../option-checks.js";
+import { attemptInParts } from "./large-answers.js";
 import type { HostOperation } from "./messages.js";
 import type { Router } from "./router.js";
 
@@ -58,15 +59,17 @@ export function unknownKind({ kind }: Router, id: string | null): ActorError {
 export async function withinWait<Value>(
   router: Router,
   options: WaitOptions,
-  work: (signal: AbortSignal) => Promise<Value>,
+  work: (signal: AbortSignal, untilMs: number) => Promise<Value>,
 ): Promise<Value> {
   const { kind, runtime } = router;
   const timedOut = (timeoutMs: number): Error => {
     const reason = `no answer within ${timeoutMs} ms: ${router.why()}`;
     return new ActorError({ code: "ACTOR_UNAVAILABLE", kind, id: null, reason });
   };
-  using deadline = beginWait(router, options, { id: null, defaultMs: runtime.core.options.commandTimeoutMs, timedOut });
-  return await deadline.race(untilDiscovered(router, deadline.signal).then(() => work(deadline.signal)));
+  const defaultMs = runtime.core.options.commandTimeoutMs;
+  using deadline = beginWait(router, options, { id: null, defaultMs, timedOut });
+  const untilMs = router.clock.now() + (options.timeoutMs ?? defaultMs);
+  return await deadline.race(untilDiscovered(router, deadline.signal).then(() => work(deadline.signal, untilMs)));
 }
 
 async function untilDiscovered(router: Router, signal: AbortSignal): Promise<void> {
@@ -82,12 +85,12 @@ export async function untilAnswered<Value>(
   router: Router,
   shard: number,
   operation: HostOperation,
-  input: unknown,
+  input: object,
   signal: AbortSignal,
 ): Promise<Value> {
   for (;;) {
     signal.throwIfAborted();
-    const attempt = await router.attempt<Value>(shard, operation, input, { signal });
+    const attempt = await attemptInParts<Value>(router, shard, operation, input, { signal });
     if ("value" in attempt) {
       router.succeeded(shard);
       return attempt.value;

@@ -3,16 +3,28 @@ import { ActorError } from "../../errors.js";
 import { encodeKept } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock, Timer } from "../../time/clock.js";
+import type { ActorChange } from "../kind/views.js";
 import type { Shard } from "../shard/ports.js";
 import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
 import { detailsOf } from "./results.js";
 import type { HostCall } from "./router.js";
 
-/** Beyond this, a session keeps only the latest change of each watcher. */
-const BUFFER_BYTES_MAX = 1_048_576;
-const ANSWER_BYTES_MAX = 32_768;
+/** Beyond this, a session keeps only the latest change of each watcher. One commit can bring thousands at once. */
+const BUFFER_BYTES_MAX = 134_217_728;
+/** What a change takes in memory besides its data. */
+const CHANGE_BYTES = 256;
+const ANSWER_BYTES_MAX = 262_144;
+/** For a caller that takes no answer in parts. */
+const SMALL_ANSWER_BYTES_MAX = 32_768;
+/** The caller passes a whole answer to its readers at once, so it must be well below what they may fall behind. */
+const ANSWER_CHANGES_MAX = 256;
+/** The pause before an overloaded actor is read again, in milliseconds. */
+const REREAD_MS = 100;
 /** How long a session outlives its last poll, in milliseconds. */
 const IDLE_MS = 2 * POLL_MS;
+
+/** All watchers of an actor share the bytes of a change. */
+const encodedChanges = new WeakMap<ActorChange, Uint8Array>();
 
 export class WatchSessions {
   readonly #shard: Shard;
@@ -71,18 +83,19 @@ class Session {
     this.#forget = forget;
   }
 
-  async poll({ round, received, watchers }: WatchPoll, call: HostCall): Promise<WatchAnswer> {
+  async poll({ round, received, watchers, takesParts }: WatchPoll, call: HostCall): Promise<WatchAnswer> {
     if (round <= this.#round) return [];
     this.#round = round;
     this.wake();
     if (this.#expiry !== null) this.#clock.clearTimeout(this.#expiry);
-    this.#keep(this.#buffer.filter(([number]) => number > received));
+    this.#dropThrough(received);
     if (watchers !== null) this.#follow(new Map(watchers));
     if (this.#buffer.length === 0) await this.#untilNews(call);
     if (round !== this.#round) return [];
-    if (this.#isClosed) return this.#buffer.length === 0 ? null : this.#answer();
+    const answer = this.#answer(takesParts === true ? ANSWER_BYTES_MAX : SMALL_ANSWER_BYTES_MAX);
+    if (this.#isClosed) return answer.length === 0 ? null : answer;
     this.#expiry = this.#clock.setTimeout(() => this.close(), IDLE_MS);
-    return this.#answer();
+    return answer;
   }
 
   close(): void {
@@ -108,42 +121,49 @@ class Session {
     let hasChanged = false;
     const unsubscribe = this.#shard.subscribe(id, (value) => {
       hasChanged = true;
-      this.#push(watcher, { value });
+      this.#push(watcher, encodeChange(value));
     });
     this.#watchers.set(watcher, { id, unsubscribe });
+    this.#read(watcher, id, () => !hasChanged && this.#watchers.get(watcher)?.unsubscribe === unsubscribe);
+  }
+
+  #read(watcher: number, id: string, isNeeded: () => boolean): void {
     this.#shard.get(id).then(
-      (view) => hasChanged || this.#push(watcher, { value: view && { ...view, emitted: [] } }),
+      (view) => isNeeded() && this.#push(watcher, encodeChange(view && { ...view, emitted: [] })),
       (error: unknown) => {
-        const isFinal = error instanceof ActorError && error.code !== "ACTOR_UNAVAILABLE";
-        if (isFinal && error.code !== "ACTOR_OVERLOADED") this.#push(watcher, { error: detailsOf(error) });
-        else this.close();
+        if (!(error instanceof ActorError) || error.code === "ACTOR_UNAVAILABLE") return this.close();
+        if (error.code !== "ACTOR_OVERLOADED") return this.#push(watcher, encodeResult({ error: detailsOf(error) }));
+        // Closing the session would cost its other watchers their changes.
+        this.#clock.setTimeout(() => isNeeded() && this.#read(watcher, id, isNeeded), REREAD_MS);
       },
     );
   }
 
-  #push(watcher: number, result: ItemResult): void {
+  #push(watcher: number, data: Uint8Array): void {
     if (!this.#watchers.has(watcher)) return;
-    const data = encodeKept(result, "change");
     this.#buffer.push([++this.#count, watcher, data]);
-    this.#bytes += data.length;
+    this.#bytes += CHANGE_BYTES + data.length;
     if (this.#bytes > this.#bytesMax) this.#keepLatest();
     this.wake();
   }
 
   #keepLatest(): void {
     const latest = new Map(this.#buffer.map(([number, watcher]) => [watcher, number]));
-    this.#keep(this.#buffer.filter(([number, watcher]) => latest.get(watcher) === number));
+    this.#buffer = this.#buffer.filter(([number, watcher]) => latest.get(watcher) === number);
+    this.#bytes = bytesOf(this.#buffer);
     this.#bytesMax = Math.max(BUFFER_BYTES_MAX, 2 * this.#bytes);
   }
 
-  #keep(changes: WatchedChange[]): void {
-    this.#buffer = changes;
-    this.#bytes = changes.reduce((bytes, [, , data]) => bytes + data.length, 0);
+  #dropThrough(received: number): void {
+    const end = this.#buffer.findIndex(([number]) => number > received);
+    this.#bytes -= bytesOf(this.#buffer.splice(0, end === -1 ? Infinity : end));
   }
 
-  #answer(): readonly WatchedChange[] {
+  #answer(bytesMax: number): readonly WatchedChange[] {
     let bytes = 0;
-    const end = this.#buffer.findIndex(([, , data]) => (bytes += data.length) > ANSWER_BYTES_MAX);
+    const end = this.#buffer.findIndex(
+      ([, , data], place) => place === ANSWER_CHANGES_MAX || (bytes += data.length) > bytesMax,
+    );
     return this.#buffer.slice(0, end === -1 ? undefined : Math.max(1, end));
   }
 
@@ -161,4 +181,19 @@ class Session {
       if (call.signal.aborted) wake();
     });
   }
+}
+
+function encodeChange(change: ActorChange | null): Uint8Array {
+  if (change === null) return encodeResult({ value: null });
+  const data = encodedChanges.get(change) ?? encodeResult({ value: change });
+  encodedChanges.set(change, data);
+  return data;
+}
+
+function encodeResult(result: ItemResult): Uint8Array {
+  return encodeKept(result, "change");
+}
+
+function bytesOf(changes: readonly WatchedChange[]): number {
+  return changes.reduce((bytes, [, , data]) => bytes + CHANGE_BYTES + data.length, 0);
 }

@@ -9,13 +9,14 @@ import { ActorError } from "../../errors.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { randomId } from "../../time/clock.js";
 import type { ActorChange } from "../kind/views.js";
+import { attemptInParts } from "./large-answers.js";
 import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
 import type { Router } from "./router.js";
 
 export interface Watcher {
   readonly id: string;
-  /** Gets null if the actor does not exist, or has been deleted. */
-  changed(change: ActorChange | null): void;
+  /** Gets null if the actor does not exist, or has been deleted. `bytes` is the size of the encoded change. */
+  changed(change: ActorChange | null, bytes?: number): void;
   failed(error: unknown): void;
 }
 
@@ -26,9 +27,14 @@ interface Following {
   polls: ShardPolls | null;
 }
 
+/** What surrounds the id of a watcher in a poll. */
+const WATCHER_BYTES = 16;
+/** After so many changes, the readers get a turn of the event loop. A host on the same node answers without one. */
+const CHANGES_PER_TURN = 128;
+
 export class Watches {
   readonly #router: Router;
-  /** By the number of shards and the shard. */
+  /** By the number of shards and the shard. A shard has several if the ids of its watchers do not fit into one message. */
   readonly #polls = new Map<string, ShardPolls>();
   readonly #open = new Set<Following>();
   #count = 0;
@@ -59,7 +65,8 @@ export class Watches {
       );
     }
     const shard = shardOf(watcher.id, router.shards);
-    const key = `${router.shards} ${shard}`;
+    let key = `${router.shards} ${shard}`;
+    while (this.#polls.get(key)?.isFull === true) key += "+";
     const polls = this.#polls.get(key) ?? new ShardPolls(router, shard, (left) => this.#ended(key, left));
     this.#polls.set(key, polls);
     following.polls = polls;
@@ -81,6 +88,8 @@ class ShardPolls {
   #session = "";
   #round = 0;
   #received = 0;
+  #receivedInTurn = 0;
+  #watcherBytes = 0;
   /** Whether the host has to be sent the list of watchers. */
   #isChanged = true;
   #poll: AbortController | null = null;
@@ -93,14 +102,19 @@ class ShardPolls {
     queueMicrotask(() => void this.#run(ended));
   }
 
+  get isFull(): boolean {
+    return this.#watcherBytes > this.#router.runtime.core.maxBodyBytes() / 2;
+  }
+
   add(following: Following): void {
+    this.#watcherBytes += bytesOf(following.watcher);
     this.#watchers.set(following.number, following);
     this.#isChanged = true;
     this.#poll?.abort();
   }
 
-  remove({ number }: Following): void {
-    this.#watchers.delete(number);
+  remove({ number, watcher }: Following): void {
+    if (this.#watchers.delete(number)) this.#watcherBytes -= bytesOf(watcher);
     this.#isChanged = true;
     if (this.#watchers.size === 0) this.#poll?.abort();
   }
@@ -117,18 +131,28 @@ class ShardPolls {
     const router = this.#router;
     const { signal } = (this.#poll = new AbortController());
     const options = { holdMs: POLL_MS, signal };
-    const attempt = await router.attempt<WatchAnswer>(this.#shard, "watch", this.#nextPoll(), options);
+    const host = router.ownerOf(this.#shard);
+    const attempt = await attemptInParts<WatchAnswer>(router, this.#shard, "watch", this.#nextPoll(), options);
     this.#poll = null;
     if ("value" in attempt && attempt.value !== null) {
       router.succeeded(this.#shard);
       for (const change of attempt.value) this.#receive(change);
+      this.#receivedInTurn += attempt.value.length;
+      if (this.#receivedInTurn >= CHANGES_PER_TURN) await this.#nextTurn();
     } else if (signal.aborted) {
       // Watchers that are added in the same turn share the next poll.
-      await new Promise<void>((resolve) => router.clock.defer(resolve));
+      await this.#nextTurn();
     } else {
-      this.#newSession();
+      this.#isChanged = true;
       await router.backOff(this.#shard);
+      // A host that was only busy or slow still has the session's changes.
+      if ("value" in attempt || router.ownerOf(this.#shard) !== host) this.#newSession();
     }
+  }
+
+  #nextTurn(): Promise<void> {
+    this.#receivedInTurn = 0;
+    return new Promise((resolve) => this.#router.clock.defer(resolve));
   }
 
   #nextPoll(): WatchPoll {
@@ -137,7 +161,7 @@ class ShardPolls {
       : null;
     this.#isChanged = false;
     const position = { session: this.#session, round: ++this.#round, received: this.#received };
-    return { shard: this.#shard, shards: this.#shards, ...position, watchers };
+    return { shard: this.#shard, shards: this.#shards, ...position, watchers, takesParts: true };
   }
 
   #newSession(): void {
@@ -158,12 +182,17 @@ class ShardPolls {
     if (change === null || (last !== null && change.createdAtMs !== last.createdAtMs)) return watcher.changed(null);
     if (last !== null && change.revision <= last.revision) return; // AW1
     following.last = change;
-    watcher.changed(change);
+    watcher.changed(change, data.length);
   }
 
   #fail(error: unknown): void {
     const failed = [...this.#watchers.values()];
     this.#watchers.clear();
+    this.#watcherBytes = 0;
     for (const { watcher } of failed) watcher.failed(error);
   }
+}
+
+function bytesOf({ id }: Watcher): number {
+  return WATCHER_BYTES + Buffer.byteLength(id);
 }
