@@ -2,7 +2,7 @@
  * The recent steps of a node's machine, and the callers that wait for the next one. The host calls `add`; the built-in
  * operations call `follow` and `detail`.
  *
- * MHI1. A watcher gets every change in order, unless it falls more than `historyMax` steps behind.
+ * MHI1. A watcher gets every change in order, unless it stops asking or falls behind by more than the backlog holds.
  * MHI2. Operators get contexts and event data only from a node with `revealPayloads`.
  */
 import { whenAborted } from "../../async/abort.js";
@@ -18,6 +18,7 @@ import { activeStates, type MachineView } from "../../statechart/view.js";
 import type { NodeCore } from "../core/core.js";
 import { fitting, fittingLast } from "../operating/fitting.js";
 import { HandlerError } from "../options/handler-error.js";
+import { Backlog } from "./backlog.js";
 import type {
   DetailQuestion,
   FollowAnswer,
@@ -37,6 +38,8 @@ interface Step extends PlainStep {
 const WATCHER_GAP_MS = 1_000;
 /** Room for what surrounds the views in an answer. */
 const ENVELOPE_BYTES = 128;
+/** The caller passes a whole answer to its reader at once, so it must be well below what a reader may fall behind. */
+const ANSWER_VIEWS_MAX = 256;
 const REVEALED_BYTES_MAX = 16_384;
 const TIMERS_MAX = 100;
 const REMEDY = "select what callers see with machineOptions.publicContext";
@@ -58,6 +61,7 @@ export class MachineHistory {
   readonly #spec: ResolvedMachine;
   readonly #timers: () => readonly PendingTimer[];
   readonly #steps: Step[] = [];
+  readonly #backlog: Backlog<Step>;
   readonly #waiters = new Set<(step: Step) => void>();
   /** The watchers that are between an answer and their next question, and until when that question is expected. */
   readonly #watchers = new Map<string, number>();
@@ -68,6 +72,7 @@ export class MachineHistory {
     this.#core = core;
     this.#spec = spec;
     this.#timers = timers;
+    this.#backlog = new Backlog(core, ({ view }) => this.#bytesOf(view));
     histories.set(core, this);
   }
 
@@ -85,7 +90,8 @@ export class MachineHistory {
   add(plain: PlainStep): void {
     const number = (this.#steps.at(-1)?.number ?? 0) + 1;
     const step = { ...plain, number, atMs: Math.floor(this.#core.options.clock.wallNow()) };
-    if (this.#steps.push(step) > this.#spec.historyMax) this.#steps.shift();
+    const oldest = this.#steps.push(step) > this.#spec.historyMax ? this.#steps.shift() : undefined;
+    if (oldest?.isChange === true) this.#backlog.offer(oldest); // MHI1
     if (!step.isChange) return;
     this.#lastChange = step;
     for (const waiter of this.#waiters) waiter(step);
@@ -118,14 +124,21 @@ export class MachineHistory {
     this.#forgetWatchers();
     this.#watchers.delete(watcher);
     const seen = this.#lastChange?.number ?? 0;
-    const first = this.#changesAfter(after).find(isWanted) ?? (await this.#nextChange(isWanted, waitMs, signal));
     const isWatch = states === undefined && watcher !== "";
+    const found = this.#changesAfter(after).find(isWanted);
+    // A wait for a state sees each change as it happens.
+    if (isWatch) this.#backlog.expect(watcher, after, waitMs);
+    else this.#backlog.forget(watcher);
+    const first = found ?? (await this.#nextChange(isWanted, waitMs, signal));
     const answer =
       first === null
         ? { boot: this.#core.boot, after: Math.max(after, seen), views: [] }
         : this.#answer(first, isWatch);
     const asksAgain = first === null ? watcher !== "" : isWatch && answer.views.at(-1)?.status === "active";
     if (asksAgain && !signal.aborted) this.#watchers.set(watcher, this.#core.now() + WATCHER_GAP_MS);
+    // The answer may be lost, so its changes stay until the next question.
+    if (asksAgain && !signal.aborted) this.#backlog.expect(watcher, after, 0);
+    else this.#backlog.forget(watcher);
     return answer;
   }
 
@@ -168,6 +181,12 @@ export class MachineHistory {
     }
   }
 
+  /** A view that cannot be sent counts as one that fills a message. */
+  #bytesOf(view: MachineView): number {
+    const copy = this.#copy(view);
+    return copy instanceof Error ? this.#roomBytes : encodePayload(copy, "view").length;
+  }
+
   /** A wait for a misspelled state would never end. */
   #assertStates(paths: readonly string[]): void {
     const { states } = describeMachine(this.#spec.machine);
@@ -183,7 +202,9 @@ export class MachineHistory {
   }
 
   #changesAfter(after: number): Step[] {
-    const changes = this.#steps.filter(({ number, isChange }) => isChange && number > after);
+    const changes = [...this.#backlog.changes, ...this.#steps].filter(
+      ({ number, isChange }) => isChange && number > after,
+    );
     const last = this.#lastChange;
     return changes.length === 0 && last !== null && last.number > after ? [last] : changes;
   }
@@ -214,7 +235,7 @@ export class MachineHistory {
     for (const step of [first, ...(hasFollowing ? this.#changesAfter(first.number) : [])]) {
       const view = this.sendable(step);
       roomBytes -= encodePayload(view, "view").length;
-      if (roomBytes < 0) break;
+      if (roomBytes < 0 || views.length === ANSWER_VIEWS_MAX) break;
       views.push(view);
       after = step.number;
     }
