@@ -10,6 +10,7 @@ import {
   WaitTimeoutError,
 } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
+import { declineDirectRoutes } from "../../node/direct/offers.js";
 import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
 import { redactSecrets } from "../../text-input.js";
@@ -110,6 +111,7 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     commandTimeoutMs: timeoutMs,
     shutdownTimeoutMs: 1_000,
   });
+  declineDirectRoutes(client);
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
     const advice =
       path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it, as in shop.orders";

@@ -89,6 +89,8 @@ export class NodeCore {
   isLeaving = false;
   /** The operations that this node offers over direct routes, by name; null for none. */
   directOffers: Map<string, { readonly ticketMs: number }> | null = null;
+  /** Whether its own calls take the direct routes that they are offered. */
+  takesDirectRoutes = true;
   /** The latest direct routes that this node did not let pass; null for none. */
   routeRefusals: Map<string, RouteRefusal> | null = null;
   /** Null until a session ends with messages in flight. */

@@ -38,6 +38,7 @@ export class DirectRoutes implements RoutePort {
   /** The answer to a call has offered a direct route to `path`. */
   offered(path: string, call: RoutableCall): void {
     const { core } = this;
+    if (!core.takesDirectRoutes) return;
     const parent = isAmongClients(path) ? rootOf(path) : parentPath(path);
     // These calls pass no other node anyway.
     if (core.isOver || path === core.path || parent === core.path) return;

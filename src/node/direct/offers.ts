@@ -22,3 +22,9 @@ export function offerDirectly(
     for (const name of offered) if (offers.get(name) === offer) offers.delete(name);
   };
 }
+
+/** Keeps all calls of `endpoint` on the tree, so that it needs no permissions for direct routes. */
+export function declineDirectRoutes(endpoint: object): void {
+  const core = coreOf(endpoint);
+  if (core !== undefined) core.takesDirectRoutes = false;
+}
