@@ -16,6 +16,7 @@ import { aliases, type Member, members, newMember, trim, trimmedOf } from "./dur
 import { findMember, optionsOf } from "./durable-persist.js";
 import { Handle, type Listener } from "./handle.js";
 import type { ActorPath } from "./snapshot-codec.js";
+import type { ListingSystem } from "./system-ids.js";
 
 type AnySnapshot = Snapshot<unknown>;
 
@@ -80,9 +81,10 @@ function onceCommitted({ tree }: Member, begin: () => Subscription): Subscriptio
 
 /** Outside a step, the system finds the actors that are running in the committed state. */
 export function exposeSystem({ tree, ref }: Member): void {
-  const { system } = ref;
+  const system: ListingSystem = ref.system;
   const { get, getAll } = system;
   system.get = (id) => (tree.isIdle ? tree.publisher.registered().get(id as string) : (get(id) as unknown));
+  if (getAll === undefined) return;
   system.getAll = () => (tree.isIdle ? Object.fromEntries(tree.publisher.registered()) : getAll());
 }
 

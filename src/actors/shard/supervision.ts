@@ -31,14 +31,10 @@ export function afterFailure(
 ): ActorRecord {
   const { cause, serial } = failing;
   const error = errorOf(failure);
-  // Overload is not the actor's fault, and uses up no attempt.
-  const isOverload = failure.problem === "overloaded";
-  const failures = (retryOf(record, serial)?.failures ?? 0) + Number(!isOverload);
+  const failures = (retryOf(record, serial)?.failures ?? 0) + 1;
   const policy = context.kind.settings.retry;
   const hinted = { name: "", message: "", ...retryHintsOf(failure.thrown) };
-  const delayMs = isOverload
-    ? Math.ceil(policy.initialDelayMs ?? 0)
-    : retryDelayMs(policy, { error: hinted, failures, random: context.random() });
+  const delayMs = retryDelayMs(policy, { error: hinted, failures, random: context.random() });
   const atMs = wholeNowMs(context);
   const brief = {
     ...(error.name !== undefined && { name: error.name }),
