@@ -13,19 +13,56 @@ const drains = new WeakMap<NodeCore, Set<Drain>>();
  * hook as well. Returns a function that unregisters.
  */
 export function onDrain(endpoint: object, drain: Drain): () => void {
+  return register(drains, endpoint, drain);
+}
+
+function register<Listener>(all: WeakMap<NodeCore, Set<Listener>>, endpoint: object, listener: Listener): () => void {
   const core = coreOf(endpoint);
   if (core === undefined) return () => {};
-  const registered = drains.get(core) ?? new Set();
-  drains.set(core, registered.add(drain));
-  return () => void registered.delete(drain);
+  const registered = all.get(core) ?? new Set();
+  all.set(core, registered.add(listener));
+  return () => void registered.delete(listener);
 }
 
 /** Starts every registered drain. Returns null if there is none; the promise never rejects. */
 export function drainBackgroundWork(core: NodeCore): Promise<unknown> | null {
-  const registered = Array.from(drains.get(core) ?? []);
+  return startAll(drains, core);
+}
+
+function startAll(all: WeakMap<NodeCore, Set<Drain>>, core: NodeCore): Promise<unknown> | null {
+  const registered = Array.from(all.get(core) ?? []);
   if (registered.length === 0) return null;
   const report = (error: unknown): void => core.complain("finishing background work", error);
   return Promise.all(registered.map((drain) => (async () => drain())().catch(report)));
+}
+
+const preparations = new WeakMap<NodeCore, Set<Drain>>();
+
+/**
+ * Calls `prepare` first in an orderly stop. The endpoint works as before until the result settles, for at most half of the
+ * stop's time. Returns a function that unregisters.
+ */
+export function onPrepareStop(endpoint: object, prepare: Drain): () => void {
+  return register(preparations, endpoint, prepare);
+}
+
+/** Starts every registered preparation. Returns null if there is none; the promise never rejects. */
+export function prepareStop(core: NodeCore): Promise<unknown> | null {
+  return startAll(preparations, core);
+}
+
+const callEndListeners = new WeakMap<NodeCore, Set<() => void>>();
+
+/**
+ * Calls `listener` when an orderly stop waits no longer: next it rejects the endpoint's calls and runs the `onStop` hooks.
+ * Returns a function that unregisters.
+ */
+export function onEndingCalls(endpoint: object, listener: () => void): () => void {
+  return register(callEndListeners, endpoint, listener);
+}
+
+export function tellEndingCalls(core: NodeCore): void {
+  for (const listener of callEndListeners.get(core) ?? []) listener();
 }
 
 const refusalListeners = new WeakMap<NodeCore, Set<() => void>>();

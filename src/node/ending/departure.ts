@@ -6,7 +6,7 @@
  */
 import type { ChildLink } from "../children/child-link.js";
 import type { Children } from "../children/children.js";
-import { drainBackgroundWork } from "../core/background-work.js";
+import { drainBackgroundWork, prepareStop, tellEndingCalls } from "../core/background-work.js";
 import type { NodeCore } from "../core/core.js";
 import type { EndReason } from "../core/events.js";
 import type { Hooks } from "../core/hooks.js";
@@ -197,10 +197,17 @@ export class Departure {
   async #run({ reason, why }: DepartureOptions): Promise<void> {
     const { core } = this.#port;
     core.log.info({ event: "node.stopping", path: core.path, reason: why }, "stopping");
-    const isWorkDone = this.#port.stopAccepting();
-    this.#background = drainBackgroundWork(core);
+    let isWorkDone = (): boolean => true;
+    const drain = (): Promise<unknown> | null => {
+      if (core.isOver) return null;
+      isWorkDone = this.#port.stopAccepting();
+      return drainBackgroundWork(core);
+    };
+    const preparing = prepareStop(core);
+    const prepared = preparing && withDeadline(core, preparing, this.#halfPatience());
+    this.#background = prepared === null ? drain() : prepared.then(drain);
     this.#armDeadline(reason);
-    await Promise.resolve();
+    await prepared;
     await this.#tree;
     const patience = this.#port.owned.hasActive ? this.#halfPatience() : this.#workPatience();
     await untilTrue(core, isWorkDone, patience);
@@ -211,6 +218,7 @@ export class Departure {
     if (core.isOver) return;
     await untilTrue(core, this.#port.refuseRequests(), this.#workPatience());
     if (core.isOver) return;
+    tellEndingCalls(core);
     this.#port.endCalls("the node is stopping");
     const haveCallersHeard = this.#port.direct?.leave(why);
     await this.#port.hooks?.end();
