@@ -10,6 +10,18 @@ export interface Retry {
   readonly error: StoredError;
   /** An invocation has been started again. */
   readonly isStarted: boolean;
+  /** Of an invocation that a host has started again. Such an entry may have no failures. */
+  readonly interruptions?: Interruptions;
+}
+
+/** The runs of an invocation that have not ended in order. See `interruptions.ts`. */
+export interface Interruptions {
+  /** The processes that started them, the latest last. */
+  readonly hosts: readonly string[];
+  /** How many of its turns as a suspect have ended in a crash, in a row. */
+  readonly strikes: number;
+  /** The turn in which the latest run is. */
+  readonly turn: "alone" | "group" | null;
 }
 
 export const MESSAGE_SERIAL = 0;

@@ -294,6 +294,7 @@ function placeholderOf(inner: AnyActorLogic): Partial<AnyActorLogic> {
         logic: inner,
         system: scope.system,
         identify: (self: object, parent: object) => void aliases.set(self, member).set(parent, member.parent as Member),
+        emit: (event: AnyEventObject) => member.handle.emit(event),
         snapshot: inner.getPersistedSnapshot(live),
       };
       tree.effect({ type: "start", spec });

@@ -10,6 +10,7 @@ import {
   createActor,
   type Snapshot,
 } from "xstate";
+import { type AbortCode, abortPromise, withAbortReason } from "./abort.js";
 import { bindHost } from "./host.js";
 import type { ListingSystem } from "./system-ids.js";
 
@@ -25,6 +26,8 @@ export interface InvocationSpec {
   readonly system: AnyActorRef["system"];
   /** Makes the tree accept the running actor and its parent as references to its own actors. */
   identify(self: object, parent: object): void;
+  /** Calls the listeners of its placeholder. */
+  emit(event: AnyEventObject): void;
 }
 
 /** What a running invocation tells its actor: an event for its parent, or its own new snapshot. */
@@ -39,6 +42,7 @@ export interface InvocationOptions {
   /** The system of the actor's latest tree, which replaces that of the spec after a failed step. */
   system(): InvocationSpec["system"];
   report(report: InvocationReport): void;
+  emit(event: AnyEventObject): void;
   /** Receives what the invocation throws while it is being stopped. */
   complain(thrown: unknown): void;
 }
@@ -47,7 +51,7 @@ export interface RunningInvocation {
   start(): void;
   send(event: AnyEventObject): void;
   /** No report follows. */
-  stop(): void;
+  stop(code: AbortCode): void;
 }
 
 const STOP = { type: "stop" };
@@ -71,7 +75,11 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     getAll: () => (options.system() as ListingSystem).getAll?.(),
   });
   if (options.node !== undefined) bindHost(parent.system, options.node);
-  const actor: AnyActorRef = createActor(spec.logic, { id: spec.id, parent, snapshot: { ...spec.snapshot } });
+  const actor: AnyActorRef = createActor(withAbortReason(spec.logic), {
+    id: spec.id,
+    parent,
+    snapshot: { ...spec.snapshot },
+  });
   details.set(actor, options.details);
   spec.identify(actor, parent);
   let last: unknown = actor.getSnapshot();
@@ -87,6 +95,9 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     else changed();
   };
   actor.subscribe({ next: changed, error: failed });
+  actor.on("*", (event: AnyEventObject) => {
+    if (!isStopped) options.emit(event);
+  });
   parent.subscribe({ error: (thrown) => options.complain(thrown) });
   parent.start();
   return {
@@ -94,8 +105,9 @@ export function createInvocation(spec: InvocationSpec, options: InvocationOption
     send: (event) => {
       if ((actor.getSnapshot() as Snapshot<unknown>).status === "active") actor.send(event);
     },
-    stop: () => {
+    stop: (code) => {
       isStopped = true;
+      if ((actor.getSnapshot() as Snapshot<unknown>).status === "active") abortPromise(actor, code);
       parent.send(STOP);
     },
   };

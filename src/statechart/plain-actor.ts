@@ -7,6 +7,7 @@
  * PLA3. An actor that fails leaves no child running. XState itself does not stop them.
  * PLA4. An async action that rejects is an unhandled error of the root actor, not of the process.
  * PLA5. An event that `send` rejects has changed nothing.
+ * PLA6. While the node stops, the error of an invocation is ignored, because the stop may have caused it.
  */
 import { AsyncResource } from "node:async_hooks";
 import {
@@ -24,6 +25,7 @@ import {
 } from "xstate";
 import { propertyOf, textOf } from "../mishaps.js";
 import type { Clock, Timer } from "../time/clock.js";
+import { abortPromise, withAbortReason } from "./abort.js";
 import { isMachine } from "./describe.js";
 import { HeldStep, STOP, STOP_CHILD } from "./held-step.js";
 import { bindHost } from "./host.js";
@@ -41,6 +43,8 @@ export interface PlainActorOptions extends LoopLimits {
   readonly deferActions: boolean | null;
   /** The node that ready-made actor logic uses. */
   readonly host: object;
+  /** Whether the node is stopping or has ended. */
+  readonly isHostEnding: () => boolean;
   readonly inspect: Observer<InspectionEvent> | ((event: InspectionEvent) => void) | null;
   /** Called after each event that the root actor has processed, and when it ends. */
   readonly onStep: (step: PlainStep) => void;
@@ -99,6 +103,7 @@ export class PlainActor {
   #scheduling = "";
   #reported: AnyMachineSnapshot | null = null;
   #isOver = false;
+  #isStopping = false;
   /** True after an endless chain of events: the actors then process only their stop. */
   #isHalted = false;
 
@@ -148,6 +153,7 @@ export class PlainActor {
   }
 
   stop(): void {
+    this.#isStopping = true;
     if (!this.#isOver) this.#actor.stop();
   }
 
@@ -162,6 +168,7 @@ export class PlainActor {
 
   #crash(thrown: unknown): void {
     if (this.#isOver) return this.#options.onLateError(thrown);
+    this.#isStopping = true;
     const snapshot = this.#actor.getSnapshot() as AnyMachineSnapshot;
     const view = { ...viewOf(snapshot), status: "error", error: textOf(thrown) } as const;
     const event = this.#event;
@@ -191,7 +198,7 @@ export class PlainActor {
   /** XState announces each actor before it computes the actor's first snapshot. The user's logic stays as it is. */
   #adopt(actor: AnyActor): void {
     const ids = (this.#ids ??= this.#adoptSystem(actor.system));
-    const logic = actor.logic as AnyActorLogic;
+    const logic = withAbortReason(actor.logic as AnyActorLogic);
     const hasActions = isMachine(propertyOf(propertyOf(logic, "root"), "machine")); // Also for `{ ...machine }`.
     let guarded: AnyActorScope | undefined;
     const guard = (scope: AnyActorScope): AnyActorScope =>
@@ -235,16 +242,28 @@ export class PlainActor {
     const isRoot = scope.self === this.#actor;
     if (isRoot) this.#event = event;
     if (event.type !== STOP.type && !this.#admits(scope.self)) return snapshot;
+    if (event.type === STOP.type && snapshot.status === "active") this.#abort(scope.self);
     const step = (within: AnyActorScope): AnySnapshot =>
       this.#bounds.step(logic, 0, () => logic.transition(snapshot, event, within) as AnySnapshot);
     try {
       const attempt = this.#attempt;
-      if (!isRoot || attempt?.event !== event || attempt.step !== null) return step(scope);
+      if (!isRoot) return this.#unlessInterrupted(snapshot, step(scope));
+      if (attempt?.event !== event || attempt.step !== null) return step(scope);
       return this.#tryStep(attempt, snapshot as AnyMachineSnapshot, scope, step);
     } catch (thrown) {
       this.#bounds.failed(scope.self);
       throw thrown;
     }
+  }
+
+  /** After a stop or a crash, the machine starts again in the node's next life. */
+  #abort(actor: AnyActorRef): void {
+    const isInterrupted = this.#isStopping || (this.#actor.getSnapshot() as AnySnapshot).status === "error";
+    abortPromise(actor, isInterrupted ? "ACTOR_MOVED" : "STATE_EXITED");
+  }
+
+  #unlessInterrupted(before: AnySnapshot, after: AnySnapshot): AnySnapshot {
+    return after.status === "error" && this.#options.isHostEnding() ? before : after; // PLA6
   }
 
   /** The earlier events of an endless chain have taken effect, so the chain can only end in a crash (PLA1). */

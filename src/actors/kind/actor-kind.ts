@@ -8,6 +8,7 @@ import {
   atLeast,
   callable,
   delay,
+  delayOrNone,
   duration,
   known,
   positiveInteger,
@@ -65,6 +66,18 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   /** How long an asynchronous `events` schema may take. The actor's later inputs wait for it. @default 10_000 */
   readonly validationTimeoutMs?: number;
   readonly retry?: ActorRetryOptions;
+  /**
+   * How often an invocation is restarted after its host has died, before its actor is paused. An orderly stop does not
+   * count, and a run that lasts for a minute resets the count. `Infinity` turns the counting off. @default 5
+   */
+  readonly interruptionsMax?: number;
+  /** How many invoked promises of this kind run at once on one host. The others wait for their turn. @default no limit */
+  readonly promisesMax?: number;
+  /**
+   * How long running promises may go on when their host stops in order or their shard moves, in milliseconds. The host
+   * applies events meanwhile. A node's stop gives them at most half of its time. @default 0
+   */
+  readonly finishTimeoutMs?: number;
   readonly retention?: ActorRetention;
   /** How long an unused actor stays in memory. @default 30_000 */
   readonly idleMs?: number;
@@ -95,6 +108,9 @@ export interface KindSettings extends Pick<
   readonly events: StandardSchemaV1<unknown, EventObject> | undefined;
   readonly validationTimeoutMs: number;
   readonly retry: RetryPolicy;
+  readonly interruptionsMax: number;
+  readonly promisesMax: number;
+  readonly finishTimeoutMs: number;
   readonly doneMs: number | null;
   readonly keysMs: number;
   readonly deadLettersMs: number;
@@ -122,6 +138,9 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "index",
   "onEmit",
   "retry",
+  "interruptionsMax",
+  "promisesMax",
+  "finishTimeoutMs",
   "retention",
   "idleMs",
   "maxSnapshotBytes",
@@ -168,6 +187,9 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
     ...(onEmit !== undefined && { onEmit: callable("onEmit", onEmit) }),
     validationTimeoutMs: delay("validationTimeoutMs", options.validationTimeoutMs ?? 10_000),
     retry: resolveRetry(options.retry ?? {}),
+    interruptionsMax: limit("interruptionsMax", options.interruptionsMax ?? 5),
+    promisesMax: limit("promisesMax", options.promisesMax ?? Infinity),
+    finishTimeoutMs: delayOrNone("finishTimeoutMs", options.finishTimeoutMs ?? 0),
     ...resolveRetention(options.retention ?? {}),
     idleMs: duration("idleMs", options.idleMs ?? 30_000),
     maxSnapshotBytes: positiveInteger("maxSnapshotBytes", options.maxSnapshotBytes ?? 262_144),
@@ -191,6 +213,10 @@ function resolveChildren({
     actors: { ...actors },
     finishedChildrenMax: finishedChildrenMax === 0 ? 0 : positiveInteger("finishedChildrenMax", finishedChildrenMax),
   };
+}
+
+function limit(option: string, value: number): number {
+  return value === Infinity ? value : positiveInteger(option, value);
 }
 
 function schema(events: StandardSchemaV1<unknown, EventObject>): StandardSchemaV1<unknown, EventObject> {

@@ -6,8 +6,10 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ShardStore } from "../state/state.js";
 import type { Surroundings } from "./activation.js";
 import type { MemoryBudget } from "./memory-budget.js";
+import type { InvocationHost } from "./invocation-host.js";
 import type { ShardEnd, ShardObserver } from "./ports.js";
 import type { Tracing } from "./tracing.js";
+import type { WindDown } from "./wind-down.js";
 
 export interface ShardContext extends Surroundings {
   readonly store: ShardStore;
@@ -16,6 +18,8 @@ export interface ShardContext extends Surroundings {
   readonly logger: Logger;
   readonly observer: ShardObserver;
   readonly budget: MemoryBudget;
+  readonly host: InvocationHost;
+  readonly windDown: WindDown;
   /** Undefined if the node has no telemetry. */
   readonly tracing: Tracing | undefined;
   /** Aborts when the shard has ended. */

@@ -3,16 +3,23 @@ import type { AnyEventObject } from "xstate";
 import { isInvoked, retryOf } from "../../../machines/actors/progress.js";
 import type { Measured } from "../../node/options/instruments.js";
 import type { Meta } from "../../protocol/messages.js";
+import { type AbortCode, isPromiseLogic } from "../../statechart/abort.js";
 import { invocationName } from "../../statechart/durable-persist.js";
-import { createInvocation, type InvocationSpec, type RunningInvocation } from "../../statechart/invocation.js";
+import {
+  createInvocation,
+  type InvocationReport,
+  type InvocationSpec,
+  type RunningInvocation,
+} from "../../statechart/invocation.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
+import { Admission } from "./admission.js";
 import type { ShardContext } from "./context.js";
 import { type ActorRecord, invocationKey } from "./record.js";
 import type { Input } from "./steps.js";
 import { endInvocation } from "./tracing.js";
 
 export interface InvocationsPort {
-  report(input: Extract<Input, { type: "report" }>): void;
+  post(input: Extract<Input, { type: "report" | "amend" }>): void;
   complain(name: string, thrown: unknown): void;
 }
 
@@ -22,17 +29,23 @@ interface Known {
   readonly meta: Meta | null;
 }
 
-interface Running {
-  readonly invocation: RunningInvocation;
-  readonly measured: Measured | undefined;
+/** One run, from its wait for admission until it is stopped. */
+interface Run {
+  readonly admission: Admission;
+  /** What the machine has sent to it while it waits. */
+  readonly events: AnyEventObject[];
+  invocation?: RunningInvocation;
+  measured?: Measured | undefined;
 }
+
+/** How many events are kept for a callback that waits for admission. They are delivered at most once in any case. */
+const WAITING_EVENTS_MAX = 10_000;
 
 export class Invocations {
   readonly #context: ShardContext;
   readonly #port: InvocationsPort;
   readonly #known = new Map<number, Known>();
-  readonly #running = new Map<number, Running>();
-  #isClosed = false;
+  readonly #runs = new Map<number, Run>();
 
   constructor(context: ShardContext, port: InvocationsPort) {
     this.#context = context;
@@ -40,7 +53,7 @@ export class Invocations {
   }
 
   get size(): number {
-    return this.#running.size;
+    return this.#runs.size;
   }
 
   /** Each restore announces the active invocations again; those that are known keep running. */
@@ -49,37 +62,56 @@ export class Invocations {
     const known = { spec, meta: before?.meta ?? meta };
     this.#known.set(spec.serial, known);
     if (before !== undefined) return;
-    if (record.pause === null && retryOf(record, spec.serial)?.isStarted !== false) this.#start(known, record);
+    if (record.pause === null && retryOf(record, spec.serial)?.isStarted !== false) this.#request(known, record);
   }
 
   send(serial: number, event: AnyEventObject): void {
-    this.#running.get(serial)?.invocation.send(event);
+    const run = this.#runs.get(serial);
+    if (run?.invocation !== undefined) run.invocation.send(event);
+    else if (run !== undefined && run.events.length < WAITING_EVENTS_MAX) run.events.push(event);
   }
 
-  stop(serial: number): void {
-    const running = this.#running.get(serial);
-    this.#running.delete(serial);
-    running?.invocation.stop();
-    running?.measured?.end({ status: "cancelled" });
+  stop(serial: number, code: AbortCode): void {
+    const run = this.#runs.get(serial);
+    this.#runs.delete(serial);
+    run?.invocation?.stop(code);
+    run?.measured?.end({ status: "cancelled" });
+    run?.admission.release();
   }
 
   /** Starts and stops invocations until those run that the record calls for. */
   follow(record: ActorRecord | null): void {
     for (const [serial, known] of this.#known) {
-      if (record === null || !isInvoked(record, serial)) this.stop(serial);
-      else if (!this.#running.has(serial)) this.#start(known, record);
-      if (record?.invocations.some((each) => each.serial === serial) !== true) this.#known.delete(serial);
+      if (record === null || !isActive(record, serial)) {
+        this.stop(serial, "STATE_EXITED");
+        this.#known.delete(serial);
+      } else if (!isInvoked(record, serial)) this.stop(serial, "ACTOR_MOVED");
+      else if (!this.#runs.has(serial)) this.#request(known, record);
     }
   }
 
-  /** Stops all invocations, and starts no more. */
-  close(): void {
-    this.#isClosed = true;
-    this.follow(null);
+  /** Stops the invocations that a later owner of this record would start again. */
+  interrupt(record: ActorRecord | null): void {
+    for (const serial of this.#runs.keys()) {
+      if (record !== null && isActive(record, serial)) this.stop(serial, "ACTOR_MOVED");
+    }
   }
 
-  #start({ spec, meta }: Known, record: ActorRecord): void {
-    if (this.#isClosed) return;
+  #request(known: Known, record: ActorRecord): void {
+    if (this.#context.windDown.isOver) return;
+    const { serial, logic } = known.spec;
+    const admission = new Admission(this.#context, record, {
+      serial,
+      isPromise: isPromiseLogic(logic),
+      post: (amendment) => this.#port.post(amendment),
+      start: () => this.#start(run, known, record),
+    });
+    const run: Run = { admission, events: [] };
+    this.#runs.set(serial, run);
+    admission.request();
+  }
+
+  #start(run: Run, { spec, meta }: Known, record: ActorRecord): void {
     const { kind, store, node, tracing } = this.#context;
     const details: InvocationAttempt = {
       kind: kind.name,
@@ -91,24 +123,35 @@ export class Invocations {
     const { incarnation } = record;
     const { serial } = spec;
     const measured = tracing?.invocation(record.id, nameOf(spec, record), details.attempt, meta);
+    const latest = (): InvocationSpec => this.#known.get(serial)?.spec ?? spec;
     const invocation = createInvocation(spec, {
       details,
       node,
-      system: () => (this.#known.get(serial)?.spec ?? spec).system,
-      report: (report) =>
-        this.#port.report({
-          type: "report",
-          incarnation,
-          serial,
-          report,
-          meta: measured && endInvocation(measured, report),
-        }),
+      system: () => latest().system,
+      emit: (event) => latest().emit(event),
+      report: (report) => {
+        if (this.#isDueToStop(report)) return run.admission.release();
+        const ended = measured && endInvocation(measured, report);
+        this.#port.post({ type: "report", incarnation, serial, report, meta: ended });
+      },
       complain: (thrown) => this.#port.complain(spec.id, thrown),
     });
-    this.#running.set(serial, { invocation, measured });
+    run.invocation = invocation;
+    run.measured = measured;
     if (measured === undefined) invocation.start();
     else measured.run(() => invocation.start());
+    for (const event of run.events.splice(0)) invocation.send(event);
   }
+
+  /** A node that stops rejects calls, in ways that cannot be told from other errors. The next host runs it again. */
+  #isDueToStop(report: InvocationReport): boolean {
+    const { life } = this.#context.host;
+    return life.isOver || (life.isLeaving && report.type === "snapshot" && report.snapshot.status === "error");
+  }
+}
+
+function isActive({ invocations }: ActorRecord, serial: number): boolean {
+  return invocations.some((each) => each.serial === serial);
 }
 
 function nameOf({ serial, id }: InvocationSpec, { invocations }: ActorRecord): string {

@@ -6,6 +6,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { ShardStore } from "../state/state.js";
+import type { InvocationHost } from "./invocation-host.js";
 import type { Answered, SentEvent } from "./steps.js";
 import type { Tracing } from "./tracing.js";
 
@@ -42,6 +43,10 @@ export interface Shard {
   /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
   confirm(): void;
   stats(): ShardStats;
+  /** Starts no more promises, and resolves when the running ones have ended or `finishTimeoutMs` has passed. */
+  finishPromises(): Promise<void>;
+  /** Stops the invocations for good, while calls go on. The next owner starts them again. */
+  stopInvocations(): void;
   /** Rejects new calls, commits what was accepted, stops the invocations and releases the claim. */
   close(): Promise<void>;
   /** Stops at once. Waiting calls reject with `ACTOR_UNAVAILABLE`. */
@@ -137,4 +142,6 @@ export interface ShardOptions extends ShardLimits {
   readonly tracing?: Tracing | undefined;
   /** The node that ready-made actor logic, such as `callTree`, uses. */
   readonly node?: object;
+  /** @default one for this claim alone, as if each claim had a process of its own */
+  readonly host?: InvocationHost;
 }

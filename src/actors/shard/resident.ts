@@ -10,6 +10,7 @@ import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
 import { Inbox } from "./inbox.js";
+import { withoutOwnMarks, withRestartsMarked } from "./crash-marks.js";
 import { Invocations } from "./invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
 import { markUnchecked } from "./messages.js";
@@ -126,6 +127,7 @@ export class Resident implements StepOwner, Callee {
       this.#committed = fromRow(row);
       this.stepper.reset(this.#committed);
       this.#context.observer.count?.("activation");
+      if (this.#committed.invocations.length > 0) this.#amend((head) => withRestartsMarked(this.#context, head));
     }
     this.drain();
   }
@@ -153,6 +155,7 @@ export class Resident implements StepOwner, Callee {
   replay(input: Input | undefined): void {
     const { stepper } = this;
     if (this.tooNew !== null) return this.#standBack(input, this.tooNew);
+    if (input?.type === "amend") return stepper.amend(input);
     stepper.advance();
     if (input === undefined || input.type === "wake") return;
     if (isCall(input)) takeCall(this.#context, this, input);
@@ -206,9 +209,16 @@ export class Resident implements StepOwner, Callee {
 
   /** Stops its invocations and its alarm. Inputs that waited for a commit are taken, so that a close commits them. */
   halt(): void {
-    this.#invocations?.close();
+    this.stopInvocations();
     this.#alarm?.clear();
     if (this.#inbox.size > 0) this.drain();
+  }
+
+  /** An invocation whose state an uncommitted step has left is stopped by that commit, and so learns the true reason. */
+  stopInvocations(): void {
+    if (this.#context.hasEnded) return this.#invocations?.interrupt(this.#committed);
+    this.#invocations?.interrupt(this.stepper.head);
+    if (this.#context.windDown.isOver) this.#amend((head) => withoutOwnMarks(this.#context, head));
   }
 
   /** Empties the inbox. */
@@ -235,6 +245,12 @@ export class Resident implements StepOwner, Callee {
     }
     this.#isDraining = false;
     this.#settle();
+  }
+
+  /** Adds a step at once, and only if the record changes. */
+  #amend(amend: (head: ActorRecord) => ActorRecord): void {
+    const { head } = this.stepper;
+    if (head !== null && amend(head) !== head) this.stepper.amend({ type: "amend", amend });
   }
 
   #add(change: Change): void {
@@ -344,10 +360,10 @@ export class Resident implements StepOwner, Callee {
     if (effect.type === "action") callUser(effect.run, undefined, (thrown) => this.#complain(effect.name, thrown));
     else if (effect.type === "emit") this.#emit(effect.event, emitted);
     else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
-    else if (effect.type === "stop") this.#invocations?.stop(effect.serial);
+    else if (effect.type === "stop") this.#invocations?.stop(effect.serial, "STATE_EXITED");
     else if (!this.#port.isClosing()) {
       this.#invocations ??= new Invocations(this.#context, {
-        report: (input) => this.post(input),
+        post: (input) => this.post(input),
         complain: (name, thrown) => this.#complain(name, thrown),
       });
       this.#invocations.add(effect.spec, this.#committed as ActorRecord, meta);

@@ -16,6 +16,7 @@ import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
 import { MemoryBudget } from "./memory-budget.js";
+import { invocationHost } from "./invocation-host.js";
 import { guardObserver } from "./observer.js";
 import { Outbox } from "./outbox.js";
 import { type Overflow, storedOverflows } from "./overflow.js";
@@ -26,6 +27,7 @@ import { Residents, type ResidentsPort } from "./residents.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
+import { WindDown } from "./wind-down.js";
 
 /** Starts to run the actors of a claimed shard: it wakes those that are due, and delivers their stored messages. */
 export function startShard(options: ShardOptions): Shard {
@@ -137,6 +139,15 @@ class OwnedShard implements Shard {
     return { awake: this.#residents.size, pending, invocations, outbox: this.#outbox.size };
   }
 
+  finishPromises(): Promise<void> {
+    return this.#context.windDown.finish(this.#context.kind.settings.finishTimeoutMs);
+  }
+
+  stopInvocations(): void {
+    this.#context.windDown.isOver = true;
+    for (const resident of this.#residents.values()) resident.stopInvocations();
+  }
+
   async close(): Promise<void> {
     if (this.#closed === null) {
       this.#halt("its shard is moving to another host");
@@ -163,6 +174,8 @@ class OwnedShard implements Shard {
       logger,
       node,
       observer: guardObserver(observer),
+      host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
+      windDown: new WindDown(clock),
       tracing,
       // Work that can wait leaves most of `maxPending` to callers.
       budget: new MemoryBudget(node, this.#maxPending / 4, options.awakeBytesMax ?? 134_217_728),
@@ -244,6 +257,7 @@ class OwnedShard implements Shard {
 
   #halt(reason: string): void {
     this.#closed = reason;
+    this.#context.windDown.isOver = true;
     this.#waker.stop();
     for (const resident of this.#residents.values()) resident.halt();
   }

@@ -30,7 +30,7 @@ import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type U
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
 import { Revision } from "./revision.js";
-import type { Arrival, Cause, Change, Input } from "./steps.js";
+import type { Amendment, Arrival, Cause, Change, Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
 import { contentOf, copyContent } from "./views.js";
 
@@ -158,6 +158,14 @@ export class Stepper {
       return this.add({ input, deadLetters: this.#undeliverable([input.data], problem ?? "") });
     }
     this.add({ input, record: { ...head, parked: [...head.parked, input.data] } });
+  }
+
+  amend(input: Amendment): void {
+    const head = this.#head;
+    const record = head && input.amend(head);
+    if (record === null || record === head) this.add({ input, done: input.done });
+    else if (record.pause === head?.pause) this.add({ input, record, done: input.done });
+    else this.add({ ...this.#pausing(record), input });
   }
 
   /** Applies what an invocation reports, unless its state was left or its run was given up. */

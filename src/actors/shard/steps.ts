@@ -114,8 +114,18 @@ export interface OverflowChange {
   readonly isTrimmed?: boolean;
 }
 
+/** A change of an actor's bookkeeping that involves no step of its machine. */
+export interface Amendment {
+  readonly type: "amend";
+  /** Returns its argument to change nothing. It may be called again after a rollback. */
+  amend(head: ActorRecord): ActorRecord;
+  /** Runs after the commit. */
+  readonly done?: (() => void) | undefined;
+}
+
 export type Input =
   | Call
+  | Amendment
   | Arrival
   | OverflowPage
   | { readonly type: "wake" }

@@ -63,6 +63,7 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
   const { pause } = record;
   const retry = (serial: number): ActorRetry | null => {
     const found = retryOf(record, serial);
+    if (found?.interruptions !== undefined && found.failures === 0) return null;
     return found === undefined ? null : { failures: found.failures, retryAtMs: found.retryAtMs, error: found.error };
   };
   const details = {

@@ -15,7 +15,7 @@ import { EndlessLoopError } from "../../statechart/loop-bounds.js";
 import { PlainActor, type PlainStep } from "../../statechart/plain-actor.js";
 import { activeStates, eventProblem, innermostStates, type MachineView } from "../../statechart/view.js";
 import { isDependencyDown } from "../../supervision/exit.js";
-import { onDrain } from "../core/background-work.js";
+import { onDrain, onEndingCalls } from "../core/background-work.js";
 import { untilTrue } from "../ending/shutdown.js";
 import type { Node } from "../node.js";
 import { describeIssues } from "../options/schema-issues.js";
@@ -48,6 +48,7 @@ export class MachineHost {
     node.serve(machineContract, { send: (event, { meta }) => this.#receive(event, meta) });
     node.on("state.changed", () => this.#followNode());
     node.on("node.ended", () => this.#actor?.stop());
+    onEndingCalls(node, () => this.#actor?.stop());
     onDrain(node, async () => {
       await this.#until(() => this.#runtime.work.executor.size === 0); // MHO4
       this.#actor?.stop();
@@ -74,6 +75,7 @@ export class MachineHost {
       systemId,
       clock: core.options.clock,
       host: this.#node,
+      isHostEnding: () => core.isLeaving || core.isOver,
       inspect: core.options.inspect,
       onStep: (step) => this.#stepped(step),
       onLateError: (error) => core.complain("an action of the machine", error),

@@ -102,8 +102,11 @@ export class HostedActor {
     const standIns = (this.#standIns = new StandIns());
     const node = this.world.process(name, (here) => createNode({ path: `${ROOT}.${name}`, ...this.#optionsOf(here) }));
     await this.#settle(node.until("SYNCHRONIZED"));
+    // The model expects every active invocation to run, however often its host was killed.
+    const unbounded = { interruptionsMax: Infinity, promisesMax: Infinity, finishTimeoutMs: 0 };
     const settings = {
       ...kind.settings,
+      ...unbounded,
       retry: exactRetryPolicy(kind),
       actors: standIns.replaceAll(kind.settings.actors),
     };

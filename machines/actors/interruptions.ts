@@ -1,0 +1,78 @@
+/**
+ * Counts how often an invocation has lost its process, and decides when it is a suspect and when its actor is paused.
+ *
+ * A process that dies stores nothing, so a host marks an invocation before it starts it again, and removes its mark at
+ * an orderly stop. The marks that remain are the count. The first run has no mark, and so costs no write.
+ */
+import { HEALTHY_MS, type Interruptions, type Progress, type Retry, retryOf } from "./progress.js";
+
+/** A crash also interrupts healthy invocations, and isolating those is slow. So the first crashes change nothing. */
+const SUSPECT_AFTER = 2;
+/** How long a suspect runs without the others at first. It doubles with each further interruption. */
+export const TURN_MS = 5_000;
+/** How many marks are kept beyond `interruptionsMax`. */
+const EXTRA_MARKS = 8;
+const NONE: Interruptions = { hosts: [], strikes: 0, turn: null };
+
+/** Why an invocation must run apart from the others. */
+export interface Suspicion {
+  readonly strikes: number;
+  readonly turnMs: number;
+}
+
+/** The process that asks. */
+export interface Marker {
+  readonly host: string;
+  readonly interruptionsMax: number;
+}
+
+export function isMarkedBy(progress: Progress, serial: number, { host }: Marker): boolean {
+  return retryOf(progress, serial)?.interruptions?.hosts.at(-1) === host;
+}
+
+/** The interruptions without this process's mark: the process is alive, so its own run has not killed it. */
+export function interruptionsOf(progress: Progress, serial: number, { host }: Marker): Interruptions {
+  const stored = retryOf(progress, serial)?.interruptions ?? NONE;
+  const hosts = stored.hosts.filter((each) => each !== host);
+  if (stored.hosts.at(-1) !== host) return { ...stored, hosts };
+  return { hosts, strikes: stored.strikes - Number(stored.turn !== null), turn: null };
+}
+
+export function suspicionOf({ hosts, strikes }: Interruptions, { interruptionsMax }: Marker): Suspicion | null {
+  const beyond = hosts.length - Math.min(SUSPECT_AFTER, interruptionsMax);
+  return beyond < 0 ? null : { strikes, turnMs: Math.min(TURN_MS * 2 ** beyond, HEALTHY_MS) };
+}
+
+/** Only an invocation that ran alone when its process died is blamed for the crash. */
+export function isCulprit({ hosts, turn }: Interruptions, { interruptionsMax }: Marker): boolean {
+  return turn === "alone" && hosts.length >= interruptionsMax;
+}
+
+/** The interruptions as they must read if the run that starts now kills its process. */
+export function marked({ hosts, strikes }: Interruptions, marker: Marker, turn: Interruptions["turn"]): Interruptions {
+  const kept = [...hosts, marker.host].slice(-(marker.interruptionsMax + EXTRA_MARKS));
+  return { hosts: kept, strikes: strikes + Number(turn !== null), turn };
+}
+
+/** Returns the retries with these interruptions of one invocation. Null, or no marks, removes them. */
+export function withInterruptions(
+  progress: Progress,
+  serial: number,
+  interruptions: Interruptions | null,
+  nowMs: number,
+): readonly Retry[] {
+  const others = progress.retries.filter((retry) => retry.serial !== serial);
+  const before = retryOf(progress, serial);
+  const hasFailed = before !== undefined && (before.failures > 0 || !before.isStarted);
+  // An older release reads an entry without failures as an invocation that is to run now.
+  const blank: Retry = {
+    serial,
+    failures: 0,
+    retryAtMs: nowMs,
+    error: { message: "it was restarted" },
+    isStarted: true,
+  };
+  const { interruptions: _, ...retry } = hasFailed ? before : blank;
+  if (interruptions !== null && interruptions.hosts.length > 0) return [...others, { ...retry, interruptions }];
+  return hasFailed ? [...others, retry] : others;
+}

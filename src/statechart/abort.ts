@@ -1,0 +1,52 @@
+/** Tells an invoked promise why it was stopped. XState aborts without a reason, so the promise gets another signal. */
+import { type AnyActorLogic, fromPromise } from "xstate";
+
+/** `STATE_EXITED`: the invocation is no longer wanted. `ACTOR_MOVED`: it will start again, later or elsewhere. */
+export type AbortCode = "STATE_EXITED" | "ACTOR_MOVED";
+
+type PromiseCreator = Parameters<typeof fromPromise>[0];
+
+const MESSAGES: Readonly<Record<AbortCode, string>> = {
+  STATE_EXITED: "the machine no longer needs the invocation",
+  ACTOR_MOVED: "the invocation was interrupted, and will start again later or elsewhere",
+};
+
+const controllers = new WeakMap<object, AbortController>();
+const wrappers = new WeakMap<AnyActorLogic, AnyActorLogic>();
+
+/**
+ * Returns logic whose signal `abortPromise` aborts, if the logic is that of `fromPromise`. Returns any other logic as it is.
+ */
+export function withAbortReason(logic: AnyActorLogic): AnyActorLogic {
+  let wrapper = wrappers.get(logic);
+  if (wrapper === undefined) wrappers.set(logic, (wrapper = isFromPromise(logic) ? wrap(logic) : logic));
+  return wrapper;
+}
+
+export function isPromiseLogic(logic: AnyActorLogic): boolean {
+  return withAbortReason(logic) !== logic;
+}
+
+/** Aborts the signal of the promise that this actor runs. Does nothing for other actors. */
+export function abortPromise(self: object, code: AbortCode): void {
+  const controller = controllers.get(self);
+  if (controller === undefined) return;
+  const reason = new DOMException(MESSAGES[code], "AbortError");
+  controller.abort(Object.defineProperty(reason, "code", { value: code, enumerable: true }));
+}
+
+/** XState does not label its logic. These two names occur in every supported version, and survive minification. */
+function isFromPromise({ config, start }: AnyActorLogic): boolean {
+  const source = String(start);
+  return typeof config === "function" && source.includes("AbortController") && source.includes("._relay(");
+}
+
+function wrap(logic: AnyActorLogic): AnyActorLogic {
+  const create = logic.config as PromiseCreator;
+  const { start } = fromPromise((args) => {
+    const controller = new AbortController();
+    controllers.set(args.self, controller);
+    return create({ ...args, signal: controller.signal });
+  });
+  return Object.setPrototypeOf({ start }, logic) as AnyActorLogic;
+}
