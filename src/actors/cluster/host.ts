@@ -2,7 +2,7 @@
 import { deadlineOf, type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../errors.js";
 import { toError } from "../../mishaps.js";
-import { onDrain, onRefusingCommands } from "../../node/core/background-work.js";
+import { onDrain, onEndingCalls, onPrepareStop, onRefusingCommands } from "../../node/core/background-work.js";
 import { directoryOf } from "../../node/directory/host-directory.js";
 import { directoryEvents } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
@@ -144,8 +144,12 @@ class HostGroup implements ActorHost {
       void (await Promise.all(this.hosts.map((each) => each.keeper.handOver())));
     this.#hooks.push(
       onDrain(this.#node, handOver),
+      onEndingCalls(this.#node, () => this.hosts.forEach((host) => host.stopInvocations())),
       this.#node.onStop("actors", ({ signal }) => this.stop({ signal })),
     );
+    for (const host of this.hosts) {
+      if (host.letsPromisesFinish) this.#hooks.push(onPrepareStop(this.#node, () => host.finishPromises()));
+    }
   }
 
   status(): readonly HostedKindStatus[] {

@@ -8,6 +8,7 @@ import type { PreparedHandler } from "../../node/handlers/executor.js";
 import type { Endpoint } from "../../node/node.js";
 import { rootOf } from "../../protocol/path.js";
 import type { ActorKind } from "../kind/actor-kind.js";
+import { type InvocationHost, invocationHost } from "../shard/invocation-host.js";
 import type { MessagePort, Shard, ShardLimits, ShardObserver, ShardStats } from "../shard/ports.js";
 import { startShard } from "../shard/shard.js";
 import { Tracing } from "../shard/tracing.js";
@@ -53,12 +54,14 @@ export class KindHost {
   readonly #options: KindHostOptions;
   readonly #operations: HostOperations;
   readonly #withdraw: () => void;
+  readonly #invocations: InvocationHost;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
 
   constructor(options: KindHostOptions) {
     const { kind, store, router, leaseMs } = options;
     this.#options = options;
+    this.#invocations = invocationHost(kind, router.clock, router.runtime.core);
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({
@@ -67,6 +70,7 @@ export class KindHost {
       version: kind.version,
       leaseMs,
       start: (claim) => this.#start(claim),
+      letsPromisesFinish: () => this.letsPromisesFinish,
       listed: (hosts) => router.learn(hosts),
       answered: (rejection) => this.#answered(rejection),
       failed: (error) => this.#failed(toError(error)),
@@ -89,6 +93,23 @@ export class KindHost {
       invocations: sum("invocations"),
       outbox: sum("outbox"),
     };
+  }
+
+  /** Not while the node refuses commands: the shard's events would have to wait for its promises. */
+  get letsPromisesFinish(): boolean {
+    const { kind, router } = this.#options;
+    return kind.settings.finishTimeoutMs > 0 && !router.runtime.work.isDraining;
+  }
+
+  /** Begins the handover, and waits for the promises of all shards, also of those that no other host can take. */
+  async finishPromises(): Promise<void> {
+    if (!this.letsPromisesFinish) return;
+    const finished = [...this.keeper.slots.values()].flatMap(({ open }) => open?.shard.finishPromises() ?? []);
+    await Promise.all([...finished, this.keeper.handOver()]);
+  }
+
+  stopInvocations(): void {
+    for (const { open } of this.keeper.slots.values()) open?.shard.stopInvocations();
   }
 
   async stop(signal?: AbortSignal): Promise<void> {
@@ -131,6 +152,7 @@ export class KindHost {
       logger: core.log,
       messages,
       node,
+      host: this.#invocations,
       tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),
       observer: {
         ...measuredObserver(core, kind.name, observer),

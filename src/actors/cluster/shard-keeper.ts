@@ -32,6 +32,7 @@ export interface ShardKeeperPort {
   readonly version: string;
   readonly leaseMs: number;
   start(claim: ShardStore): Shard;
+  letsPromisesFinish(): boolean;
   /** The list has changed. It includes this host. */
   listed(hosts: readonly HostEntry[]): void;
   /** The root has answered. */
@@ -242,6 +243,7 @@ export class ShardKeeper {
       store,
       clock: runtime.core.options.clock,
       start: (claim) => this.#port.start(claim),
+      letsPromisesFinish: () => this.#port.letsPromisesFinish(),
       opened: () => this.refresh(),
     });
     this.slots.set(shard, slot);

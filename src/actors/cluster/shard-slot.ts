@@ -9,6 +9,8 @@ export interface ShardSlotPort {
   readonly store: KindStore;
   readonly clock: Clock;
   start(claim: ShardStore): Shard;
+  /** Whether the shard stays open for its running promises before it closes. */
+  letsPromisesFinish(): boolean;
   /** The claim has been granted. */
   opened(): void;
 }
@@ -26,9 +28,12 @@ export class ShardSlot {
   token: number | null = null;
   isClosing = false;
   readonly #unwanted = new AbortController();
+  readonly #port: ShardSlotPort;
   #open: OpenShard | null = null;
+  #finishing: Promise<void> | undefined;
 
   constructor(number: number, port: ShardSlotPort) {
+    this.#port = port;
     const opening = this.#claim(number, port);
     this.claimed = opening;
     this.ended = opening.then(async (end) => {
@@ -48,6 +53,12 @@ export class ShardSlot {
 
   /** Commits what the shard has accepted, and releases it. */
   close(): void {
+    const { open } = this;
+    if (open === null || !this.#port.letsPromisesFinish()) this.#close();
+    else this.#finishing ??= open.shard.finishPromises().then(() => this.#close());
+  }
+
+  #close(): void {
     if (this.isClosing) return;
     this.#giveUp();
     const open = this.#open;
