@@ -30,7 +30,7 @@ export class ShardSlot {
   readonly #unwanted = new AbortController();
   readonly #port: ShardSlotPort;
   #open: OpenShard | null = null;
-  #finishing: Promise<void> | undefined;
+  #isFinishing = false;
 
   constructor(number: number, port: ShardSlotPort) {
     this.#port = port;
@@ -54,8 +54,10 @@ export class ShardSlot {
   /** Commits what the shard has accepted, and releases it. */
   close(): void {
     const { open } = this;
-    if (open === null || !this.#port.letsPromisesFinish()) this.#close();
-    else this.#finishing ??= open.shard.finishPromises().then(() => this.#close());
+    if (open === null || !this.#port.letsPromisesFinish()) return this.#close();
+    if (this.#isFinishing) return;
+    this.#isFinishing = true;
+    void open.shard.finishPromises().then(() => this.#close());
   }
 
   #close(): void {

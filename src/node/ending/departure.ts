@@ -197,7 +197,7 @@ export class Departure {
   async #run({ reason, why }: DepartureOptions): Promise<void> {
     const { core } = this.#port;
     core.log.info({ event: "node.stopping", path: core.path, reason: why }, "stopping");
-    let isWorkDone = (): boolean => true;
+    let isWorkDone: (() => boolean) | undefined;
     const drain = (): Promise<unknown> | null => {
       if (core.isOver) return null;
       isWorkDone = this.#port.stopAccepting();
@@ -210,7 +210,7 @@ export class Departure {
     await prepared;
     await this.#tree;
     const patience = this.#port.owned.hasActive ? this.#halfPatience() : this.#workPatience();
-    await untilTrue(core, isWorkDone, patience);
+    await untilTrue(core, () => isWorkDone?.() ?? true, patience);
     if (this.#background !== null) await withDeadline(core, this.#background, patience);
     await this.#tree;
     if (core.isOver) return;
