@@ -180,7 +180,8 @@ class ShardPolls {
     const { last, watcher } = following;
     // A deletion may have been missed, if another actor has the id by now.
     if (change === null || (last !== null && change.createdAtMs !== last.createdAtMs)) return watcher.changed(null);
-    if (last !== null && change.revision <= last.revision) return; // AW1
+    // A later step with a used revision shows that the storage has lost commits.
+    if (last !== null && change.revision <= last.revision && change.updatedAtMs <= last.updatedAtMs) return; // AW1
     following.last = change;
     watcher.changed(change, data.length);
   }
