@@ -2,6 +2,7 @@
 import type { Children } from "./children/children.js";
 import type { Coordinator } from "./coordination/coordinator.js";
 import type { NodeCore } from "./core/core.js";
+import { failedReadinessCheck } from "./core/readiness.js";
 import type { Uplink } from "./parent/uplink.js";
 
 export interface ObstaclesPort {
@@ -16,7 +17,7 @@ export interface ObstaclesPort {
 export interface Health {
   /** It has not ended. A lost parent or server does not count: no restart of this process would mend that. */
   readonly live: boolean;
-  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, and neither drains nor stops. */
+  /** It takes calls: it is SYNCHRONIZED or DEGRADED, reaches its parent or can call a direct pool without it, neither drains nor stops, and can run the actors that it hosts. */
   readonly ready: boolean;
   /** Why it is not ready, for people; empty while it is. */
   readonly why: string;
@@ -33,7 +34,8 @@ export function healthOf(node: HealthPort): Health {
   if (work.isDraining) return { live: true, ready: false, why: core.isLeaving ? "it is stopping" : "it drains" };
   const canCall = uplink?.isOpen !== false || node.direct?.hasUsableRoute === true;
   const ready = coordinator.isAvailable && core.outage === "" && canCall;
-  return { live: true, ready, why: ready ? "" : obstaclesOf(node) };
+  const why = ready ? failedReadinessCheck(core) : obstaclesOf(node);
+  return { live: true, ready: why === "", why };
 }
 
 /** Children that are named. */
