@@ -1,4 +1,4 @@
-/** Logs each failed attempt once: in the process that writes the failure, after it is written. */
+/** Logs each failed attempt once: in the process that writes the failure, after it is written. Also a restart of the database. */
 import type { RunChange, StepRecord } from "../../../machines/workflows/records.js";
 import type { StepError } from "../../../machines/workflows/retry.js";
 import type { Run } from "../../../machines/workflows/run.js";
@@ -26,6 +26,14 @@ export function logFailures(node: Endpoint, runId: string, { steps, events }: Ru
     );
     if (!isByHand) log(node, runId, record, error);
   }
+}
+
+export function logRestart(node: Endpoint): void {
+  const logger = coreOf(node)?.log;
+  logger?.error(
+    { event: "workflows.stateRestarted", path: node.path },
+    "the database has restarted or failed over, and may have lost its latest commits; runs continue from what is stored",
+  );
 }
 
 function log(node: Endpoint, runId: string, { id: stepId, status, failures = 1 }: StepRecord, error: StepError): void {

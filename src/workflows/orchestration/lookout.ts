@@ -21,6 +21,8 @@ export interface LookoutPort {
   driverOf(id: string): RunDriver;
   /** Asks for another `look` without waiting for the next poll. */
   lookSoon(): void;
+  /** The database has restarted or failed over. */
+  stateRestarted(): void;
 }
 
 export class Lookout {
@@ -36,6 +38,7 @@ export class Lookout {
   #backlog: FreeRun[] = [];
   /** Those that were free at the last look. */
   #seen: ReadonlySet<string> = new Set();
+  #generation: string | undefined;
   #lookedMs = Infinity;
   #lenientUntilMs = -Infinity;
 
@@ -46,7 +49,8 @@ export class Lookout {
   async look(): Promise<void> {
     const { peer, state, clock, drivers } = this.#port;
     const unlisted = new Map([...drivers].filter(([, driver]) => driver.isOwned));
-    const { peers, owned, free, endedChildren = [] } = await state.survey(peer, wallMs(clock));
+    const { peers, owned, free, endedChildren = [], generation } = await state.survey(peer, wallMs(clock));
+    this.#noteGeneration(generation);
     const nowMs = wallMs(clock);
     for (const run of owned) {
       const driver = drivers.get(run.id);
@@ -82,6 +86,15 @@ export class Lookout {
   /** Somebody may have an executor that was missing. */
   wakeStranded(): void {
     for (const driver of this.#port.drivers.values()) if (driver.isStranded) driver.writer.wake();
+  }
+
+  /** A run in memory may be ahead of what a new generation has stored, and would wait for the wrong things. */
+  #noteGeneration(generation: string | undefined): void {
+    const before = this.#generation;
+    this.#generation = generation;
+    if (before === undefined || before === generation) return;
+    this.#port.stateRestarted();
+    for (const driver of this.#port.drivers.values()) driver.writer.wake(Infinity);
   }
 
   #meet(peers: readonly Peer[]): void {

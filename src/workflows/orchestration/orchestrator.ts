@@ -30,6 +30,7 @@ import type { Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
 import { Endings, type Waiter } from "./endings.js";
+import { logRestart } from "./failure-log.js";
 import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import type { ResolvedOptions } from "./options.js";
@@ -197,6 +198,10 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
 
   childHasEnded(parent: string): boolean {
     return this.drivers.get(parent)?.childHasEnded() ?? false;
+  }
+
+  stateRestarted(): void {
+    logRestart(this.node);
   }
 
   lookSoon(): void {

@@ -58,6 +58,8 @@ export interface WriterListener {
 const OUTAGE_MS = 5_000;
 const RESERVATION_MS = 2_000;
 
+const FOR_WRITE = { isForWrite: true } as const;
+
 export function runNotFound(id: string): OrchestrationError {
   return new OrchestrationError("WORKFLOW_NOT_FOUND", `there is no run ${id}: it was never created, or is deleted`);
 }
@@ -169,7 +171,7 @@ export class RunWriter {
   async #load(): Promise<void> {
     if (this.#isContended) await this.#reserve(); // WK2
     this.#wanted = 0;
-    const stored = await this.#port.state.load(this.#id);
+    const stored = await this.#port.state.load(this.#id, FOR_WRITE);
     this.#run = stored && new Run(stored.summary, stored);
     this.#cursor = stored?.cursor ?? null;
     if (this.#run !== null) this.#listener.loaded(this.#run);
@@ -219,7 +221,7 @@ export class RunWriter {
       try {
         const outcome = await state.commit(commit);
         if (outcome.type === "committed" || (isFirst && outcome.type === "conflict")) return outcome;
-        const [found] = await state.changes(this.#id, { from: version, to: version }); // WK3
+        const [found] = await state.changes(this.#id, { from: version, to: version }, FOR_WRITE); // WK3
         if (found === undefined) return outcome;
         // A user's write may have failed of what the winner wrote.
         if (fingerprint(found) !== fingerprint(commit.change)) return { type: "conflict" };

@@ -1,16 +1,20 @@
-/** Runs in PostgreSQL. A commit without writes of the user is one statement, shared with those of other runs. */
+/**
+ * Runs in PostgreSQL. A commit without writes of the user is one statement, shared with those of other runs.
+ * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
+ */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import { atLeast, delay, known, record } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { GENERATION } from "../../postgres/generation.js";
 import { GroupCommit } from "../../postgres/group-commit.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
-import { commitStatement, listStatement } from "./postgres-statements.js";
+import { type CommitRow, commitStatement, listStatement } from "./postgres-statements.js";
 import {
   type Commit,
   type CommitOutcome,
@@ -18,6 +22,7 @@ import {
   type EndedChild,
   FREE_MAX,
   type Peer,
+  type ReadOptions,
   type RunQuery,
   type SqlSession,
   type StateManager,
@@ -73,7 +78,6 @@ export function postgresState(options: PostgresStateOptions = {}): PostgresState
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */
 const ROWS_MAX = 200;
 
-const COMMITTED: CommitOutcome = { type: "committed", cursor: null };
 const CONFLICT: CommitOutcome = { type: "conflict" };
 
 class StateInPostgres implements PostgresState {
@@ -86,10 +90,7 @@ class StateInPostgres implements PostgresState {
   readonly #group = new GroupCommit<Commit, CommitOutcome>({
     lanes: 3,
     shareOf: ({ change }) => (2 + change.steps.length + (change.plan?.definition.steps.length ?? 0) / 10) / ROWS_MAX,
-    write: async (commits) => {
-      const [won = []] = await this.#database.rows<boolean[]>(...commitStatement(this.#s, commits));
-      return won.map((isWon) => (isWon ? COMMITTED : CONFLICT));
-    },
+    write: (commits) => this.#writeGroup(commits),
   });
   readonly #withWrites: GroupCommit<Commit, CommitOutcome>;
 
@@ -140,30 +141,36 @@ class StateInPostgres implements PostgresState {
       definitions: (name, which) => catalog.definitions(name, which),
       deployed: (name) => catalog.deployed(name),
       commit: async (commit) => {
-        if (!(await this.#write(session, commit))) return CONFLICT;
-        await makeWrites(session, commit);
-        return COMMITTED;
+        const outcome = await this.#write(session, commit);
+        if (outcome.type === "committed") await makeWrites(session, commit);
+        return outcome;
       },
     };
   }
 
-  async load(id: string): Promise<StoredRun | null> {
+  async load(id: string, { isForWrite = false }: ReadOptions = {}): Promise<StoredRun | null> {
     const history = `from ${this.#s}.workflow_state_history h where h.workflow_id = $1 and h.version`;
-    const [row] = await this.#database.rows<[RunSummary, Plan, RunChange, StepRecord[] | null]>(
-      `select json_build_array(summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
-         (select json_agg(state) from ${this.#s}.task_states where workflow_id = $1))::text as json
-       from ${this.#s}.workflow_states w where workflow_id = $1`,
+    const [[cursor, row]] = (await this.#database.rows(
+      `select json_build_array(${isForWrite ? GENERATION : "null"}, (
+         select json_build_array(summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
+           (select json_agg(state) from ${this.#s}.task_states where workflow_id = $1))
+         from ${this.#s}.workflow_states w where workflow_id = $1))::text as json`,
       [id],
-    );
-    if (row === undefined) return null;
+    )) as [[string | null, [RunSummary, Plan, RunChange, StepRecord[] | null] | null]];
+    if (row === null) return null;
     const [summary, plan, { recalls = [] }, steps] = row;
-    return { summary, plan, steps: steps ?? [], recalls, cursor: null };
+    return { summary, plan, steps: steps ?? [], recalls, cursor };
   }
 
-  async changes(id: string, { from, to }: { from: number; to: number }): Promise<readonly RunChange[]> {
+  async changes(
+    id: string,
+    { from, to }: { from: number; to: number },
+    { isForWrite = false }: ReadOptions = {},
+  ): Promise<readonly RunChange[]> {
+    const onPrimary = isForWrite ? `and (select ${GENERATION}) is not null` : "";
     const rows = await this.#database.rows<[RunChange, Plan | null]>(
       `select json_build_array(change, plan)::text as json from ${this.#s}.workflow_state_history
-       where workflow_id = $1 and version between $2::bigint and $3::bigint order by version`,
+       where workflow_id = $1 and version between $2::bigint and $3::bigint ${onPrimary} order by version`,
       [id, from, to],
     );
     return rows.map(([change, plan]) => (plan === null ? change : Object.assign(change, { plan })));
@@ -212,11 +219,11 @@ class StateInPostgres implements PostgresState {
   }
 
   async survey(peer: Peer, nowMs: number): Promise<Survey> {
-    const [survey] = (await this.#database.heartbeat<Survey>(
-      `select ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX})::text as json`,
+    const [[generation, survey]] = (await this.#database.heartbeat(
+      `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}))::text as json`,
       [peer.id, JSON.stringify(peer), this.leaseMs, nowMs],
-    )) as [Survey];
-    return { ...survey, peers: [peer, ...survey.peers] };
+    )) as [[string, Survey]];
+    return { ...survey, generation, peers: [peer, ...survey.peers] };
   }
 
   async acknowledge(children: readonly EndedChild[]): Promise<void> {
@@ -248,20 +255,35 @@ class StateInPostgres implements PostgresState {
     );
   }
 
-  async #write(session: SqlSession, commit: Commit): Promise<boolean> {
-    const [won] = await queryJson<boolean[]>(session, ...commitStatement(this.#s, [commit]));
-    return won?.[0] === true;
+  /** Commits of different generations meet only just after a restart, and are then written one by one. */
+  async #writeGroup(commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
+    const expected = commits.find(({ cursor }) => cursor !== null)?.cursor ?? null;
+    if (commits.every(({ cursor }) => cursor === null || cursor === expected)) {
+      const [row] = (await this.#database.rows(...commitStatement(this.#s, commits, expected))) as [CommitRow];
+      if (row[1] !== null || commits.length === 1) return commits.map((_, place) => outcomeOf(row, place));
+    }
+    return (await Promise.all(commits.map((commit) => this.#writeGroup([commit])))).flat();
+  }
+
+  async #write(session: SqlSession, commit: Commit): Promise<CommitOutcome> {
+    const [row] = (await queryJson(session, ...commitStatement(this.#s, [commit], commit.cursor))) as [CommitRow];
+    return outcomeOf(row, 0);
   }
 
   async #transact(commit: Commit): Promise<CommitOutcome> {
+    let written = CONFLICT;
     const outcome = await transact(this.#database, {
       timeoutMs: this.#writeTimeoutMs,
       userWrites: (session) => makeWrites(session, commit),
-      ownWrite: (session) => this.#write(session, commit),
+      ownWrite: async (session) => (written = await this.#write(session, commit)).type === "committed",
     });
     if (outcome.type === "refused") return outcome;
-    return outcome.type === "committed" ? COMMITTED : CONFLICT;
+    return outcome.type === "committed" ? written : CONFLICT;
   }
+}
+
+function outcomeOf([generation, won]: CommitRow, place: number): CommitOutcome {
+  return won?.[place] === true ? { type: "committed", cursor: generation } : CONFLICT;
 }
 
 /** Selects the runs that `versionsOf` lists, if they are still at those versions. */

@@ -1,10 +1,17 @@
 /** The statements whose texts or values depend on what is asked. `s` is the schema, quoted. */
+import { GENERATION } from "../../postgres/generation.js";
 import type { Commit, RunQuery } from "./state-manager.js";
 
 type Statement = [text: string, values: unknown[]];
 
-/** Lists travel as lines, which neither JSON nor an id breaks: to quote them as arrays costs more than to write them. */
-export function commitStatement(s: string, commits: readonly Commit[]): Statement {
+/** The server's generation, and for each commit whether it was written; null if another generation was expected. */
+export type CommitRow = readonly [generation: string, won: readonly boolean[] | null];
+
+/**
+ * Returns a `CommitRow`. With `expected`, it writes only in that generation of the server (WM2).
+ * Lists travel as lines, which neither JSON nor an id breaks: to quote them as arrays costs more than to write them.
+ */
+export function commitStatement(s: string, commits: readonly Commit[], expected: unknown): Statement {
   const [changes, places, ids, statuses, states]: [string[], number[], string[], string[], string[]] = [
     [],
     [],
@@ -27,7 +34,12 @@ export function commitStatement(s: string, commits: readonly Commit[]): Statemen
   const writers = commits.map(({ change }) => change.writer);
   const plans = commits.map(({ change }) => JSON.stringify(change.plan ?? null));
   const lists = [summaries, writers, changes, plans, places, ids, statuses, states];
-  return [`select to_json(${s}.workflow_commit(${ARGUMENTS}))::text as json`, lists.map((list) => list.join("\n"))];
+  return [
+    `select json_build_array(generation,
+       case when generation = coalesce($9, generation) then ${s}.workflow_commit(${ARGUMENTS}) end)::text as json
+     from (select ${GENERATION} as generation) server`,
+    [...lists.map((list) => list.join("\n")), expected],
+  ];
 }
 
 const ARGUMENTS = ["jsonb", "text", "text", "text", "integer", "text", "text", "text"]

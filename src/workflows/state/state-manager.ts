@@ -2,6 +2,7 @@
  * Where runs are kept. It decides nothing: it compares a version and writes.
  *
  * WM1. Of the commits that name one version of a run at most one is written: whole, and with the user's writes.
+ * WM2. A commit is not written on top of another history than the one that its writer has read, even at the same version.
  */
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { RunStatus, StepStatus } from "../../../machines/workflows/lifecycles.js";
@@ -101,6 +102,8 @@ export interface Survey {
   readonly free: readonly FreeRun[];
   /** Children whose parent belongs to the caller or has no owner. Each is listed until it is acknowledged. */
   readonly endedChildren?: readonly EndedChild[];
+  /** Changes when the database may have lost commits: at a restart or a failover. */
+  readonly generation?: string;
 }
 
 export const FREE_MAX = 500;
@@ -115,6 +118,11 @@ export interface Retention {
 
 export type DefinedWorkflow = WorkflowDefinition & { readonly name: string; readonly version: number };
 
+export interface ReadOptions {
+  /** The reader decides a write by the result, so the read must fail on a standby. Only such a read gives a `cursor`. */
+  readonly isForWrite?: boolean;
+}
+
 /** What `workflows` needs of a database. After a rejection nobody knows whether something was written. */
 export interface StateManager {
   /** Unless the user says otherwise. */
@@ -124,9 +132,13 @@ export interface StateManager {
   /** @throws InvalidOptionError if it is not of the kind that this state takes */
   checkWrite(write: UserWrite): void;
   commit(commit: Commit): Promise<CommitOutcome>;
-  load(id: string): Promise<StoredRun | null>;
+  load(id: string, options?: ReadOptions): Promise<StoredRun | null>;
   /** Of the versions `from` to `to`, both included. */
-  changes(id: string, range: { readonly from: number; readonly to: number }): Promise<readonly RunChange[]>;
+  changes(
+    id: string,
+    range: { readonly from: number; readonly to: number },
+    options?: ReadOptions,
+  ): Promise<readonly RunChange[]>;
   /** Who alone may write the next version: becomes `to` if it is `from` or nobody. Returns who it is then. */
   reserve(id: string, change: { readonly from: string | null; readonly to: string | null }): Promise<string | null>;
   /** The latest first. */
