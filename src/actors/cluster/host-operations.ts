@@ -14,6 +14,7 @@ import type { MessageBatch, Shard } from "../shard/ports.js";
 import type { SentEvent } from "../shard/steps.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
+import { type OtherGeneration, otherGeneration } from "./generations.js";
 import { HeldAnswers, isPartRequest } from "./large-answers.js";
 import type {
   ActorOperation,
@@ -147,12 +148,15 @@ export class HostOperations implements LocalHost {
     });
   }
 
-  async #deliver({ shard: number, batch }: Delivery): Promise<Reply<number>> {
+  async #deliver({ shard: number, batch }: Delivery): Promise<Reply<number | OtherGeneration>> {
     if (!isUint(number) || !isBatch(batch)) throw malformed("deliver");
     const isMisplaced = batch.messages.some(({ id }) => shardOf(id, this.#store.shards) !== number);
     if (isMisplaced) return { owner: null, why: "has another number of shards" };
     try {
-      return await this.#inShard(number, ({ shard }) => shard.receive(batch));
+      return await this.#inShard(
+        number,
+        async ({ shard, generation }) => otherGeneration(batch, generation) ?? (await shard.receive(batch)),
+      );
     } catch (error) {
       if (!(error instanceof ActorError)) throw error;
       return { owner: null, why: `did not take the messages: ${error.reason}` };

@@ -14,6 +14,7 @@ import { memoryActors } from "../state/memory.js";
 import type { ActorState, KindStore } from "../state/state.js";
 import { type HostedKindStatus, KindHost } from "./kind-host.js";
 import { messagePort } from "./message-port.js";
+import { proveWritable } from "./presence.js";
 import type { Router } from "./router.js";
 
 /** The limits apply to each shard. `timeoutMs` and `signal` bound the wait for the state and for the root. */
@@ -87,6 +88,7 @@ export class Hosts {
         { clock, signal: ended, what: "the start of an actor host", why: () => why },
         async ({ signal }) => {
           const stores = await Promise.all(names.map((name) => state.open(name, { clock, random, signal })));
+          await Promise.all(stores.map((store) => proveWritable(store, signal)));
           signal.throwIfAborted();
           for (const [place, kind] of kinds.entries()) {
             const [store, router] = [stores[place] as KindStore, this.#port.routerOf(kind.name)];

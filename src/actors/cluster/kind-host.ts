@@ -2,6 +2,7 @@
 import type { HostConflict, HostRejection } from "../../../machines/actors/hosts.js";
 import { ActorError } from "../../errors.js";
 import { codeOf, textOf, toError } from "../../mishaps.js";
+import { addReadinessCheck } from "../../node/core/readiness.js";
 import { offerDirectly } from "../../node/direct/offers.js";
 import { actorOperation } from "../../node/directory/protocol.js";
 import type { PreparedHandler } from "../../node/handlers/executor.js";
@@ -14,6 +15,7 @@ import { startShard } from "../shard/shard.js";
 import { Tracing } from "../shard/tracing.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { inBackground } from "./directory-client.js";
+import { withinGeneration } from "./generations.js";
 import { HostOperations } from "./host-operations.js";
 import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "./messages.js";
@@ -55,6 +57,7 @@ export class KindHost {
   readonly #operations: HostOperations;
   readonly #withdraw: () => void;
   readonly #invocations: InvocationHost;
+  readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
 
@@ -74,7 +77,9 @@ export class KindHost {
       listed: (hosts) => router.learn(hosts),
       answered: (rejection) => this.#answered(rejection),
       failed: (error) => this.#failed(toError(error)),
+      incident: (text) => this.#incident(text),
     });
+    this.#removeReadinessCheck = addReadinessCheck(router.runtime.core, () => this.keeper.obstacle);
     this.#operations = new HostOperations(kind, store, this.keeper, router.runtime.core);
     router.local = this.#operations;
     this.#withdraw = this.#serve();
@@ -114,6 +119,7 @@ export class KindHost {
 
   async stop(signal?: AbortSignal): Promise<void> {
     const { router } = this.#options;
+    this.#removeReadinessCheck();
     await this.keeper.stop(signal);
     if (router.local === this.#operations) router.local = null;
     this.#withdraw();
@@ -150,7 +156,7 @@ export class KindHost {
       clock: core.options.clock,
       random: core.options.random,
       logger: core.log,
-      messages,
+      messages: withinGeneration(messages, claim),
       node,
       host: this.#invocations,
       tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),

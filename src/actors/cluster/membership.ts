@@ -21,8 +21,8 @@ export interface MembershipPort {
   report(): HostReport;
   /** Whether shards are moving, so that the host needs news soon. */
   isMoving(): boolean;
-  /** The root has answered a request that was sent at `sentAtMs`. */
-  answered(rejection: HostRejection | null, sentAtMs: number): void;
+  /** The root has answered. */
+  answered(rejection: HostRejection | null): void;
   /** The root has rejected the request for a reason that is no other host. */
   failed(error: unknown): void;
 }
@@ -39,6 +39,8 @@ export class Membership {
   isAdmitted = false;
   /** True if the last request got no answer. */
   isOutOfTouch = false;
+  /** When the request was sent that the root has last answered. */
+  listedAtMs = -Infinity;
   readonly #port: MembershipPort;
   readonly #closed = new AbortController();
   /** Only for a host that does not renew its entry, and so would not notice a new root. */
@@ -53,6 +55,13 @@ export class Membership {
 
   constructor(port: MembershipPort) {
     this.#port = port;
+  }
+
+  /** Whether the root lists this host, and will for another half of a lease. */
+  get isListed(): boolean {
+    const { runtime, leaseMs } = this.#port;
+    const isFresh = !this.#needsRenewal || runtime.core.now() - this.listedAtMs < leaseMs / 2;
+    return this.isAdmitted && !this.isOutOfTouch && isFresh;
   }
 
   /** Reports to the root and fetches the list, at the end of this turn or after the request in flight. */
@@ -105,7 +114,8 @@ export class Membership {
       const answer = await askDirectory<Registration>(runtime, actorOperation(kind, "register"), port.report(), signal);
       if (signal.aborted) return;
       this.#accept(answer);
-      port.answered(answer.rejection, sentAtMs);
+      this.listedAtMs = sentAtMs;
+      port.answered(answer.rejection);
     } catch (error) {
       this.isOutOfTouch = true; // AM1
       if (!signal.aborted && !isTransient(error)) port.failed(error);

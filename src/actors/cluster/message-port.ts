@@ -34,12 +34,12 @@ async function deliver(router: Router, { shard, batch }: Delivery, signal: Abort
   try {
     return await untilAnswered<number>(router, shard, "deliver", { shard, batch }, signal);
   } catch (error) {
-    const { source, messages } = batch;
+    const { messages } = batch;
     const [first] = messages;
     if (!isTooLarge(error) || first === undefined) throw error;
     // Half of one message is an empty batch, whose answer tells whether the message has arrived on another way.
     const half = messages.slice(0, Math.floor(messages.length / 2));
-    const through = await deliver(router, { shard, batch: { source, messages: half } }, signal);
+    const through = await deliver(router, { shard, batch: { ...batch, messages: half } }, signal);
     if (half.length === 0 && through < first.sequence) throw error;
     return through;
   }

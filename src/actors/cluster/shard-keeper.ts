@@ -25,6 +25,7 @@ import type { Shard, ShardEnd } from "../shard/ports.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { Membership } from "./membership.js";
 import { ShardSlot } from "./shard-slot.js";
+import { StorageMonitor } from "./storage-monitor.js";
 
 export interface ShardKeeperPort {
   readonly runtime: NodeRuntime;
@@ -38,6 +39,7 @@ export interface ShardKeeperPort {
   /** The root has answered. */
   answered(rejection: HostRejection | null): void;
   failed(error: unknown): void;
+  incident(text: string): void;
 }
 
 /** Why a shard is not claimed again at once. */
@@ -55,6 +57,7 @@ export class ShardKeeper {
   readonly membership: Membership;
   readonly slots = new Map<number, ShardSlot>();
   readonly #port: ShardKeeperPort;
+  readonly #storage: StorageMonitor;
   readonly #setbacks = new Map<number, Setback>();
   /** The versions that have written actors which this host cannot run, by shard. */
   readonly #tooNew = new Map<number, string>();
@@ -62,7 +65,6 @@ export class ShardKeeper {
   #placement: readonly string[] = [];
   /** The claims of the other hosts. */
   #owners: readonly (ShardOwner | undefined)[] = [];
-  #listedAtMs = -Infinity;
   #isLeaving = false;
   #isStopped = false;
   #isReviewDue = false;
@@ -77,15 +79,29 @@ export class ShardKeeper {
       leaseMs: port.leaseMs,
       report: () => this.#report(),
       isMoving: () => this.#isMoving(),
-      answered: (rejection, sentAtMs) => {
-        this.#listedAtMs = sentAtMs;
+      answered: (rejection) => {
         this.#review();
         port.answered(rejection);
       },
       failed: (error) => port.failed(error),
     });
+    this.#storage = new StorageMonitor({
+      core: port.runtime.core,
+      store: port.store,
+      leaseMs: port.leaseMs,
+      membership: this.membership,
+      hasOpenShard: () => [...this.slots.values()].some(({ open }) => open !== null),
+      whyNot: (shard) => this.#whyNotClaimed(shard),
+      changed: () => this.refresh(),
+      incident: (text) => port.incident(text),
+    });
     // A claim in memory or on a log reports its own end.
     if (port.store.isCentral && !port.store.isVolatile) this.#confirmLater();
+  }
+
+  /** Why the host's process is not ready; empty if it is. */
+  get obstacle(): string {
+    return this.#storage.obstacle;
   }
 
   /** The host that a caller should try for a shard that is not open here. */
@@ -95,10 +111,8 @@ export class ShardKeeper {
 
   /** Why a shard is not open here; for people. */
   whyNot(shard: number): string {
-    const setback = this.#setbacks.get(shard);
-    if (this.ownerOf(shard) !== this.#path) return `does not own shard ${shard}`;
-    if (setback?.end.cause === "failed") return `cannot open shard ${shard}: ${setback.end.reason}`;
-    return `is waiting for shard ${shard}, which its former owner may still hold`;
+    if (this.ownerOf(shard) === this.#path) return this.#whyNotClaimed(shard);
+    return this.#storage.problem ?? `does not own shard ${shard}`;
   }
 
   /** The node's state has changed, or the root has news. */
@@ -135,6 +149,7 @@ export class ShardKeeper {
   /** Releases all shards and leaves the directory. Once the signal aborts, uncommitted work is dropped. */
   async stop(signal: AbortSignal | undefined): Promise<void> {
     this.#isLeaving = this.#isStopped = true;
+    this.#storage.stop();
     this.#forgetRetry?.();
     this.#forgetConfirmation?.();
     const slots = [...this.slots.values()];
@@ -153,11 +168,18 @@ export class ShardKeeper {
     return this.#port.runtime.core.path;
   }
 
+  #whyNotClaimed(shard: number): string {
+    const setback = this.#setbacks.get(shard);
+    if (setback?.end.cause === "failed") return `cannot open shard ${shard}: ${setback.end.reason}`;
+    return `is waiting for shard ${shard}, which its former owner may still hold`;
+  }
+
   #report(): HostReport {
     const { runtime, store, version, leaseMs } = this.#port;
     const { boot, epoch } = runtime.core;
     const { identity, isVolatile, isCentral, shards } = store;
-    const isEligible = !this.#isLeaving && !runtime.work.isDraining && runtime.coordinator.state !== "FAILED";
+    const isServing = !this.#isLeaving && !runtime.work.isDraining && runtime.coordinator.state !== "FAILED";
+    const isEligible = isServing && this.#storage.isEligible;
     const claims = [...this.slots].flatMap(([shard, { token }]): ShardClaim[] =>
       token === null ? [] : [[shard, token]],
     );
@@ -192,7 +214,7 @@ export class ShardKeeper {
   #review(): void {
     if (this.#isStopped) return;
     const { others, isAdmitted } = this.membership;
-    if (!isAdmitted) return this.#standBack();
+    if (!isAdmitted || this.#storage.hasRival) return this.#standBack();
     const { shards } = this.#port.store;
     const hosts = [...others, { ...this.#report(), path: this.#path }];
     this.#placement = placeShards(hosts, shards, compareVersions);
@@ -207,11 +229,13 @@ export class ShardKeeper {
   #standBack(): void {
     this.#placement = [];
     for (const slot of this.slots.values()) slot.close();
+    for (let shard = 0; shard < this.#port.store.shards; shard++) this.#storage.unwanted(shard);
   }
 
   #reviewShard(shard: number): void {
     const slot = this.slots.get(shard);
     const rival = this.#owners[shard];
+    if (this.#placement[shard] !== this.#path || rival !== undefined) this.#storage.unwanted(shard);
     if (slot === undefined) {
       if (this.#placement[shard] === this.#path && rival === undefined && this.#mayClaim(shard)) this.#claim(shard); // AK1
     } else if (rival !== undefined && rival.token > (slot.token ?? Infinity)) {
@@ -225,7 +249,7 @@ export class ShardKeeper {
     const setback = this.#setbacks.get(shard);
     if (setback === undefined) return true;
     const { core } = this.#port.runtime;
-    if (setback.end.cause === "fenced" && this.#listedAtMs <= setback.atMs) return false; // AK2
+    if (setback.end.cause === "fenced" && this.membership.listedAtMs <= setback.atMs) return false; // AK2
     const leftMs = setback.atMs + setback.pauseMs - core.now();
     if (leftMs <= 0) return true;
     this.#forgetRetry ??= core.wait(() => this.#retry(), leftMs);
@@ -244,8 +268,12 @@ export class ShardKeeper {
       clock: runtime.core.options.clock,
       start: (claim) => this.#port.start(claim),
       letsPromisesFinish: () => this.#port.letsPromisesFinish(),
-      opened: () => this.refresh(),
+      opened: (claim) => {
+        this.#storage.opened(claim);
+        this.refresh();
+      },
     });
+    this.#storage.claiming(shard);
     this.slots.set(shard, slot);
     void slot.ended.then((end) => this.#ended(shard, end));
   }

@@ -12,12 +12,14 @@ export interface ShardSlotPort {
   /** Whether the shard stays open for its running promises before it closes. */
   letsPromisesFinish(): boolean;
   /** The claim has been granted. */
-  opened(): void;
+  opened(claim: ShardStore): void;
 }
 
 export interface OpenShard {
   readonly shard: Shard;
   readonly watches: WatchSessions;
+  /** That of the claim. */
+  readonly generation: string | undefined;
 }
 
 export class ShardSlot {
@@ -85,13 +87,13 @@ export class ShardSlot {
       claim = await port.store.claim(number, { signal: this.#unwanted.signal });
       this.#unwanted.signal.throwIfAborted();
       const shard = port.start(claim);
-      this.#open = { shard, watches: new WatchSessions(shard, port.clock) };
+      this.#open = { shard, watches: new WatchSessions(shard, port.clock), generation: claim.generation };
     } catch (error) {
       await claim?.release();
       return { cause: this.isClosing ? "closed" : "failed", reason: textOf(error) };
     }
     this.token = claim.token;
-    port.opened();
+    port.opened(claim);
     return null;
   }
 }

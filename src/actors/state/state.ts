@@ -6,6 +6,7 @@
  * AST2. No commit of a claim takes effect after a later claim of the shard has resolved.
  * AST3. A commit that repeats a stored idempotency key stores nothing.
  * AST4. A kind keeps the number of shards with which it was first opened.
+ * AST5. A claim neither reads nor writes a storage that has lost commits since the claim, or a copy that lags behind.
  *
  * Ids, keys, queue names and counter names must pass `isStorableName`, except that a counter may be named by a short
  * prefix and an id. The caller checks that. Other strings are free.
@@ -59,6 +60,11 @@ export interface KindStore {
    * waits until an owner in another process has released the shard or has fallen silent.
    */
   claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
+  /**
+   * Writes the record of a host, which expires after `ttlMs`, and returns the kind's other records that have not expired.
+   * Rejects if this process cannot write. Only a storage in which a claim takes a shard from a live owner needs it.
+   */
+  announce?(name: string, ttlMs: number): Promise<readonly PresenceRecord[]>;
   /** Returns up to `limit` matching actors in the order of `compareIds`. */
   list(query: PageQuery, options?: StateWaitOptions): Promise<readonly ActorSummary[]>;
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
@@ -66,6 +72,13 @@ export interface KindStore {
   count(filter?: ActorFilter, options?: StateWaitOptions): Promise<ActorCounts>;
   /** Returns the latest dead letters, newest first. */
   deadLetters(query: DeadLetterQuery, options?: StateWaitOptions): Promise<readonly DeadLetter[]>;
+}
+
+/** Says that a host is running. */
+export interface PresenceRecord {
+  readonly name: string;
+  /** When it expires, by the storage's clock. */
+  readonly untilMs: number;
 }
 
 /**
@@ -78,6 +91,11 @@ export interface ShardStore {
   readonly shard: number;
   /** The fencing token: higher than that of every earlier claim of this shard. */
   readonly token: number;
+  /**
+   * Names the run of the database server that granted the claim. Commits can be lost only between two generations, so a
+   * read or write that meets another generation fails, and ends the claim (AST5).
+   */
+  readonly generation?: string;
   /** The counters as they were at the claim. */
   readonly counters: ReadonlyMap<string, number>;
   /** The outbox queues that had messages at the claim. */

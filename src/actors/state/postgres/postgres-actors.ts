@@ -7,6 +7,7 @@ import { randomId } from "../../../time/clock.js";
 import { realClock } from "../../../time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions, ShardStore } from "../state.js";
+import { ClaimStatements } from "./claim-statements.js";
 import { PostgresKind } from "./postgres-kind.js";
 import { LEDGER } from "./schema.js";
 import { Statements } from "./statements.js";
@@ -52,13 +53,17 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
   const sql = new Statements(database, statementTimeoutMs);
   const lanes = Math.min(concurrency, database.connectionsMax);
   const claims = new Set<ShardStore>();
+  const sqlOf = (generation: string): Statements =>
+    new ClaimStatements(database, statementTimeoutMs, generation, () => {
+      for (const claim of claims) if (claim.generation === generation) void claim.release();
+    });
   const open = async (kind: string, given: OpenKindOptions = {}): Promise<KindStore> => {
     assertToken("kind", kind);
     const { shards: wanted = shards, clock = realClock, random = Math.random, ...wait } = given;
     const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
     const what = `the opening of the kind ${kind} in PostgreSQL`;
     const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
-    return new PostgresKind({ ...row, sql, kind, lanes, clock, claims });
+    return new PostgresKind({ ...row, sql, sqlOf, kind, lanes, clock, claims });
   };
   const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
     withDeadline(

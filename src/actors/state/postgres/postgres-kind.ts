@@ -1,6 +1,7 @@
 /** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
 import { withDeadline } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
+import { GENERATION } from "../../../postgres/generation.js";
 import { GroupCommit } from "../../../postgres/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
 import { assertShard } from "../names.js";
@@ -13,6 +14,7 @@ import type {
   DeadLetterQuery,
   KindStore,
   PageQuery,
+  PresenceRecord,
   ShardStore,
   StateWaitOptions,
   StoredActor,
@@ -20,6 +22,7 @@ import type {
 import { writeGroup } from "./commit-group.js";
 import { ACTOR_COLUMNS, actorOf, type ActorRow, SUMMARY_COLUMNS, summaryOf, type SummaryRow } from "./encoding.js";
 import { type ClaimRow, type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
+import { announce } from "./presence.js";
 import { count, deadLetters, page } from "./queries.js";
 import { readGroup } from "./read-group.js";
 import { LEDGER } from "./schema.js";
@@ -27,6 +30,8 @@ import type { Statements } from "./statements.js";
 
 export interface PostgresKindOptions {
   readonly sql: Statements;
+  /** The statements for the claims of one generation of the server. */
+  readonly sqlOf: (generation: string) => Statements;
   readonly kind: string;
   readonly shards: number;
   readonly identity: string;
@@ -48,38 +53,33 @@ export class PostgresKind implements KindStore {
   readonly isCentral = true;
   readonly valueBytesMax = 16_000_000;
   readonly #options: PostgresKindOptions;
-  readonly #connection: KindConnection;
   readonly #latest = new Map<number, PostgresShard>();
+  /** That of the latest claim. */
+  #connection: KindConnection | undefined;
 
   constructor(options: PostgresKindOptions) {
-    const { sql, kind, lanes } = options;
-    this.kind = kind;
+    this.kind = options.kind;
     this.shards = options.shards;
     this.identity = options.identity;
     this.#options = options;
-    this.#connection = {
-      kind,
-      sql,
-      commits: new GroupCommit({ lanes, shareOf: ({ share }) => share, write: (group) => this.#write(group) }),
-      reads: new GroupCommit({
-        lanes,
-        shareOf: ({ ids, keys }) => (1 + ids.length + keys.length) / READ_ROWS,
-        write: (group) => readGroup(sql, kind, group),
-      }),
-    };
   }
 
   async claim(shard: number, options: StateWaitOptions = {}): Promise<ShardStore> {
     assertShard(shard, this.shards);
     const { sql, kind, clock } = this.#options;
-    const row = await withDeadline(options, { clock, what: `the claim of shard ${shard} of ${kind}` }, (deadline) =>
-      sql.call<ClaimRow | null>("actors_claim", [kind, shard, LEDGER.migrations.length], () =>
-        deadline.signal.throwIfAborted(),
-      ),
+    const statement = `select json_build_array(${GENERATION}, ${sql.schema}.actors_claim($1, $2, $3)::json)::text as json`;
+    const rows = await withDeadline(options, { clock, what: `the claim of shard ${shard} of ${kind}` }, (deadline) =>
+      sql.rows(statement, [kind, shard, LEDGER.migrations.length], () => deadline.signal.throwIfAborted()),
     );
+    const [[generation, row]] = rows as [[string, ClaimRow | null]];
     if (row === null)
       throw new StateManagerError(`the actors in the schema ${sql.schema} have a newer format`, "update fractal-tree");
+    if (this.#connection?.generation !== generation) this.#connection = this.#connect(generation);
     return this.#register(new PostgresShard(this.#connection, shard, row));
+  }
+
+  announce(name: string, ttlMs: number): Promise<readonly PresenceRecord[]> {
+    return announce(this.#options.sql, this.kind, name, ttlMs);
   }
 
   async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
@@ -98,11 +98,27 @@ export class PostgresKind implements KindStore {
     return deadLetters(this.#options.sql, this.kind, query, wait);
   }
 
+  #connect(generation: string): KindConnection {
+    const { kind, lanes, sqlOf } = this.#options;
+    const sql = sqlOf(generation);
+    return {
+      kind,
+      generation,
+      sql,
+      commits: new GroupCommit({ lanes, shareOf: ({ share }) => share, write: (group) => this.#write(sql, group) }),
+      reads: new GroupCommit({
+        lanes,
+        shareOf: ({ ids, keys }) => (1 + ids.length + keys.length) / READ_ROWS,
+        write: (group) => readGroup(sql, kind, group),
+      }),
+    };
+  }
+
   /** Ends the older of two claims of a shard, so that a statement never has two commits for one shard. */
   #register(claim: PostgresShard): PostgresShard {
     const { claims } = this.#options;
     const other = this.#latest.get(claim.shard);
-    const isOvertaken = other !== undefined && !other.hasEnded && other.token > claim.token;
+    const isOvertaken = other?.generation === claim.generation && !other.hasEnded && other.token > claim.token;
     void (isOvertaken ? claim : other)?.release();
     if (!isOvertaken) this.#latest.set(claim.shard, claim);
     claims.add(claim);
@@ -110,9 +126,9 @@ export class PostgresKind implements KindStore {
     return claim;
   }
 
-  async #write(group: readonly QueuedCommit[]): Promise<CommitOutcome[]> {
+  async #write(sql: Statements, group: readonly QueuedCommit[]): Promise<CommitOutcome[]> {
     const live = group.filter(({ claim }) => !claim.hasEnded);
-    const outcomes = live.length === 0 ? [] : await writeGroup(this.#options.sql, this.kind, live);
+    const outcomes = live.length === 0 ? [] : await writeGroup(sql, this.kind, live);
     return group.map((commit) => outcomes[live.indexOf(commit)] ?? { status: "fenced" });
   }
 }

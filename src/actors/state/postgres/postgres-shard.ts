@@ -38,9 +38,10 @@ export class QueuedCommit implements ShardCommit {
   }
 }
 
-/** What the shards of one kind share. */
+/** What the claims of one kind share within one generation of the server. */
 export interface KindConnection {
   readonly kind: string;
+  readonly generation: string;
   readonly sql: Statements;
   readonly commits: GroupCommit<QueuedCommit, CommitOutcome>;
   readonly reads: GroupCommit<ShardRead, ShardReading>;
@@ -67,6 +68,10 @@ export class PostgresShard implements ShardStore {
     this.counters = new Map(counters.map(([name, value]) => [fromText(name), value]));
     this.outboxQueues = outboxQueues.map(fromText);
     this.ended = new Promise((resolve) => (this.#end = resolve));
+  }
+
+  get generation(): string {
+    return this.#connection.generation;
   }
 
   get hasEnded(): boolean {

@@ -1,0 +1,40 @@
+/** The statements of the claims that one generation of the server has granted. No other generation runs them (AST5). */
+import { StateManagerError } from "../../../errors.js";
+import type { Database } from "../../../postgres/database.js";
+import { isOtherGeneration, requireGeneration } from "../../../postgres/generation.js";
+import { Statements } from "./statements.js";
+
+export class ClaimStatements extends Statements {
+  readonly #generation: string;
+  readonly #onOver: () => void;
+
+  /** `onOver` is called whenever a statement meets another generation. */
+  constructor(database: Database, timeoutMs: number, generation: string, onOver: () => void) {
+    super(database, timeoutMs);
+    this.#generation = generation;
+    this.#onOver = onOver;
+  }
+
+  /** As a subquery, the condition is checked once, even if the statement finds no row. */
+  override rows<Row>(statement: string, values: unknown[], onSend?: () => void): Promise<Row[]> {
+    const guarded = `select json from (${statement}) guarded where (select ${requireGeneration(values.length + 1)})`;
+    return this.#run<Row>(guarded, values, onSend);
+  }
+
+  override async call<Row>(name: string, values: unknown[], onSend?: () => void): Promise<Row> {
+    const parameters = values.map((_, place) => `$${place + 1}`).join(", ");
+    const guarded = `select ${this.schema}.${name}(${parameters}) as json where ${requireGeneration(values.length + 1)}`;
+    const [row] = await this.#run<Row>(guarded, values, onSend);
+    return row as Row;
+  }
+
+  async #run<Row>(statement: string, values: unknown[], onSend: (() => void) | undefined): Promise<Row[]> {
+    try {
+      return await super.rows<Row>(statement, [...values, this.#generation], onSend);
+    } catch (error) {
+      if (!isOtherGeneration(error)) throw error;
+      this.#onOver();
+      throw new StateManagerError("PostgreSQL has restarted or failed over", "the host claims its shards again");
+    }
+  }
+}
