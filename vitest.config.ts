@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
@@ -26,10 +27,14 @@ const REAL = [
 /** Each wait within a test comes to its own end first, and says what it waited for. */
 const TEST_LIMIT_MS = 3 * PATIENCE_MS;
 
+/** A project without a number of its own uses that of the run, which `--maxWorkers` can set. */
+const SHARED_WORKERS = 0;
+
 const VIRTUAL_TIME: TestProjectInlineConfiguration = {
   extends: true,
   test: {
     name: "virtual time",
+    maxWorkers: SHARED_WORKERS,
     include: ["test/**/*.test.ts"],
     exclude: [...REAL, ...RELEASE],
     setupFiles: "test/support/seed-math-random.ts",
@@ -57,6 +62,7 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
     extends: true,
     test: {
       name: "real time",
+      maxWorkers: SHARED_WORKERS,
       include,
       exclude,
       globalSetup: "test/support/programs.ts",
@@ -89,7 +95,7 @@ export default defineConfig(({ mode }) => {
       hookTimeout: TEST_LIMIT_MS,
       expect: { poll: PATIENTLY },
       // Tests in real time wait as much as they work. They start first, and the others fill the gaps at their end.
-      maxWorkers: mode === "fast" ? "100%" : "200%",
+      maxWorkers: availableParallelism() * (mode === "fast" ? 1 : 2),
       globalSetup: "test/support/provide-programs.ts",
       runner: "test/support/skipping-runner.ts",
       setupFiles: "test/support/seed.ts",

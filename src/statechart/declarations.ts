@@ -66,7 +66,7 @@ function findSpawns({ implementations }: AnyStateMachine, action: unknown, spawn
   const resolved = typeof action === "function" ? action : propertyOf(implementations.actions, String(name));
   if (typeof resolved !== "function") return;
   const { type, src, assignment = {} } = resolved as { type?: string; src?: unknown; assignment?: object };
-  if (type === "xstate.spawnChild") spawn(src, { ...resolved });
+  if (type === "xstate.spawnChild") spawn(src, Object.assign({}, resolved));
   const assigners: unknown[] = typeof assignment === "function" ? [assignment] : Object.values(assignment);
   for (const assigner of assigners) {
     if (typeof assigner === "function" && String(assigner).includes("spawn")) callWithPlaceholders(assigner, spawn);

@@ -50,6 +50,7 @@ function start(settings: object): Deployed {
   };
 }
 
+/* oxlint-disable vitest/expect-expect -- the audits make the assertions */
 test("from fb408a5 and back, the lock stays exclusive, and no write or task is lost", async () => {
   await using server = await startNatsServer({ jetstream: true });
   await using shared = await temporaryFolder();

@@ -19,6 +19,7 @@ function heldActor(seed: number) {
     maxChainedEvents: 10_000,
     deferActions: seed % 4 !== 0,
     host: {},
+    isHostEnding: () => false,
     inspect: null,
     onStep: ({ view: { value, status } }) => Object.assign(latest, { value, status }),
     onLateError: () => {},

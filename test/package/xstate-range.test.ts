@@ -36,6 +36,7 @@ describe.for<[string, (machine: current.AnyStateMachine) => unknown]>([
   });
 
   it("accepts a subclass, and a machine that is its own child", () => {
+    // oxlint-disable-next-line typescript/no-explicit-any -- the class has no default type arguments
     class Empty extends current.StateMachine<any, any, any, any, any, any, any, any, any, any, any, any, any, any> {
       constructor() {
         super({});
@@ -52,7 +53,8 @@ it("runs the actions of the oldest XState only for an event that is committed", 
   const actions = [() => receipts.push("sent"), oldest.assign(({ event }) => ({ cents: Number(event["amount"]) }))];
   const rig = new Rig();
   const shard = await rig.host(actorKind("order", machineOf(oldest, { on: { pay: { actions } } })));
-  const pay = (amount: string): Promise<unknown> => rig.run(shard.send("o", { type: "pay", amount } as never));
+  const pay = (amount: string): Promise<unknown> =>
+    rig.run(shard.send("o", { type: "pay", amount } as { type: string }));
   await rig.run(shard.create("o", undefined));
   await expect(pay("five")).rejects.toThrow("cents");
   expect(receipts).toEqual([]);

@@ -17,7 +17,7 @@ const REQUIRE =
   'import { createRequire as makeRequire } from "node:module"; const require = makeRequire(import.meta.url);';
 
 /** The programs that the demos start. */
-const DEMO_PROGRAMS = ["*-process", "worker", "digester"].map((name) => `dist/src/cli/demos/*/${name}.js`);
+const DEMO_PROGRAMS = ["*-process", "worker", "digester"].map((name) => `dist/src/cli/demos/**/${name}.js`);
 
 /** Modules that find files next to themselves keep looking in the real package, but demos start bundled programs. */
 function keepLocations(folder: string): Plugin {

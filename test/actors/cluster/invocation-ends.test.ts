@@ -99,10 +99,10 @@ describe("an orderly stop", () => {
   it("does not lead a machine node to onError", async () => {
     const { runs, machine } = manual(() => "");
     const cluster = new Cluster();
-    const node = cluster.node("a", { machine, ...slowHandler(cluster) });
+    const node = cluster.node("a", { machine, ...slowHandler(cluster) } as object);
     await cluster.settle(node.until("SYNCHRONIZED"));
     // A hook runs late in the stop, and may close what the invocation uses.
-    node.onStop("database", () => void expect(reasonsOf(runs)).toEqual(["AbortError ACTOR_MOVED"]));
+    node.onStop("database", () => expect(reasonsOf(runs)).toEqual(["AbortError ACTOR_MOVED"]));
     const { stopped } = await stopSlowly(cluster, "a");
     runs[0]?.reject(new Error("the node is stopping"));
     await cluster.settle(stopped);
@@ -132,7 +132,7 @@ describe("the reason of an abort", () => {
   it("is STATE_EXITED when a machine node leaves the state", async () => {
     const { runs, machine } = manual(() => "");
     const cluster = new Cluster();
-    await cluster.settle(cluster.node("a", { machine }).until("SYNCHRONIZED"));
+    await cluster.settle(cluster.node("a", { machine } as object).until("SYNCHRONIZED"));
     await cluster.world.run(100);
     await cluster.settle(machineAt(cluster.root, "shop.a").send({ type: "cancel" }));
     expect(reasonsOf(runs)).toEqual(["AbortError STATE_EXITED"]);

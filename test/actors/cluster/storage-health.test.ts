@@ -85,7 +85,7 @@ describe.each(["readOnly", "silent"] as const)("a storage that is %s", (fault) =
     const [stage, a, b] = await twoHosts();
     stage.faults.set("a", fault).set("b", fault);
     expect(await stage.stays(() => a.health.ready && b.health.ready)).toBe(true);
-    expect(stage.loggers("actors.storageUnusable").toSorted()).toEqual(["shop.a", "shop.b"]);
+    expect(stage.loggers("actors.storageUnusable").map(String).toSorted()).toEqual(["shop.a", "shop.b"]);
     stage.faults.clear();
     expect(await stage.stays(() => a.health.ready && b.health.ready)).toBe(true);
     expect(stage.shares("a", "b")).toEqual([4, 4]);

@@ -73,7 +73,7 @@ describe("a backlog in the outbox", () => {
   it("is read from the storage in order, also by a new owner, and holds up no other shard", async () => {
     const rig = new Rig();
     const sinks = await rig.hostShards(sinkKind(), 3);
-    const ids = range(3).map((shard) => [..."abcdefghijkl"].find((id) => shardOf(id, 3) === shard) as string);
+    const ids = range(3).map((shard) => "abcdefghijkl".split("").find((id) => shardOf(id, 3) === shard) as string);
     const [first = "", second = "", healthy = ""] = ids;
     let sender = await rig.host(source);
     await rig.run(Promise.all([sender.create("s", 0), ...ids.map((id, at) => (sinks[at] as Shard).create(id, 0))]));

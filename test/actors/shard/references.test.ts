@@ -37,7 +37,7 @@ async function start(options: ActorKindOptions = {}) {
         addToKept: { actions: [sendTo(({ context }) => context["kept"], { type: "add" }), spoil] },
       },
     } as never,
-    { actors: { counter, holder } } as never,
+    { actors: { counter, holder } },
   );
   const rig = new Rig();
   const shard = await rig.host(actorKind("holding", machine, options));

@@ -111,11 +111,11 @@ describe.for([
     [
       "a delegate",
       {
-        getInitialSnapshot: timed.getInitialSnapshot,
-        transition: timed.transition,
-        start: timed.start,
-        getPersistedSnapshot: timed.getPersistedSnapshot,
-        restoreSnapshot: timed.restoreSnapshot,
+        getInitialSnapshot: timed.getInitialSnapshot.bind(timed),
+        transition: timed.transition.bind(timed),
+        start: timed.start.bind(timed),
+        getPersistedSnapshot: timed.getPersistedSnapshot.bind(timed),
+        restoreSnapshot: timed.restoreSnapshot.bind(timed),
       },
     ],
   ])("fires the timer of a child machine inside %s", async ([, src]) => {

@@ -143,7 +143,12 @@ describe("the check", () => {
     ],
     ["a systemId in spawnChild", entry({}), entry({ systemId: "post" }), "m was spawned without the systemId post"],
     ["a systemId in the context", spawning({}), spawning({ systemId: "post" }), "without the systemId post"],
-    ["a computed systemId", assigning(() => undefined), assigning((event) => `a${String(event)}`), "a systemId"],
+    [
+      "a computed systemId",
+      assigning(() => undefined),
+      assigning((event) => `a${event as unknown as string}`),
+      "a systemId",
+    ],
     ["a new syncSnapshot", spawning({}), spawning({ syncSnapshot: true }), "without syncSnapshot"],
     [
       "a systemId that another child holds",
