@@ -8,11 +8,12 @@ import { textOf } from "../../mishaps.js";
 import { type KindListing, LIST_KINDS } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
-import { known, list, positiveInteger, record, withMethods } from "../../option-checks.js";
+import { known, list, positiveInteger, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import { dryRun, versionWarnings } from "../shard/dry-run.js";
+import { checkState } from "../state/check-state.js";
 import { ActorCalls } from "./actor-calls.js";
 import { type KindClient, KindHandle } from "./actors-of.js";
 import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, KindInfo } from "./api.js";
@@ -106,7 +107,7 @@ class ActorsOfNode implements Actors {
     checkKinds(kinds);
     known("options", record("options", options), ["state", "newKinds", "maxProblems", "timeoutMs", "signal"]);
     const { state, newKinds = [], maxProblems = 100, ...wait } = options;
-    withMethods("state", state, ["open", "has"]);
+    checkState(state, ["open", "has"]);
     if (!list("newKinds", newKinds).every((name) => kinds.some((kind) => kind.name === name))) {
       throw new InvalidOptionError("newKinds", newKinds, "a list of names of the kinds that are checked");
     }

@@ -7,11 +7,12 @@ import { directoryOf } from "../../node/directory/host-directory.js";
 import { directoryEvents } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
-import { atLeast, delay, known, list, positiveInteger, record, withMethods } from "../../option-checks.js";
+import { atLeast, delay, known, list, positiveInteger, record } from "../../option-checks.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
 import type { ShardLimits, ShardObserver } from "../shard/ports.js";
 import { memoryActors } from "../state/memory.js";
 import type { ActorState, KindStore } from "../state/state.js";
+import { checkState } from "../state/check-state.js";
 import { type HostedKindStatus, KindHost } from "./kind-host.js";
 import { messagePort } from "./message-port.js";
 import { proveWritable } from "./presence.js";
@@ -211,7 +212,7 @@ function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime): Resol
     return value === undefined ? [] : [[name, positiveInteger(name, value)] as const];
   });
   return {
-    state: state === undefined ? undefined : withMethods("state", state, ["open"]),
+    state: state === undefined ? undefined : checkState(state, ["open"]),
     leaseMs: Math.ceil(leaseMs),
     observer: record("observer", options.observer ?? {}),
     limits: Object.fromEntries(limits),

@@ -107,7 +107,10 @@ function migrate({ settings }: ActorKind, stored: DecodedSnapshot, from: string)
 export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult): Stepped {
   const { bytes, isDone, states, timers, invocations } = result;
   if (bytes.length > bytesMax) {
-    throw new StepFailure("tooLarge", `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax}`);
+    throw new StepFailure(
+      "tooLarge",
+      `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax} (maxSnapshotBytes)`,
+    );
   }
   const tags = [...result.tags].toSorted();
   return {

@@ -315,6 +315,8 @@ describe("bad input", () => {
     for (const result of await Promise.allSettled(invalid)) {
       expect(result).toMatchObject({ reason: { code: "INVALID_OPTION" } });
     }
+    const url = actors(node).host([listKind], { state: "postgres://app:secret@db/shop" as never });
+    await expect(url).rejects.toMatchObject({ message: expect.stringContaining("postgresActors"), value: "string" });
     expect(await codeOf(client.call("shop.a", "ft.actor.list.send", { id: 1 }))).toMatchObject({
       code: "INVALID_INPUT",
     });
