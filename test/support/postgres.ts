@@ -28,20 +28,34 @@ export interface Postgres extends AsyncDisposable {
   connect(): PsqlClient;
   /** Ends the server without a checkpoint, as in a crash, and starts it again on the same data after `downMs`. */
   restart(downMs: number): Promise<void>;
+  /** Ends the server without a checkpoint, and leaves it down until `restart`. */
+  crash(): Promise<void>;
 }
 
 export async function startPostgres(programs: string): Promise<Postgres> {
+  const folder = serverFolder();
+  const args = ["-D", join(folder, "data"), "-A", "trust", "-U", "test", "-N"];
+  execFileSync(join(programs, "initdb"), args, { ...serverUser(), stdio: "ignore" });
+  return await runPostgres(programs, folder);
+}
+
+/** Makes an empty folder that belongs to the server's user. */
+export function serverFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "fractal-tree-postgres-"));
   const user = serverUser();
   if (user.uid !== undefined) chownSync(folder, user.uid, user.gid ?? user.uid);
-  const data = join(folder, "data");
-  execFileSync(join(programs, "initdb"), ["-D", data, "-A", "trust", "-U", "test", "-N"], { ...user, stdio: "ignore" });
+  return folder;
+}
+
+/** Starts a server on the files in `folder/data`. Disposing of the server removes the folder. */
+export async function runPostgres(programs: string, folder: string): Promise<Postgres> {
   let server = await startServer(programs, folder);
   let isStopped = false;
   return {
     folder,
     connectionString: `postgresql://test@localhost/postgres?host=${folder}`,
     connect: () => new PsqlClient(programs, folder),
+    crash: () => quit(server),
     restart: async (downMs) => {
       await quit(server);
       await sleep(downMs);
@@ -71,7 +85,7 @@ function quit(server: ChildProcess): Promise<void> {
 }
 
 /** PostgreSQL refuses to run as root. */
-function serverUser(): { readonly uid?: number; readonly gid?: number } {
+export function serverUser(): { readonly uid?: number; readonly gid?: number } {
   if (process.getuid?.() !== 0) return {};
   const name = spawnSync("id", ["postgres"]).status === 0 ? "postgres" : "nobody";
   const idOf = (flag: string): number => Number(execFileSync("id", [flag, name], { encoding: "utf8" }));
