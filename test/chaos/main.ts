@@ -63,7 +63,7 @@ async function account(
     ...(await runActorChaos({ ...options, eventsPerSecond: 100, patienceMs: 120_000 })),
   };
   console.log(json ? JSON.stringify(report) : inspect(report));
-  if (report.ok) console.error("chaos: every event, message and timer was applied once");
+  if (report.ok) console.error("chaos: every event, message and timer was applied once, or lost by the database");
   else process.exitCode = 1;
 }
 

@@ -3,7 +3,8 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as after } from "node:timers/promises";
-import type { Accounts, Role } from "./program.js";
+import type { Accounts } from "./gateway.js";
+import type { GatewayCommand, Role } from "./program.js";
 import type { Servers } from "./servers.js";
 
 export interface FleetOptions extends Pick<Role, "eventsPerSecond" | "patienceMs"> {
@@ -16,6 +17,7 @@ export interface FleetOptions extends Pick<Role, "eventsPerSecond" | "patienceMs
 const HOSTS = 4;
 /** Longer than a host's lease with the fast failure detection. */
 const FREEZE_MAX_MS = 7_000;
+const LAG_MAX_MS = 3_000;
 /** What the gateway gets beyond its own limit, so that its report arrives first. */
 const REPORT_MS = 30_000;
 
@@ -48,7 +50,7 @@ export class Fleet implements Disposable {
   /** Stops the load, and returns what the gateway has counted. */
   finish(): Promise<Accounts> {
     const gateway = this.#gateway as ChildProcess;
-    if (gateway.connected) gateway.send("finish", () => {});
+    this.#tellGateway({ type: "finish" });
     return within(this.#options.patienceMs + REPORT_MS, "the gateway's report", nextMessage(gateway, "gateway"));
   }
 
@@ -98,6 +100,23 @@ export class Fleet implements Disposable {
     await this.#crashServer("PostgreSQL", () => this.#options.servers.crashPostgres());
   }
 
+  burst(): void {
+    this.#tellGateway({ type: "burst" });
+  }
+
+  /** Half of the failovers hit a burst. */
+  async promoteReplica(): Promise<void> {
+    const { servers, random } = this.#options;
+    const [hasBurst, lagMs] = [random() < 0.5, random() * LAG_MAX_MS];
+    const whileLagging = async (): Promise<void> => {
+      if (hasBurst) this.burst();
+      await after(lagMs);
+    };
+    await this.#crashServer("PostgreSQL on its replica", async () => {
+      this.#tellGateway({ type: "failover", lost: await servers.failOver(whileLagging) });
+    });
+  }
+
   async recovered(): Promise<void> {
     await this.#recovering;
   }
@@ -106,6 +125,10 @@ export class Fleet implements Disposable {
     this.#isDisposed = true;
     for (const child of this.#all) child.kill("SIGKILL");
     this.#all.clear();
+  }
+
+  #tellGateway(command: GatewayCommand): void {
+    if (this.#gateway?.connected === true) this.#gateway.send(command, () => {});
   }
 
   /** Null if it has failed to start again. */

@@ -1,54 +1,63 @@
-/** The actors of the chaos run. Each counts what it has received, and whatever came out of order. */
+/**
+ * The actors of the chaos run. Each records the numbers that it has received, in order. An account sends its ledger a
+ * note of each event. In a burst, accounts also send posts to the relay `HUB`, which passes each on to `ARCHIVE`.
+ */
 import { type ActorKind, actorKind, sendToActor } from "fractal-tree/actors";
 import { assign, enqueueActions, setup } from "xstate";
+import { EVENTS_PER_TIMER } from "./check.js";
+import { appended, type Sequence } from "./sequence.js";
 
-/** Of a sequence of events that are numbered from 1. */
-export interface Tally {
-  readonly received: number;
-  readonly last: number;
-  /** Numbers that were left out. */
-  readonly skipped: number;
-  /** Numbers that came again, or after a higher one. */
-  readonly repeated: number;
-}
+export const [HUB, ARCHIVE] = ["hub", "archive"];
 
-const NO_EVENTS: Tally = { received: 0, last: 0, skipped: 0, repeated: 0 };
+const POST_TEXT = "x".repeat(200);
 
-/** One event in so many sets a timer. */
-export const EVENTS_PER_TIMER = 4;
-
-function tallied({ received, last, skipped, repeated }: Tally, n: number): Tally {
-  return {
-    received: received + 1,
-    last: Math.max(last, n),
-    skipped: skipped + Math.max(0, n - last - 1),
-    repeated: repeated + (n <= last ? 1 : 0),
-  };
+interface Post {
+  readonly type: "post";
+  readonly from: string;
+  readonly n: number;
+  readonly text: string;
+  readonly forwardTo: string | null;
 }
 
 function ledgerMachine(version: string) {
-  return setup({ types: { context: {} as { notes: Tally }, events: {} as { type: "note"; n: number } } }).createMachine(
-    {
-      version,
-      context: { notes: NO_EVENTS },
-      on: { note: { actions: assign({ notes: ({ context, event }) => tallied(context.notes, event.n) }) } },
+  return setup({
+    types: { context: {} as { notes: Sequence }, events: {} as { type: "note"; n: number } },
+  }).createMachine({
+    version,
+    context: { notes: [] },
+    on: { note: { actions: assign({ notes: ({ context, event }) => appended(context.notes, event.n) }) } },
+  });
+}
+
+function relayMachine(version: string) {
+  return setup({ types: { context: {} as { posts: Record<string, Sequence> }, events: {} as Post } }).createMachine({
+    version,
+    context: { posts: {} },
+    on: {
+      post: {
+        actions: enqueueActions(({ context: { posts }, event, enqueue }) => {
+          enqueue.assign({ posts: { ...posts, [event.from]: appended(posts[event.from] ?? [], event.n) } });
+          if (event.forwardTo !== null) enqueue(sendToActor("relay", event.forwardTo, { ...event, forwardTo: null }));
+        }),
+      },
     },
-  );
+  });
 }
 
 function accountMachine(version: string, ledger: ActorKind<ReturnType<typeof ledgerMachine>>) {
   return setup({
     types: {
-      context: {} as { events: Tally; timersFired: number; timersSum: number },
-      events: {} as { type: "add"; id: string; n: number } | { type: "tick"; n: number },
+      input: {} as { padding: string },
+      context: {} as { padding: string; events: Sequence; posts: number; timersFired: number; timersSum: number },
+      events: {} as { type: "add"; id: string; n: number; posts: number } | { type: "tick"; n: number },
     },
   }).createMachine({
     version,
-    context: { events: NO_EVENTS, timersFired: 0, timersSum: 0 },
+    context: ({ input }) => ({ padding: input.padding, events: [], posts: 0, timersFired: 0, timersSum: 0 }),
     on: {
       add: {
         actions: [
-          assign({ events: ({ context, event }) => tallied(context.events, event.n) }),
+          assign({ events: ({ context, event }) => appended(context.events, event.n) }),
           sendToActor(
             ledger,
             ({ event }) => event.id,
@@ -58,6 +67,14 @@ function accountMachine(version: string, ledger: ActorKind<ReturnType<typeof led
             const delay = 100 + ((event.n * 997) % 3_000);
             if (event.n % EVENTS_PER_TIMER === 0)
               enqueue.raise({ type: "tick", n: event.n }, { delay, id: `t${event.n}` });
+          }),
+          enqueueActions(({ context, event, enqueue }) => {
+            const posts = context.posts + event.posts;
+            for (let n = context.posts + 1; n <= posts; n++) {
+              const post: Post = { type: "post", from: event.id, n, text: POST_TEXT, forwardTo: ARCHIVE };
+              enqueue(sendToActor("relay", HUB, post));
+            }
+            enqueue.assign({ posts });
           }),
         ],
       },
@@ -71,8 +88,11 @@ function accountMachine(version: string, ledger: ActorKind<ReturnType<typeof led
   });
 }
 
-/** Actors sleep soon, so that timers and messages have to wake them. */
+/** Accounts and ledgers sleep soon, so that timers and messages have to wake them. Relays stay awake across a failover. */
 export function kindsOf(version: number) {
   const ledger = actorKind("ledger", ledgerMachine(String(version)), { idleMs: 200 });
-  return { ledger, account: actorKind("account", accountMachine(String(version), ledger), { idleMs: 200 }) };
+  const account = actorKind("account", accountMachine(String(version), ledger), { idleMs: 200 });
+  return { ledger, account, relay: actorKind("relay", relayMachine(String(version))) };
 }
+
+export type Kinds = ReturnType<typeof kindsOf>;

@@ -1,16 +1,19 @@
 /**
  * Durable actors on four real host processes under load, while hosts and the root are killed, frozen and replaced, and
- * the servers crash. At the end every event, message and timer must have been applied once.
+ * the servers crash. Bursts pass through one actor, and PostgreSQL fails over to a replica that lags. At the end every
+ * event, message and timer must have been applied once, except for what the database lost (see `check.ts`).
  *
  * Every wait has a limit, so a run always ends with a verdict. A wait that reaches its limit fails the run.
  */
 import { setTimeout as after } from "node:timers/promises";
 import { seededRandom } from "fractal-tree/testing";
 import { Fleet } from "./fleet.js";
-import type { Accounts, Role } from "./program.js";
+import type { Accounts, GatewayOptions } from "./gateway.js";
 import { type ActorEngine, startServers } from "./servers.js";
 
 const FAULTS = [
+  "burst",
+  "promoteReplica",
   "rollingDeploy",
   "killHost",
   "freezeHost",
@@ -20,8 +23,9 @@ const FAULTS = [
   "crashPostgres",
 ] as const;
 type Fault = (typeof FAULTS)[number];
+const POSTGRES_FAULTS: ReadonlySet<Fault> = new Set(["crashPostgres", "promoteReplica"]);
 
-export interface ActorChaosOptions extends Pick<Role, "eventsPerSecond" | "patienceMs"> {
+export interface ActorChaosOptions extends GatewayOptions {
   readonly engine: ActorEngine;
   /** Folder of the compiled programs. */
   readonly programs: string;
@@ -51,7 +55,7 @@ export async function runActorChaos(options: ActorChaosOptions): Promise<ActorCh
     accounts = await fleet.finish().catch(failed);
   }
   const errors = [...fleet.errors, ...(accounts?.errors ?? [])];
-  const ok = accounts !== undefined && accounts.lost + accounts.doubled + errors.length === 0;
+  const ok = accounts !== undefined && accounts.violations.length + errors.length === 0;
   return { ok, ...accounts, errors, faults };
 }
 
@@ -61,7 +65,7 @@ async function injectFaults(
   { engine, forMs, tell, random }: ActorChaosOptions & { readonly random: () => number },
   counts: Partial<Record<Fault, number>>,
 ): Promise<void> {
-  const faults = FAULTS.filter((fault) => fault !== "crashPostgres" || engine === "postgres");
+  const faults = FAULTS.filter((fault) => !POSTGRES_FAULTS.has(fault) || engine === "postgres");
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
   for (let count = 0; fleet.errors.length === 0 && (count < faults.length || elapsedMs() < forMs); count++) {

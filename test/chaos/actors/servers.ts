@@ -2,7 +2,7 @@
 import { setTimeout as after } from "node:timers/promises";
 import { startNatsCluster } from "../../support/nats-cluster.js";
 import { type NatsServer, startNatsServer } from "../../support/nats-server.js";
-import { findPostgres, startPostgres } from "../../support/postgres.js";
+import { Database, type StoredEvent } from "./database.js";
 
 export const ACTOR_ENGINES = ["postgres", "jetstream"] as const;
 export type ActorEngine = (typeof ACTOR_ENGINES)[number];
@@ -15,6 +15,8 @@ export interface Servers extends AsyncDisposable {
   crashNats(): Promise<void>;
   /** Ends PostgreSQL without a checkpoint, and resolves when it runs again. */
   crashPostgres(): Promise<void>;
+  /** Replaces PostgreSQL by a replica that lags, and returns the events that this has lost. */
+  failOver(whileLagging: () => Promise<void>): Promise<readonly StoredEvent[]>;
 }
 
 const DOWN_MAX_MS = 4_000;
@@ -30,7 +32,7 @@ export async function startServers(engine: ActorEngine, random: () => number): P
   };
   const cluster = engine === "jetstream" ? await startNatsCluster(3, { jetstream: true }) : null;
   const servers = cluster?.servers ?? [await startNatsServer()];
-  const postgres = engine === "postgres" ? await startPostgres(await findPostgres()) : null;
+  const postgres = engine === "postgres" ? await Database.start() : null;
   return {
     urls: servers.map(({ url }) => url),
     connectionString: postgres?.connectionString ?? null,
@@ -39,6 +41,7 @@ export async function startServers(engine: ActorEngine, random: () => number): P
       if (cluster !== null && !isStopped) await cluster.whole().then(() => after(CATCH_UP_MS));
     },
     crashPostgres: async () => await postgres?.restart(random() * DOWN_MAX_MS),
+    failOver: async (whileLagging) => (await postgres?.failOver(whileLagging)) ?? [],
     [Symbol.asyncDispose]: async () => {
       isStopped = true;
       await Promise.all([cluster?.stop() ?? servers[0]?.stop(), postgres?.[Symbol.asyncDispose]()]);
