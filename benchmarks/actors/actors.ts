@@ -1,10 +1,11 @@
-/** Durable actors beside code written by hand and beside Restate; with many sleeping actors; and during a rolling deploy. */
+/** Durable actors beside code written by hand and beside Restate; with large contexts, many sleeping actors or a backlog; and during a rolling deploy. */
 import { scratchFolder } from "../../test/raft/folders.js";
 import { startNatsServer } from "../../test/support/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/postgres.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram, type Program, together } from "../child-process.js";
 import { prepareRestate } from "../peers/restate.js";
+import type { Backlog } from "./backlog.js";
 import type { Role } from "./kit.js";
 import { type Load, rateOf, type Sent } from "./load.js";
 import { type InputOf, type RoleName, ROLES } from "./roles.js";
@@ -12,6 +13,7 @@ import { fillWithActors } from "./sleeping.js";
 import type { Audit, CallerQuestion } from "./tree.js";
 
 const [MANY, FEW] = ["many sleeping", "few sleeping"];
+const [LONG, SHORT] = ["long backlog", "short backlog"];
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const NEAR_FEW: Goal = { of: "ratio", is: "<=", limit: 1.3, against: FEW };
 const NONE: Goal = { of: "value", is: "<=", limit: 0 };
@@ -24,7 +26,7 @@ export const actors: Bench = {
   long: { runs: 7, warmUps: 2 },
   smokeOperations: 4,
   baseline: "bare UPDATE",
-  comparedWith: { "over NATS": "Restate", [MANY]: FEW },
+  comparedWith: { "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT },
   goals: {
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
     "over NATS, 64 in flight, rate": times(5, "Restate"),
@@ -41,15 +43,35 @@ export const actors: Bench = {
     'The variants "PostgreSQL" and "folder" call a host in the same process. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these four runs for a third of the time before it is measured.',
     '"over NATS" has a client, a root and a host in three processes, with PostgreSQL. Restate runs the same machine through @restatedev/xstate on Node 22, as one server with four partitions, and is called over HTTP. It also keeps a journal of each call, and gets a quarter of the others\' events to warm up.',
     "The sleeping rows compare 50,000 actors with 5,000, or 1,000,000 with 100,000 in a long run. Each event wakes another actor. Memory is the heap after a collection, plus buffers.",
+    "An order with a 50 kB context holds 500 items of four fields each. Its events change the same two numbers as those of a small order.",
+    "The long backlog is 100,000 messages of 200 characters to one actor, which 1,000 actors send at once. The short one has a tenth of the senders. Each is measured in a new process on PostgreSQL. Peak memory is the highest resident set size, sampled every 10 ms.",
     "The rolling deploy starts a new host and stops an old one, four times, while 64 events are in flight.",
   ],
   stage,
 };
 
 const SIZES = {
-  smoke: { warmUp: 1, durationMs: 0, shards: 2, sleeping: 10, wakes: 2, hosts: 1 },
-  short: { warmUp: 8_000, durationMs: 500, shards: 64, sleeping: 5_000, wakes: 200, hosts: 4 },
-  long: { warmUp: 30_000, durationMs: 3_000, shards: 64, sleeping: 100_000, wakes: 1_000, hosts: 4 },
+  smoke: { warmUp: 1, durationMs: 0, shards: 2, sleeping: 10, wakes: 2, hosts: 1, senders: 1, messagesEach: 2 },
+  short: {
+    warmUp: 8_000,
+    durationMs: 500,
+    shards: 64,
+    sleeping: 5_000,
+    wakes: 200,
+    hosts: 4,
+    senders: 100,
+    messagesEach: 100,
+  },
+  long: {
+    warmUp: 30_000,
+    durationMs: 3_000,
+    shards: 64,
+    sleeping: 100_000,
+    wakes: 1_000,
+    hosts: 4,
+    senders: 100,
+    messagesEach: 100,
+  },
 };
 
 interface Setting extends BenchOptions, Readonly<(typeof SIZES)["short"]> {
@@ -67,6 +89,8 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   await inOneProcess(setting);
   await overNats(setting);
   await withSleepingActors(setting);
+  await withBacklog(setting);
+  await withLargeContexts(setting);
 }
 
 /** Runs a role in a process of its own. A smoke run saves time by doing so only for the root. */
@@ -108,6 +132,33 @@ async function inOneProcess(setting: Setting): Promise<void> {
   const subjectsAt = (load: Load): Subject[] =>
     players.map((player, place) => ({ variant: variants[place] ?? "", measure: () => player.ask<Reading[]>(load) }));
   await setting.measure([...subjectsAt(loadOf(setting, 256)), ...subjectsAt(loadOf(setting, 1))]);
+}
+
+async function withLargeContexts(setting: Setting): Promise<void> {
+  const { connectionString, shards, operations } = setting;
+  const input = { connectionString, shards, inFlight: Math.min(64, operations ?? 64), isLarge: true };
+  const variants = ["PostgreSQL", "by hand", "bare UPDATE"] as const;
+  const players = await Promise.all(variants.map((variant) => play(setting, "local", { ...input, variant })));
+  await using _ = together(...players);
+  const warmUp = { ...warmUpOf(setting, input.inFlight), operations: operations ?? setting.warmUp / 16 };
+  await Promise.all(players.map((player) => player.ask(warmUp)));
+  const load = { ...loadOf(setting, 64), durationMs: 2 * setting.durationMs };
+  await setting.measure(
+    players.map((player, place) => ({ variant: variants[place] ?? "", measure: () => player.ask<Reading[]>(load) })),
+  );
+}
+
+async function withBacklog(setting: Setting): Promise<void> {
+  const { connectionString, shards, messagesEach } = setting;
+  let runs = 0;
+  const subject = (variant: string, senders: number): Subject => ({
+    variant,
+    measure: async () => {
+      await using host = await play(setting, "backlog", { connectionString, shards, schema: `backlog_${++runs}` });
+      return await host.ask<Reading[]>({ senders, messagesEach } satisfies Backlog);
+    },
+  });
+  await setting.measure([subject(SHORT, setting.senders), subject(LONG, 10 * setting.senders)], { isSlow: true });
 }
 
 async function overNats(setting: Setting): Promise<void> {

@@ -2,20 +2,21 @@
 import { Pool } from "pg";
 import * as xstate from "xstate";
 import type { Send } from "./load.js";
-import { ADD, orderMachine } from "./order.js";
+import { ADD, type Contents, orderMachine } from "./order.js";
 
 export interface Sender extends AsyncDisposable {
   readonly send: Send;
 }
 
-const machine = orderMachine(xstate);
-
-/** The table is named after the variant. Its pool has the default size of 10, as that of `postgresActors` does. */
+/** Each variant and size has a table of its own. The pool has the default size of 10, as that of `postgresActors` does. */
 export async function byHand(
-  table: "bare" | "by_hand",
+  variant: "bare" | "by_hand",
   connectionString: string,
   ids: readonly string[],
+  contents?: Contents,
 ): Promise<Sender> {
+  const table = contents === undefined ? variant : `${variant}_large`;
+  const machine = orderMachine(xstate, contents);
   const pool = new Pool({ connectionString }).on("error", () => {});
   const initial = JSON.stringify(xstate.createActor(machine).getPersistedSnapshot());
   const update = `update ${table} set snapshot = $2, revision = revision + 1 where id = $1`;
@@ -29,19 +30,19 @@ export async function byHand(
         `select snapshot from ${table} where id = $1 for update`,
         [id],
       );
-      await client.query(update, [id, afterEvent(rows[0]?.snapshot ?? "")]);
+      await client.query(update, [id, afterEvent(machine, rows[0]?.snapshot ?? "")]);
       await client.query("commit");
     } finally {
       client.release();
     }
   };
   return {
-    send: table === "bare" ? (id) => pool.query(update, [id, initial]) : step,
+    send: variant === "bare" ? (id) => pool.query(update, [id, initial]) : step,
     [Symbol.asyncDispose]: () => pool.end(),
   };
 }
 
-function afterEvent(stored: string): string {
+function afterEvent(machine: ReturnType<typeof orderMachine>, stored: string): string {
   const actor = xstate.createActor(machine, { snapshot: JSON.parse(stored) as xstate.Snapshot<unknown> }).start();
   actor.send(ADD);
   const next = JSON.stringify(actor.getPersistedSnapshot());

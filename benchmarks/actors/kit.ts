@@ -24,9 +24,10 @@ export function sendTo(orders: Orders): Send {
 export async function hostAlone(
   state: ActorState,
   maxAwake = 1_000,
+  kind = order,
 ): Promise<AsyncDisposable & { readonly orders: Orders }> {
   const node = createNode({ path: "shop", transport: memoryTransport(), ...PATIENT });
   await node.start();
-  await actors(node).host([order], { state, maxAwake });
-  return { orders: actors(node).of(order), [Symbol.asyncDispose]: () => node.stop().then(() => state.close()) };
+  await actors(node).host([kind], { state, maxAwake });
+  return { orders: actors(node).of(kind), [Symbol.asyncDispose]: () => node.stop().then(() => state.close()) };
 }

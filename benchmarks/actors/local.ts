@@ -1,10 +1,12 @@
 /** One process that sends events and stores their results: through a host of its own, or by hand. */
-import { logActors, postgresActors } from "../../src/actors.js";
+import * as xstate from "xstate";
+import { actorKind, logActors, postgresActors } from "../../src/actors.js";
 import { raftLog } from "../../src/raft.js";
 import { scratchFolder } from "../../test/raft/folders.js";
 import { byHand, type Sender } from "./by-hand.js";
-import { hostAlone, type Role, sendTo } from "./kit.js";
+import { hostAlone, order, type Role, sendTo } from "./kit.js";
 import { actorIds, type Load, rateOf, sendEvents } from "./load.js";
+import { largeContents, orderMachine } from "./order.js";
 
 export interface LocalInput {
   readonly variant: "PostgreSQL" | "folder" | "by hand" | "bare UPDATE";
@@ -12,6 +14,8 @@ export interface LocalInput {
   readonly shards: number;
   /** The most events that will be in flight. */
   readonly inFlight: number;
+  /** Whether each order has a context of 50 kB. */
+  readonly isLarge?: boolean;
 }
 
 export async function local(input: LocalInput): Promise<Role<Load>> {
@@ -26,20 +30,26 @@ export async function local(input: LocalInput): Promise<Role<Load>> {
         unit: "µs",
         value: sent.cpuMicros / sent.events,
       };
-      return [rateOf(load, sent), cpu];
+      const readings = [rateOf(load, sent), cpu];
+      return input.isLarge === true
+        ? readings.map((each) => ({ ...each, case: `50 kB contexts, ${each.case}` }))
+        : readings;
     },
     [Symbol.asyncDispose]: () => sender[Symbol.asyncDispose](),
   };
 }
 
-async function senderOf({ variant, connectionString, shards, inFlight }: LocalInput): Promise<Sender> {
+async function senderOf({ variant, connectionString, shards, inFlight, isLarge }: LocalInput): Promise<Sender> {
   const ids = actorIds(inFlight);
-  if (variant === "by hand") return byHand("by_hand", connectionString, ids);
-  if (variant === "bare UPDATE") return byHand("bare", connectionString, ids);
+  const contents = isLarge === true ? largeContents() : undefined;
+  if (variant === "by hand") return byHand("by_hand", connectionString, ids, contents);
+  if (variant === "bare UPDATE") return byHand("bare", connectionString, ids, contents);
   const folder = variant === "folder" ? scratchFolder() : null;
   const log = folder === null ? null : raftLog({ dir: folder.path, silenceMs: 120_000 });
   const host = await hostAlone(
     log === null ? postgresActors({ connectionString, schema: "alone", shards }) : logActors(log),
+    undefined,
+    contents === undefined ? order : actorKind("large-order", orderMachine(xstate, contents)),
   );
   await Promise.all(ids.map(async (id) => void (await host.orders.create(id))));
   return {
