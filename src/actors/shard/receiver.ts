@@ -15,12 +15,21 @@ import type { MessageBatch } from "./ports.js";
 import type { Residents } from "./residents.js";
 import type { Arrival } from "./steps.js";
 
+/**
+ * How long the steps of messages may run before they wait for a commit, in milliseconds. A host that blocks for longer than
+ * its lease loses the shard with all uncommitted steps, and the next owner would fare no better.
+ */
+const STEPS_MS_MAX = 100;
+
 export class Receiver {
   readonly #context: ShardContext;
   readonly #residents: Residents;
   readonly #committer: Committer;
   /** The last number taken from each source, uncommitted steps included. */
   readonly #counters: Map<string, number>;
+  /** The time that steps have taken since the last pause. */
+  #stepsMs = 0;
+  #pausing: Promise<unknown> | null = null;
 
   constructor(context: ShardContext, residents: Residents, committer: Committer) {
     this.#context = context;
@@ -31,6 +40,7 @@ export class Receiver {
 
   async receive(batch: MessageBatch): Promise<number> {
     checkBatch(batch);
+    const { clock } = this.#context;
     const counter = `from:${batch.source}`;
     const last = (): number => this.#counters.get(counter) ?? 0;
     const fresh = batch.messages.filter(({ sequence }) => sequence > last());
@@ -41,12 +51,15 @@ export class Receiver {
     for (const resident of targets) {
       const arrival = arrivals[taken] as Arrival;
       if (!resident.isLoaded) await this.#residents.whenLoaded([resident.id]);
+      while (this.#stepsMs >= STEPS_MS_MAX) await this.#pause();
       if (this.#context.hasEnded) break;
       if (arrival.sequence > last()) {
         // The rest stays in the sender's outbox, and comes again after this commit.
         if (taken > 0 && resident.isBusy) break;
         this.#counters.set(counter, arrival.sequence); // RV2
+        const startedMs = clock.now();
         resident.replay(arrival); // RV1
+        this.#stepsMs += clock.now() - startedMs;
       }
       taken++;
       if (--resident.holds === 0) resident.drain();
@@ -55,6 +68,14 @@ export class Receiver {
     const through = last();
     if (await this.#committer.barrier()) return through;
     throw unavailable(this.#context.kind.name, null, "the shard has ended", "unknown");
+  }
+
+  /** Resolves when the steps so far are committed, or the shard has ended. All batches share one pause. */
+  #pause(): Promise<unknown> {
+    return (this.#pausing ??= this.#committer.barrier().finally(() => {
+      this.#stepsMs = 0;
+      this.#pausing = null;
+    }));
   }
 
   async #arrivalOf(counter: string, sequence: number, data: Uint8Array): Promise<Arrival> {
