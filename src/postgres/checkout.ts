@@ -66,6 +66,11 @@ export class Checkout implements SqlSession {
     });
   }
 
+  /** The same connection with another time limit for each statement. */
+  limitedTo(limitMs: number): SqlSession {
+    return { query: (text, values) => this.query(text, values, limitMs) };
+  }
+
   /** Returns the connection to its pool, which closes it if it is broken or still owes an answer. */
   release(isBroken: boolean): void {
     if (isBroken || this.#givenUp !== null) return this.connection.release(true);

@@ -32,6 +32,7 @@ type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
 const SILENCE_MIN_MS = 30_000;
+const TIMER_MAX_MS = 2 ** 31 - 1;
 
 const ignore = (): void => {};
 
@@ -57,7 +58,7 @@ export class Database {
     const { schema = "fractal_tree", autoMigrate = true } = options;
     checkAddress(options);
     this.schema = quotedSchema(schema);
-    this.silenceMs = Math.min(Math.max(SILENCE_MIN_MS, writeTimeoutMs + 1_000), 2 ** 31 - 1);
+    this.silenceMs = Math.min(Math.max(SILENCE_MIN_MS, writeTimeoutMs + 1_000), TIMER_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#limit = limitOf(options.pool);
@@ -89,7 +90,7 @@ export class Database {
   }
 
   migrate(): Promise<void> {
-    return this.#limited((session) => migrate(session, this.schema, this.#ledger));
+    return this.#limited((session) => this.#migrate(session));
   }
 
   /**
@@ -140,17 +141,23 @@ export class Database {
     await (this.#closing ??= Promise.all(Object.values(this.#pools).map(end)).then(ignore));
   }
 
-  async #check(session: SqlSession): Promise<void> {
+  async #check(session: Checkout): Promise<void> {
     const missing = await missingMigrations(session, this.schema, this.#ledger);
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
         "call migrate() of postgresState or postgresActors once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
       );
-    if (missing > 0) await migrate(session, this.schema, this.#ledger);
+    if (missing > 0) await this.#migrate(session);
     const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
     this.#isStrict = level !== "read committed";
     this.#isOpen = true;
+  }
+
+  /** A user's pool is the way to migrate a table whose index takes longer to build than `silenceMs`. */
+  #migrate(checkout: Checkout): Promise<void> {
+    const limitMs = this.#options.pool === undefined ? this.silenceMs : TIMER_MAX_MS;
+    return migrate(checkout, this.schema, this.#ledger, checkout.limitedTo(limitMs));
   }
 
   /** A serialization failure shows that the default has changed since `open` (PG2). */

@@ -1,6 +1,6 @@
 /** A read that may take as long as its caller waits, and that stops in the server when the caller gives up. */
 import type { Checkout } from "./checkout.js";
-import { queryJson, type SqlSession } from "./session.js";
+import { queryJson } from "./session.js";
 
 export interface LongReadLimits {
   /** How long the statement may take, in milliseconds. A lower `statement_timeout` of the server still applies. */
@@ -37,10 +37,10 @@ export class LongRead {
 
   async run<Row>(checkout: Checkout, statement: string, values: unknown[], idleMs: number): Promise<Row[]> {
     const { timeoutMs, beginMs } = this.#limits;
-    const brief = limited(checkout, beginMs);
+    const brief = checkout.limitedTo(beginMs);
     await brief.query(BEGIN);
     [this.#backend] = await queryJson<Backend>(brief, LIMIT_AND_IDENTIFY, [Math.ceil(timeoutMs), Math.ceil(idleMs)]);
-    const rows = await queryJson<Row>(limited(checkout, timeoutMs), statement, values);
+    const rows = await queryJson<Row>(checkout.limitedTo(timeoutMs), statement, values);
     this.#backend = undefined;
     await brief.query("commit");
     return rows;
@@ -50,8 +50,4 @@ export class LongRead {
   async cancel(checkout: Checkout): Promise<void> {
     await checkout.query(CANCEL, [...(this.#backend ?? [])], this.#limits.beginMs);
   }
-}
-
-function limited(checkout: Checkout, limitMs: number): SqlSession {
-  return { query: (text, values) => checkout.query(text, values, limitMs) };
 }

@@ -63,16 +63,24 @@ async function checkServer(session: SqlSession, s: string, { table }: Ledger): P
   );
 }
 
-/** Applies the missing migrations in one transaction, one process at a time. */
-export async function migrate(session: SqlSession, s: string, ledger: Ledger): Promise<void> {
+/**
+ * Applies the missing migrations in one transaction, one process at a time. `slow` is the same connection, with the time
+ * limit for statements that build an index or wait for another process that does.
+ */
+export async function migrate(
+  session: SqlSession,
+  s: string,
+  ledger: Ledger,
+  slow: SqlSession = session,
+): Promise<void> {
   const { table, migrations } = ledger;
   await session.query("begin isolation level read committed");
-  await session.query("select pg_advisory_xact_lock(hashtext($1))", [`fractal-tree ${s}`]);
+  await slow.query("select pg_advisory_xact_lock(hashtext($1))", [`fractal-tree ${s}`]);
   const missing = await missingMigrations(session, s, ledger);
   if (missing === migrations.length) await createLedger(session, s, table);
   for (const [index, { name, oldestReader, sql }] of migrations.entries()) {
     if (index < migrations.length - missing) continue;
-    await session.query(sql(s));
+    await slow.query(sql(s));
     await session.query(`insert into ${s}.${table} values ($1, $2, $3)`, [index + 1, name, oldestReader]);
   }
   await session.query("commit");

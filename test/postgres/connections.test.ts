@@ -1,7 +1,7 @@
 /** Connections that end or fall silent, and queries that take long, on a real PostgreSQL. */
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { Pool, type PoolClient } from "pg";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, postgresActors } from "../../src/actors.js";
 import { createClient, createNode, memoryTransport } from "../../src/index.js";
@@ -71,6 +71,21 @@ it("closes the silent connections of a user's pool", async () => {
     await expect.poll(() => pool.totalCount).toBe(0);
     await eventually<unknown>(read);
   }
+});
+
+it("lets a migration on a user's pool take as long as it needs", async () => {
+  const pool = new Pool({ connectionString, application_name: "migration" });
+  const other = await admin.connect();
+  onTestFinished(() => (vi.useRealTimers(), other.release(true), pool.end()));
+  await other.query(`begin; select pg_advisory_xact_lock(hashtext('fractal-tree "large"'))`);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  await using state = postgresState({ pool, schema: "large" });
+  const migrating = state.migrate().then(() => "migrated", String);
+  const blocked = "select from pg_stat_activity where application_name = 'migration' and wait_event_type = 'Lock'";
+  while ((await admin.query(blocked)).rowCount === 0);
+  vi.advanceTimersByTime(3_600_000);
+  await other.query("commit");
+  expect(await migrating).toBe("migrated");
 });
 
 describe("a query over a kind", () => {
