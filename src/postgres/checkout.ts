@@ -57,6 +57,11 @@ export class Checkout implements SqlSession {
     return new Checkout(connection, silenceMs, signal);
   }
 
+  /** Whether a statement was given up, which the server may still be running. */
+  get hasGivenUp(): boolean {
+    return this.#givenUp !== null;
+  }
+
   query(text: string, values?: unknown[], limitMs: number = this.#silenceMs): ReturnType<SqlSession["query"]> {
     if (this.#givenUp !== null) return Promise.reject(this.#givenUp);
     return within(this.connection.query(text, values), limitMs, this.#signal, () => {

@@ -4,10 +4,12 @@
  * PG1. A heartbeat never waits behind work: it has its own connection, or the one that work leaves free in a user's pool.
  * PG2. The library's own statements run at read committed, whatever the application's default is.
  * PG3. A connection whose statement was given up is closed, also in a user's pool.
+ * PG4. A statement that was given up does not go on waiting for a lock in the server.
  */
 import { InvalidOptionError, StateManagerError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import { flag } from "../option-checks.js";
+import { AbandonedStatements } from "./abandoned-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { secretsIn, toStateError } from "./errors.js";
@@ -46,6 +48,7 @@ export class Database {
   readonly #limit: ConnectionLimit;
   /** Long reads leave most connections to the commits. */
   readonly #longReads: ConnectionLimit;
+  readonly #abandoned = new AbandonedStatements((work) => this.#limited(work));
   readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
   #opening: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -104,9 +107,9 @@ export class Database {
     signal?: AbortSignal,
   ): Promise<Row[]> {
     await this.open();
-    const work = (session: SqlSession): Promise<Row[]> => {
+    const work = (session: Checkout): Promise<Row[]> => {
       onSend();
-      return this.#readCommitted<Row>(session, statement, values);
+      return this.#run<Row>(session, statement, values);
     };
     return this.#limited(work, signal);
   }
@@ -127,7 +130,7 @@ export class Database {
   /** As `rows`, for the statement that renews a lease (PG1). */
   async heartbeat<Row>(statement: string, values: unknown[]): Promise<Row[]> {
     await this.open();
-    return this.#connected("heartbeat", (session) => this.#readCommitted<Row>(session, statement, values));
+    return this.#connected("heartbeat", (session) => this.#run<Row>(session, statement, values));
   }
 
   /** Lends a connection to `work`. After an error it is closed, which ends its transaction. */
@@ -158,6 +161,15 @@ export class Database {
   #migrate(checkout: Checkout): Promise<void> {
     const limitMs = this.#options.pool === undefined ? this.silenceMs : TIMER_MAX_MS;
     return migrate(checkout, this.schema, this.#ledger, checkout.limitedTo(limitMs));
+  }
+
+  async #run<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {
+    const label = this.#abandoned.nextLabel();
+    try {
+      return await this.#readCommitted<Row>(checkout, `${label} ${statement}`, values);
+    } finally {
+      if (checkout.hasGivenUp) this.#abandoned.cancel(label); // PG4
+    }
   }
 
   /** A serialization failure shows that the default has changed since `open` (PG2). */

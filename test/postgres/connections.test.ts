@@ -66,9 +66,11 @@ it("closes the silent connections of a user's pool", async () => {
   await using state = postgresActors({ pool, statementTimeoutMs: 500 });
   const store = await eventually(() => state.open("silent"));
   for (const read of [() => state.open("silent"), () => store.count({}, { timeoutMs: 600_000 })]) {
-    for (const socket of sockets.splice(0)) socket.unpipe().resume();
+    await expect.poll(() => pool.idleCount).toBe(pool.totalCount);
+    const silent = sockets.splice(0);
+    for (const socket of silent) socket.unpipe().resume();
     await expect(read()).rejects.toMatchObject({ code: "STATE_UNAVAILABLE" });
-    await expect.poll(() => pool.totalCount).toBe(0);
+    await expect.poll(() => silent.every(({ closed }) => closed)).toBe(true);
     await eventually<unknown>(read);
   }
 });
@@ -90,7 +92,8 @@ it("lets a migration on a user's pool take as long as it needs", async () => {
 
 describe("a query over a kind", () => {
   const waiting = async (): Promise<unknown[]> =>
-    (await admin.query("select pid from pg_locks where not granted")).rows;
+    (await admin.query("select from pg_stat_activity where wait_event_type = 'Lock' and query like '%order by id%'"))
+      .rows;
 
   async function blockedDevices() {
     const device = actorKind("device", createMachine({}));
