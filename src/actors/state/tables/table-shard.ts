@@ -42,6 +42,9 @@ export interface TableClaim {
   release(): Promise<void>;
 }
 
+/** The queues of an outbox share their numbers, so each has gaps. */
+const GAP_MAX = 64;
+
 export class TableShard implements ShardStore {
   readonly shard: number;
   readonly token: number;
@@ -99,11 +102,10 @@ export class TableShard implements ShardStore {
   }: MessageQuery): Promise<readonly StoredMessage[]> {
     const messages: StoredMessage[] = [];
     let bytes = 0;
-    for (const [key, data] of this.#claim.tables().entries(queueTable({ box, queue }))) {
-      if (Number(key) <= after) continue;
-      bytes += (data as Uint8Array).length;
+    for (const [sequence, data] of messagesAfter(this.#claim.tables(), queueTable({ box, queue }), after)) {
+      bytes += data.length;
       if (messages.length >= limit || (messages.length > 0 && bytes > bytesMax)) break;
-      messages.push({ box, queue, sequence: Number(key), data: data as Uint8Array });
+      messages.push({ box, queue, sequence, data });
     }
     return messages;
   }
@@ -111,6 +113,19 @@ export class TableShard implements ShardStore {
   release(): Promise<void> {
     return this.#claim.release();
   }
+}
+
+/** A table can be walked only from its start. So the next numbers are looked up, and only a wide gap costs a walk. */
+function* messagesAfter(tables: Tables, table: string, after: number): Iterable<readonly [number, Uint8Array]> {
+  let last = after;
+  for (let gap = 1; gap <= GAP_MAX; gap++) {
+    const data = tables.get(table, String(last + gap));
+    if (data === undefined) continue;
+    last += gap;
+    gap = 0;
+    yield [last, data as Uint8Array];
+  }
+  for (const [key, data] of tables.entries(table)) if (Number(key) > last) yield [Number(key), data as Uint8Array];
 }
 
 function compareWakeTimes(left: WakeTime, right: WakeTime): number {
