@@ -35,13 +35,13 @@ export function storedOverflows(context: ShardContext): Map<string, Overflow> {
 }
 
 export class Overflow {
-  /** From `read` until its page is given to `take`. */
-  isReading = false;
   readonly #context: ShardContext;
   readonly #id: string;
   #committed: OverflowPosition;
   /** After the actor's last step. */
   #head: OverflowPosition;
+  /** The latest read, until its page is given to `take`. A rollback gives `take` earlier pages again. */
+  #reading: OverflowPage | "pending" | null = null;
 
   constructor(context: ShardContext, id: string, position: OverflowPosition = EMPTY) {
     this.#context = context;
@@ -51,6 +51,11 @@ export class Overflow {
 
   get size(): number {
     return this.#head.last - this.#head.taken;
+  }
+
+  /** No second read may start meanwhile: its page could remove the messages that the first one is looking for. */
+  get isReading(): boolean {
+    return this.#reading !== null;
   }
 
   committed({ position }: OverflowChange): void {
@@ -81,7 +86,7 @@ export class Overflow {
     const context = this.#context;
     const { taken: after, orphaned } = this.#head;
     const limit = Math.min(PAGE_MESSAGES_MAX, (orphaned > after ? orphaned : this.#committed.last) - after);
-    this.isReading = true;
+    this.#reading = "pending";
     const stored = await readStorage(context, async () => {
       const query = { box: "parked", queue: this.#id, after, limit, bytesMax: context.bytesMax } as const;
       const page = await context.store.messages(query);
@@ -91,12 +96,13 @@ export class Overflow {
     if (stored === null) return null;
     const check = async (data: Uint8Array): Promise<CheckedMessage> =>
       decodeMessage(data)?.isUnchecked === true ? await checkMessage(context, data) : { data, problem: null };
-    return { type: "page", after, messages: await Promise.all(stored.map(({ data }) => check(data))) };
+    const messages = await Promise.all(stored.map(({ data }) => check(data)));
+    return (this.#reading = { type: "page", after, messages });
   }
 
   /** Returns the step that moves a page into the record (OV2), or null if a rollback has outdated the page. */
   take(page: OverflowPage, record: ActorRecord | null): Change | null {
-    this.isReading = false;
+    if (page === this.#reading) this.#reading = null;
     if (page.after !== this.#head.taken || !this.isDue(record)) return null;
     const parked: Uint8Array[] = [];
     const deadLetters: Undeliverable[] = [];

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { z } from "zod";
 import { shardOf } from "../../../machines/actors/placement.js";
+import { sleep } from "../../../src/async/sleep.js";
 import { PayloadTooLargeError } from "../../../src/errors.js";
 import { type ActorKind, actorKind, type ActorKindOptions } from "../../../src/actors/kind/actor-kind.js";
 import { sendToActor } from "../../../src/actors/kind/send-to-actor.js";
@@ -145,6 +146,23 @@ describe("parked messages beyond the room in the row", () => {
     expect(await (await (await rig.store(sink)).claim(0)).messages({ box: "parked", queue: "a", limit: 9 })).toEqual(
       [],
     );
+  });
+
+  it("are applied although a repeated key rolls a page back while the next one is read", async () => {
+    const { rig, sender, receiver } = await setUp(sink);
+    await rig.run(receiver.send("a", { type: "note" }, "used"));
+    await post(rig, sender, "a", ["poison", ...range(50)]);
+    let reads = 0;
+    rig.messages = async (query, store) => {
+      if (query.box === "parked" && ++reads === 2) {
+        queueMicrotask(() => void receiver.send("a", { type: "note" }, "used"));
+        await sleep(rig.clock, 1_000);
+      }
+      return await store.messages(query);
+    };
+    await rig.run(receiver.resume("a", { discard: true }));
+    await rig.clock.advance(20_000);
+    expect([applied(rig, "a"), (await rig.run(receiver.explain("a"))).parkedMessages]).toEqual([range(50), 0]);
   });
 
   it("become dead letters with their actor, and do not reach its successor", async () => {

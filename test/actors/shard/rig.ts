@@ -7,7 +7,7 @@ import { toDeadLetter } from "../../../src/actors/shard/messages.js";
 import type { MessageBatch, Shard, ShardLimits, StepReport } from "../../../src/actors/shard/ports.js";
 import { startShard } from "../../../src/actors/shard/shard.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
-import type { Commit, CommitOutcome, KindStore, ShardStore } from "../../../src/actors/state/state.js";
+import type { Commit, CommitOutcome, KindStore, MessageQuery, ShardStore } from "../../../src/actors/state/state.js";
 import { SimulatedClock } from "../../../src/testing/world/simulated-clock.js";
 
 type Commits = (commit: Commit, store: ShardStore) => Promise<CommitOutcome>;
@@ -23,6 +23,7 @@ export class Rig {
   reads = 0;
   commit: Commits = (commit, store) => store.commit(commit);
   deliver: Deliveries = (batch, receiver) => receiver.receive(batch);
+  messages = (query: MessageQuery, store: ShardStore): ReturnType<ShardStore["messages"]> => store.messages(query);
   readonly #shards = new Map<string, Shard[]>();
   #seed = 1;
 
@@ -102,7 +103,7 @@ export class Rig {
       ended,
       load: (ids, keys) => read(store.load(ids, keys)),
       wakeTimes: (query) => read(store.wakeTimes(query)),
-      messages: (query) => read(store.messages(query)),
+      messages: (query) => read(this.messages(query, store)),
       expire: (nowMs) => store.expire(nowMs),
       release: () => store.release(),
       commit: (commit) => (this.commits.push(commit), this.commit(commit, store)),
