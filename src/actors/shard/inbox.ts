@@ -16,6 +16,8 @@ const ENTRY_BYTES = 128;
 
 export class Inbox {
   size = 0;
+  /** How many inputs have left it. */
+  taken = 0;
   readonly #callbackBytesMax: number;
   #first: Entry | undefined;
   #last: Entry | undefined;
@@ -40,6 +42,7 @@ export class Inbox {
     const { input, bytes, next } = this.#first;
     this.#first = next;
     this.size--;
+    this.taken++;
     if (next === undefined) this.#last = this.#bytes = undefined;
     else if (input.type === "report") {
       const left = input.isOverrun === true ? 0 : (this.#bytes?.get(input.serial) ?? 0) - bytes;

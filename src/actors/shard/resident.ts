@@ -207,11 +207,16 @@ export class Resident implements StepOwner, Callee {
     else this.#settle();
   }
 
-  /** Stops its invocations and its alarm. Inputs that waited for a commit are taken, so that a close commits them. */
+  /** Stops its invocations and its alarm. */
   halt(): void {
     this.stopInvocations();
     this.#alarm?.clear();
-    if (this.#inbox.size > 0) this.drain();
+  }
+
+  /** Returns a check of whether the inputs that wait now have been taken. */
+  backlogCheck(): () => boolean {
+    const end = this.#inbox.taken + this.#inbox.size;
+    return () => this.#inbox.taken >= end;
   }
 
   /** An invocation whose state an uncommitted step has left is stopped by that commit, and so learns the true reason. */
@@ -232,7 +237,7 @@ export class Resident implements StepOwner, Callee {
 
   /** An actor without uncommitted steps never waits for a commit, since none would continue it. */
   #mustWait(input: Input): boolean {
-    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull && !this.#port.isClosing());
+    return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull);
   }
 
   #drain(first: Input | undefined): void {

@@ -154,7 +154,7 @@ class OwnedShard implements Shard {
       this.#committer.flushTrims();
       await this.#residents.whenLoaded();
       // The effects of a commit may add steps, which get one more commit.
-      for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#committer.barrier();
+      for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#commitBacklog();
       this.#end("closed", "its shard has moved to another host");
     }
     await this.ended;
@@ -253,6 +253,15 @@ class OwnedShard implements Shard {
   async #whenCommitted(ids: readonly string[]): Promise<void> {
     await this.#residents.whenLoaded(ids);
     if (this.#committer.size > 0) await this.#committer.barrier();
+  }
+
+  /** Commits the steps that were taken, and those of the inputs that wait for a commit now. Later inputs may be left. */
+  async #commitBacklog(): Promise<void> {
+    let checks = Array.from(this.#residents.values(), (resident) => resident.backlogCheck());
+    do {
+      checks = checks.filter((isTaken) => !isTaken());
+      await this.#committer.barrier();
+    } while (checks.length > 0 && this.#committer.size > 0);
   }
 
   #halt(reason: string): void {

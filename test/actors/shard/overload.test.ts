@@ -219,6 +219,26 @@ describe("a busy actor", () => {
     await rig.clock.advance(100);
     expect([(await rig.run(shard.get("a")))?.context, rig.logs]).toEqual([{ checked: 50 }, []]);
   });
+
+  it("commits its backlog in bounded groups before its shard moves", async () => {
+    const rig = new Rig();
+    const src = fromCallback(({ sendBack }) => range(50).forEach(() => sendBack({ type: "tick" })));
+    const tick = { actions: assign({ ticks: ({ context }) => context["ticks"] + 1 }) };
+    const kind = actorKind("busy", createMachine({ context: { ticks: 0 }, invoke: { src }, on: { tick } } as never));
+    const shard = await rig.host(kind, { maxPending: 8 });
+    let closed: Promise<void> | undefined;
+    let mostPending = 0;
+    rig.commit = (commit, store) => {
+      if (rig.commits.length === 2) closed = shard.close();
+      mostPending = Math.max(mostPending, shard.stats().pending);
+      return store.commit(commit);
+    };
+    await rig.run(shard.create("a", 0));
+    await rig.clock.advance(100);
+    await closed;
+    expect(mostPending).toBeLessThan(8);
+    expect([await shard.ended, rig.steps.length]).toMatchObject([{ cause: "closed" }, 51]);
+  });
 });
 
 describe("large actors that are overdue", () => {
