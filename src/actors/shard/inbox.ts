@@ -16,6 +16,8 @@ const ENTRY_BYTES = 128;
 
 export class Inbox {
   size = 0;
+  /** How many of the inputs are events that the machine has sent itself. */
+  ownEvents = 0;
   /** How many inputs have left it. */
   taken = 0;
   readonly #callbackBytesMax: number;
@@ -33,6 +35,7 @@ export class Inbox {
   }
 
   push(input: Input): void {
+    if (input.type === "local") this.ownEvents++;
     if (input.type === "report") this.#pushReport(input);
     else this.#append(input, 0);
   }
@@ -43,6 +46,7 @@ export class Inbox {
     this.#first = next;
     this.size--;
     this.taken++;
+    if (input.type === "local") this.ownEvents--;
     if (next === undefined) this.#last = this.#bytes = undefined;
     else if (input.type === "report") {
       const left = input.isOverrun === true ? 0 : (this.#bytes?.get(input.serial) ?? 0) - bytes;

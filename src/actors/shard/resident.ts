@@ -135,7 +135,7 @@ export class Resident implements StepOwner, Callee {
   post(input: Input): void {
     const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
     if (canPass) return this.#drain(input);
-    if (input.type === "local" && this.#inbox.size >= INBOX_SIZE_MAX) {
+    if (input.type === "local" && this.#inbox.ownEvents >= INBOX_SIZE_MAX) {
       return this.#complain("send", `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait`);
     }
     this.#inbox.push(input);

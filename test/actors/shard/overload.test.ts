@@ -220,6 +220,25 @@ describe("a busy actor", () => {
     expect([(await rig.run(shard.get("a")))?.context, rig.logs]).toEqual([{ checked: 50 }, []]);
   });
 
+  it("does not take the events of its callback for a loop of its own", async () => {
+    const rig = new Rig();
+    const noise = { type: "noise" };
+    const src = fromCallback(({ sendBack }) => {
+      sendBack({ type: "tick" });
+      for (let left = 1_000_010; left > 0; left--) sendBack(noise);
+    });
+    let hasSent = false;
+    const machine = createMachine({
+      invoke: { src },
+      on: { tick: { actions: ({ self }) => void (self.send({ type: "check" }), (hasSent = true)) } },
+    });
+    const shard = await rig.host(actorKind("busy", machine), { maxPending: 8, callbackBytesMax: 2 ** 30 });
+    rig.commit = (commit, store) => (hasSent ? new Promise(() => {}) : store.commit(commit));
+    await rig.run(shard.create("a", 0));
+    await rig.clock.advance(100);
+    expect([hasSent, rig.logs]).toEqual([true, []]);
+  });
+
   it("commits its backlog in bounded groups before its shard moves", async () => {
     const rig = new Rig();
     const src = fromCallback(({ sendBack }) => range(50).forEach(() => sendBack({ type: "tick" })));
