@@ -39,6 +39,7 @@ import { Handle } from "./handle.js";
 import { bindHost } from "./host.js";
 import type { InvocationReport } from "./invocation.js";
 import { actorsOf, findListed, type ListedActors } from "./listed-actors.js";
+import { withPrunedChildren } from "./pruned-children.js";
 import { type Entry, Publisher } from "./publisher.js";
 import { exposeActor, exposeSystem, withOwnReferences } from "./references.js";
 import { type ActorPath, type DecodedSnapshot, type StoredReference } from "./snapshot-codec.js";
@@ -85,6 +86,8 @@ export interface StepResult extends Pending {
   readonly actor: DurableActor;
 }
 
+type AnySnapshot = Snapshot<unknown>;
+
 const NONE: readonly never[] = [];
 
 /** After a method has thrown a `StepFailure`, drop the object and restore the last snapshot. */
@@ -109,6 +112,7 @@ export class DurableActor implements Tree {
   #handleAt: ((path: ActorPath) => Handle | undefined) | undefined;
   /** The actors outside the tree whose snapshots the current encoding includes. */
   #departed: Set<Member> | undefined;
+  #prunedIds: readonly string[] = NONE;
 
   constructor(options: DurableOptions) {
     this.name = options.name;
@@ -153,8 +157,9 @@ export class DurableActor implements Tree {
     return this.#takeEffects();
   }
 
-  /** @throws StepFailure */
-  step(input: StepInput, nowMs: number): StepResult {
+  /** `prunedIds` are those of the `PrunedChildFailure`s that this input has caused. @throws StepFailure */
+  step(input: StepInput, nowMs: number, prunedIds: readonly string[] = NONE): StepResult {
+    this.#prunedIds = prunedIds;
     this.#run("stepping", nowMs, () => {
       const root = this.#root as Member;
       if (input.type === "report") this.#report(input.serial, withOwnReferences(root, input.report));
@@ -225,6 +230,10 @@ export class DurableActor implements Tree {
       this.#inspection.unsubscribe();
       this.#inspection = undefined;
     }
+  }
+
+  withPrunedChildren(member: Member, before: AnySnapshot, transition: (given: AnySnapshot) => AnySnapshot): AnySnapshot {
+    return withPrunedChildren(member, before, this.#prunedIds, transition);
   }
 
   effect(effect: Effect): void {
@@ -326,23 +335,30 @@ export class DurableActor implements Tree {
   }
 
   get #limits(): EndedLimits {
-    const { bytesMax = Infinity, finishedChildrenMax = Infinity } = this.#options;
+    const { bytesMax = Infinity, finishedChildrenMax } = this.#options;
     return { bytesMax, finishedChildrenMax };
   }
 
   #save(root: Member): StepResult {
     const hasChildren = (this.#children?.size ?? 0) > 0;
     const twin = hasChildren ? [...(this.#children ?? NONE)].find(isDisplaced) : undefined;
-    const entries = this.#settleChildren(root);
+    const ended = this.#settleChildren(root);
     const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
     const { value, context, tags, status } = snapshot;
     const isSame = !hasChildren && this.#outline?.describes(snapshot, this.#timers.timers, this.#serial) === true;
-    const outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
+    let outline = isSame ? (this.#outline as Outline) : this.#newOutline(root);
     if (twin !== undefined) {
       throw new StepFailure("notStorable", `two running children have the id ${twin.ref.id}; stop the first one`);
     }
+    let bytes = this.#encode(outline, context);
+    if (this.#children !== undefined && bytes.length > this.#limits.bytesMax) {
+      this.#prune(root, true);
+      outline = this.#newOutline(root);
+      bytes = this.#encode(outline, context);
+    }
     this.#outline = outline;
-    const bytes = this.#encode(outline, context);
+    const entries =
+      this.#children === undefined ? [entryOf(root)] : [...[root, ...this.#children].map(entryOf), ...ended];
     return {
       bytes,
       value,
@@ -358,15 +374,19 @@ export class DurableActor implements Tree {
     };
   }
 
-  /** Completes the children that have ended in this step. Returns the actors as the step's commit is to show them. */
+  /** Completes the children that have ended in this step. Returns them as the step's commit is to show them. */
   #settleChildren(root: Member): readonly Entry[] {
-    if (this.#children === undefined) return [entryOf(root)];
+    if (this.#children === undefined) return NONE;
     const ended = [...this.#children].filter((member) => !isRunning(member));
     const entries = ended.map((member) => ({ member, snapshot: endChild(member, this.#limits, this.#locate) }));
     for (const member of ended) this.#children.delete(member);
-    const running = [root, ...this.#children];
-    if (isRunning(root)) pruneFinished(running, this.#timers.timers, this.#limits, this.#locate);
-    return [...running.map(entryOf), ...entries];
+    this.#prune(root, false);
+    return entries;
+  }
+
+  #prune(root: Member, isFull: boolean): void {
+    const running = [root, ...(this.#children ?? NONE)];
+    if (isRunning(root)) pruneFinished(running, this.#timers.timers, this.#limits, this.#locate, isFull);
   }
 
   /** The snapshots of children that have left the tree are kept only if there is room for them. */

@@ -55,6 +55,8 @@ export interface Tree {
   admits(member: Member, event: AnyEventObject): boolean;
   /** Runs XState code that may create actors or take microsteps. */
   inspecting<Result>(work: () => Result): Result;
+  /** Runs a transition of a machine that has removed finished children. */
+  withPrunedChildren(member: Member, before: AnySnapshot, transition: (given: AnySnapshot) => AnySnapshot): AnySnapshot;
   effect(effect: Effect): void;
   message(message: unknown): void;
   nextSerial(): number;
@@ -81,6 +83,8 @@ export interface Member {
   endOrder: number;
   /** The stored size of its largest result. */
   resultBytes: number;
+  /** Whether this machine has ever removed a finished child from its `children`. */
+  hasPruned: boolean;
   /** Takes the place of XState's snapshot `of`, for as long as that is the actor's latest. */
   trimmed: { readonly of: AnySnapshot; readonly snapshot: AnySnapshot } | undefined;
 }
@@ -117,6 +121,7 @@ export function newMember(
     scope: undefined,
     endOrder: 0,
     resultBytes: 0,
+    hasPruned: false,
     trimmed: undefined,
   };
   members.set(ref, member);
@@ -177,7 +182,9 @@ function steppedLogicOf(inner: AnyActorLogic, type: Member["type"]): Partial<Any
       const member = memberOf(scope);
       if (!member.tree.admits(member, event)) return snapshot;
       const before = trimmedOf(member, snapshot);
-      return member.tree.inspecting(() => inner.transition(before, event, member.scope ?? collectingScope(scope)));
+      const step = (given: AnySnapshot): AnySnapshot =>
+        member.tree.inspecting(() => inner.transition(given, event, member.scope ?? collectingScope(scope)));
+      return member.hasPruned ? member.tree.withPrunedChildren(member, before, step) : step(before);
     },
     restoreSnapshot: (stored, scope) => guarded(scope, () => restore?.(stored, scope) ?? stored),
   };
@@ -232,6 +239,7 @@ function machineRestorer(logic: AnyActorLogic): (stored: AnySnapshot, scope: Any
   return (persisted, scope) => {
     const stored = persisted as unknown as StoredSnapshot;
     const restored = restoreMachine(logic, stored, scope, () => memberOf(scope).tree.listedActors());
+    memberOf(scope).hasPruned = stored.hasPruned === true;
     for (const [id, { endOrder = 0 }] of Object.entries(stored.children ?? {})) {
       const child = members.get(restored.children[id] as AnyActorRef);
       if (child !== undefined && child.ref.getSnapshot().status !== "active") child.endOrder = endOrder;

@@ -86,6 +86,7 @@ export function persistMachine(member: Member, timers: readonly LiveTimer[]): St
     children: persistChildren(snapshot, timers),
     timers: own.length === 0 ? undefined : own.map((timer) => persistTimer(timer, nodes)),
     settled: settledOf(nodes, own, snapshot),
+    hasPruned: member.hasPruned || undefined,
   };
   return definedFields(stored) as Stored;
 }

@@ -2,8 +2,9 @@
  * Decides what is left of a child after the step in which it ended. The live tree is trimmed to what is stored, so later
  * steps see the same whether or not the actor was loaded again in between.
  *
- * A child keeps those of its results that can be stored. If the machine holds no reference to it, it keeps only small
- * results, and stays among its parent's `children` only while it is one of the latest to have finished.
+ * A child keeps those of its results that can be stored. As in XState, the machine can read them from its `children`,
+ * so a finished child is pruned only if the kind asks for that or the snapshot has outgrown its limit. A child without a
+ * reference then keeps only small results, and stays in `children` only while it is one of the latest to have finished.
  */
 import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type Snapshot, type StateValue } from "xstate";
 import { type Member, members, trim } from "./durable-logic.js";
@@ -19,13 +20,15 @@ type Fields = Readonly<Record<string, unknown>>;
 export interface EndedLimits {
   /** The limit for the whole snapshot. */
   readonly bytesMax: number;
-  /** How many finished children without a reference a machine keeps. */
-  readonly finishedChildrenMax: number;
+  /** How many finished children without a reference a machine keeps. If undefined, all until the snapshot is full. */
+  readonly finishedChildrenMax: number | undefined;
 }
 
 const RESULTS = ["context", "output", "error"] as const;
 /** A result that the machine has no reference to may take this part of the snapshot's limit. */
 const UNREFERENCED_SHARE = 1 / 256;
+/** Takes the place of `finishedChildrenMax` once the snapshot has been full. */
+const KEPT_WHEN_FULL = 16;
 
 /** Completes the end of a child that is no longer running. Returns its last snapshot, with all its results. */
 export function endChild(member: Member, { bytesMax }: EndedLimits, locate: Locate): AnySnapshot {
@@ -60,12 +63,15 @@ function trimResults(member: Member, bytesMax: number, locate: Locate): void {
 export function pruneFinished(
   running: readonly Member[],
   timers: readonly LiveTimer[],
-  { bytesMax, finishedChildrenMax }: EndedLimits,
+  limits: EndedLimits,
   locate: Locate,
+  isFull: boolean,
 ): void {
+  const { bytesMax, finishedChildrenMax = KEPT_WHEN_FULL } = limits;
   const smallBytes = Math.max(16, bytesMax * UNREFERENCED_SHARE);
   let referenced: ReadonlySet<Member> | undefined;
   for (const parent of running) {
+    if (!isFull && !parent.hasPruned && limits.finishedChildrenMax === undefined) continue;
     const finished = finishedChildrenOf(parent);
     if (finished.length <= finishedChildrenMax && finished.every((each) => each.resultBytes <= smallBytes)) continue;
     const kept = (referenced ??= referencedBy(running, timers));
@@ -100,6 +106,7 @@ function removeChildren(parent: Member, removed: readonly Member[]): void {
   const refs = new Set<unknown>(removed.map(({ ref }) => ref));
   const children = Object.fromEntries(Object.entries(snapshot.children).filter(([, ref]) => !refs.has(ref)));
   trim(parent, { ...snapshot, children });
+  parent.hasPruned = true;
 }
 
 /** Returns how a reference to this actor is stored. One that has left the tree takes its last snapshot along. */

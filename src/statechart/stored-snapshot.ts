@@ -17,6 +17,8 @@ export interface StoredSnapshot<Context = Record<string, unknown>> {
   readonly timers?: readonly StoredTimer[];
   /** The `after` events and `invoke` ids of the active states that are no longer pending. */
   readonly settled?: readonly string[];
+  /** True once a finished child was removed from `children`. An event to an unknown child is then ignored. */
+  readonly hasPruned?: boolean;
 }
 
 /** An invoked or spawned child. */

@@ -92,7 +92,10 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    * `setup({ actors })`. A child is stored under its name here, so keep the names. @default none
    */
   readonly actors?: Readonly<Record<string, AnyActorLogic>>;
-  /** How many finished spawned children a machine keeps in `children` if no context refers to them. @default 16 */
+  /**
+   * How many finished spawned children a machine keeps in `children` if no context refers to them. With this option, such
+   * children keep only small results. @default all, and 16 once they have filled the snapshot
+   */
   readonly finishedChildrenMax?: number;
   /** How many events `explain` lists. They are stored with the snapshot. @default 10 */
   readonly recentEvents?: number;
@@ -203,7 +206,7 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
 function resolveChildren({
   systemId,
   actors = {},
-  finishedChildrenMax = 16,
+  finishedChildrenMax,
 }: ActorKindOptions): Pick<KindSettings, "systemId" | "actors" | "finishedChildrenMax"> {
   for (const [name, logic] of Object.entries(record("actors", actors))) {
     withMethods(`actors.${name}`, logic, ["transition", "getInitialSnapshot"]);
@@ -211,7 +214,9 @@ function resolveChildren({
   return {
     ...(systemId !== undefined && { systemId: checkSystemId("systemId", systemId) }),
     actors: { ...actors },
-    finishedChildrenMax: finishedChildrenMax === 0 ? 0 : positiveInteger("finishedChildrenMax", finishedChildrenMax),
+    ...(finishedChildrenMax !== undefined && {
+      finishedChildrenMax: finishedChildrenMax === 0 ? 0 : positiveInteger("finishedChildrenMax", finishedChildrenMax),
+    }),
   };
 }
 

@@ -19,6 +19,7 @@ import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
+import { PrunedChildFailure } from "../../statechart/pruned-children.js";
 import { Publisher } from "../../statechart/publisher.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
@@ -41,6 +42,9 @@ export interface StepperPort {
   /** The size of the largest message that can reach this kind. */
   messageBytesMax(kind: string): number;
 }
+
+/** How often one step is taken again because it sends to a child that was pruned. */
+const PRUNED_IDS_MAX = 1_000;
 
 export class Stepper {
   readonly #context: ShardContext;
@@ -117,10 +121,19 @@ export class Stepper {
 
   /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
   attempt(input: StepInput, cause: Cause, base: ActorRecord = this.#head as ActorRecord): Change | StepFailure {
+    let outcome = this.#attempt(input, cause, base);
+    for (const ids: string[] = []; outcome instanceof PrunedChildFailure && ids.length < PRUNED_IDS_MAX; ) {
+      ids.push(outcome.id);
+      outcome = this.#attempt(input, cause, base, ids);
+    }
+    return outcome;
+  }
+
+  #attempt(input: StepInput, cause: Cause, base: ActorRecord, prunedIds?: readonly string[]): Change | StepFailure {
     try {
       this.#activate();
       if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
-      const result = this.#actor.step(input, this.#context.clock.wallNow());
+      const result = this.#actor.step(input, this.#context.clock.wallNow(), prunedIds);
       return this.#changeOf(base, steppedBy(this.#context, result), result, cause);
     } catch (thrown) {
       this.#actor = null; // SP1

@@ -131,7 +131,7 @@ describe.for([
   it.for<[string, unknown, unknown]>([
     ["a class instance", new Rows(), null],
     ["too large", { count: 7, text: "x".repeat(300_000) }, null],
-    ["large", { count: 7, text: "x".repeat(5_000) }, null],
+    ["large", { count: 7, text: "x".repeat(5_000) }, { count: 7, text: "x".repeat(5_000) }],
     ["small", { count: 7 }, { count: 7 }],
   ])("runs a promise once whose result is %s", async ([, result, kept]) => {
     const run = vi.fn<() => Promise<unknown>>(async () => result);
@@ -175,6 +175,44 @@ describe.for([
     await send("late");
     expect((await send("look")).context.seen).toEqual([["first", "job-8", "job-9"], 2_000]);
     expect((await stored()).length).toBeLessThan(2_500);
+  });
+
+  const work = {
+    actions: enqueueActions(({ event, enqueue }) => enqueue.spawnChild("job", { id: (event as AnyEventObject)["id"] })),
+  };
+
+  it("keeps all finished children and their results until the snapshot is full, and few from then on", async () => {
+    const outputs = look((_, self) =>
+      Object.values<AnyActorRef>(self.getSnapshot().children).map((child) => child.getSnapshot().output?.length ?? 0),
+    );
+    const job = fromPromise(async () => "x".repeat(200));
+    const machine = machineOf({ context: {}, on: { work, look: outputs } }, { job });
+    const { send, stored } = await start(machine, { maxSnapshotBytes: 8_000 });
+    for (let place = 0; place < 20; place++) await send("work", { id: `job-${place}` });
+    expect((await send("look")).context.seen).toEqual(Array.from({ length: 20 }, () => 200));
+    for (let place = 20; place < 45; place++) await send("work", { id: `job-${place}` });
+    expect((await send("look")).context.seen).toHaveLength(16);
+    expect((await stored()).length).toBeLessThan(2_000);
+  });
+
+  it.for(["the top machine", "a child"])("ignores what %s sends to a pruned child", async (sender) => {
+    using _ = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const acted = vi.fn<() => void>();
+    const cancel = [sendTo("job-0", { type: "cancel" }), sendTo("job-1", { type: "cancel" }, { delay: 5 })];
+    const on = {
+      work,
+      cancel: { actions: [acted, ...cancel] },
+      replace: { actions: [acted, spawnChild("idle", { id: "idle", systemId: "idle" }), ...cancel] },
+    };
+    const boss = machineOf({ on }, { job: fromPromise(async () => 1), idle: createMachine({}) });
+    const forward = { actions: sendTo("boss", ({ event }) => event) };
+    const invoke = { id: "boss", src: boss, onError: {} };
+    const parent = machineOf({ invoke, on: { work: forward, cancel: forward, replace: forward } });
+    const { send, stored } = await start(sender === "a child" ? parent : boss, { finishedChildrenMax: 0 });
+    for (const id of ["job-0", "job-1"]) await send("work", { id });
+    for (const type of ["cancel", "replace", "cancel"]) await send(type);
+    expect(acted).toHaveBeenCalledTimes(3);
+    expect(JSON.stringify(decodePayload(await stored(), "the snapshot"))).not.toContain("job-");
   });
 
   it.for(["setup", "the top machine", "the kind"])("spawns logic by value that is listed in %s", async (place) => {
