@@ -9,7 +9,8 @@ import { withDescendants } from "./fit.js";
 
 /** One call of `spawn`, or one `spawnChild` action. */
 export interface Spawn {
-  readonly src: string;
+  /** The name of the logic, or the logic itself. */
+  readonly source: unknown;
   /** Undefined if the id is generated or computed. */
   readonly id: string | undefined;
   /** True if the machine computes it. */
@@ -45,8 +46,7 @@ function findDeclarations(machine: AnyStateMachine): Declarations {
   const spawnerIn =
     (enteredState?: AnyStateNode): Spawner =>
     (source, options) => {
-      const src = nameOf(machine, source);
-      if (src !== undefined) spawns.push({ src, enteredState, ...spawnOptionsOf(options) });
+      spawns.push({ source, enteredState, ...spawnOptionsOf(options) });
       return placeholder();
     };
   const { context } = machine.config;
@@ -71,11 +71,6 @@ function findSpawns({ implementations }: AnyStateMachine, action: unknown, spawn
   for (const assigner of assigners) {
     if (typeof assigner === "function" && String(assigner).includes("spawn")) callWithPlaceholders(assigner, spawn);
   }
-}
-
-function nameOf({ implementations }: AnyStateMachine, source: unknown): string | undefined {
-  if (typeof source === "string") return source;
-  return Object.entries(implementations.actors).find(([, logic]) => logic === source)?.[0];
 }
 
 function spawnOptionsOf(options: unknown): Pick<Spawn, "id" | "systemId" | "syncSnapshot"> {

@@ -5,7 +5,8 @@
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { propertyOf } from "../mishaps.js";
 import { isMachine } from "./describe.js";
-import { activeNodes, logicOf } from "./fit.js";
+import { activeNodes } from "./fit.js";
+import { childLogic, isListedSource, type ListedActors, ownMisfitOf } from "./listed-actors.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 
 type Stored = StoredSnapshot<unknown>;
@@ -17,20 +18,23 @@ type Stored = StoredSnapshot<unknown>;
  * @param isUpgrade Whether to drop a `systemId` that the `invoke` does not declare. Under the same version of the
  * machine, that is a child which was spawned in place of the invoked one.
  */
-export function withInvokeOptions(machine: AnyStateMachine, stored: Stored, isUpgrade: boolean): Stored {
+export function withInvokeOptions(machine: AnyStateMachine, stored: Stored, isUpgrade: boolean, shared: ListedActors): Stored {
   if (stored.children === undefined) return stored;
-  const updated = updateMachine(machine, stored, isUpgrade);
+  const updated = updateMachine(machine, stored, isUpgrade, shared);
   const ids = systemIdsOf(updated);
   return new Set(ids).size === ids.length ? updated : stored;
 }
 
-function updateMachine(machine: AnyStateMachine, stored: Stored, isUpgrade: boolean): Stored {
+function updateMachine(machine: AnyStateMachine, stored: Stored, isUpgrade: boolean, shared: ListedActors): Stored {
   if (stored.children === undefined || stored.status !== "active") return stored;
   const invokes = activeNodes(machine.root, stored.value).flatMap((node) => node.invoke);
   const children = Object.entries(stored.children).map(([id, child]): [string, StoredChild] => {
     if (!isActive(child)) return [id, child];
-    const logic = logicOf(machine, child.src);
-    const snapshot = isMachine(logic) ? updateMachine(logic, child.snapshot as Stored, isUpgrade) : child.snapshot;
+    const logic = childLogic(machine, child.src, shared);
+    const own = child.snapshot as Stored;
+    // The restore reports a listed child that does not fit.
+    const fits = isMachine(logic) && (!isListedSource(child.src) || ownMisfitOf(logic, own) === null);
+    const snapshot = fits ? updateMachine(logic, own, isUpgrade, shared) : own;
     const invoke = invokes.findLast((each) => each.id === id && each.src === child.src);
     return [id, { ...(invoke === undefined ? child : updateChild(child, invoke, isUpgrade)), snapshot }];
   });

@@ -3,7 +3,7 @@
  * logic, so the logic must be listed: in the `setup({ actors })` of its parent or of the top machine, or in the kind.
  */
 import type { AnyActorLogic, AnyStateMachine } from "xstate";
-import { misfitOf } from "./fit.js";
+import { logicOf, misfitOf } from "./fit.js";
 import type { StoredSnapshot } from "./stored-snapshot.js";
 
 export type ListedActors = Readonly<Record<string, AnyActorLogic>>;
@@ -43,6 +43,13 @@ export function listedLogic(id: string, src: string, shared: ListedActors): AnyA
   const name = src.slice(LISTED.length);
   if (Object.hasOwn(shared, name)) return shared[name] as AnyActorLogic;
   throw new Error(`the child ${id} runs ${name}, which neither the machine nor the kind lists in its actors`);
+}
+
+/** As `logicOf`, but also finds the logic that only the top machine or the kind lists. */
+export function childLogic(machine: AnyStateMachine, src: string, shared: ListedActors): AnyActorLogic | undefined {
+  if (!isListedSource(src)) return logicOf(machine, src);
+  const name = src.slice(LISTED.length);
+  return Object.hasOwn(shared, name) ? shared[name] : undefined;
 }
 
 /** As `misfitOf`, but leaves out the children that their parents do not list. Those are checked as they are restored. */

@@ -7,8 +7,9 @@ import type { AnyEventObject, AnyStateMachine, AnyStateNode, AnyTransitionDefini
 import { propertyOf, textOf } from "../mishaps.js";
 import { isMachine } from "./describe.js";
 import type { DurableActor } from "./durable-actor.js";
-import { logicOf, withDescendants } from "./fit.js";
+import { withDescendants } from "./fit.js";
 import { isActive } from "./invoke-options.js";
+import { childLogic, type ListedActors } from "./listed-actors.js";
 import { type ActorPath, decodeSnapshot } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 
@@ -23,6 +24,8 @@ export interface Finding {
 /** One active machine in an actor's tree. */
 export interface RunningMachine {
   readonly machine: AnyStateMachine;
+  /** The logic that the top machine and the kind list. */
+  readonly shared: ListedActors;
   readonly path: ActorPath;
   readonly stored: Stored;
   /** The snapshot before it was migrated and restored, unless the migration added this machine. */
@@ -119,13 +122,13 @@ function firedDelays({ nodes, stored: { settled = [] } }: RunningMachine): Trigg
   );
 }
 
-function childEvents({ machine, nodes, stored, original }: RunningMachine): Trigger[] {
+function childEvents({ machine, shared, nodes, stored, original }: RunningMachine): Trigger[] {
   return nodes.flatMap((node) =>
     node.invoke.flatMap(({ id }) => {
       const [child, before] = [stored.children?.[id], original?.children?.[id]];
       if (child === undefined || !isActive(child)) return endOfChild(node, id, child ?? before);
       const isNewlySynced = child.syncSnapshot === true && before?.syncSnapshot !== true;
-      return isNewlySynced ? firstSnapshot(machine, node, id, child) : [];
+      return isNewlySynced ? firstSnapshot(childLogic(machine, child.src, shared), node, id, child) : [];
     }),
   );
 }
@@ -150,10 +153,9 @@ function pastEvent(node: AnyStateNode, event: AnyEventObject, reason: string): T
   return [{ event, reason, transitions, isDoubtful: !transitions.some(isUnguarded) || !transitions.every(hasTarget) }];
 }
 
-function firstSnapshot(machine: AnyStateMachine, node: AnyStateNode, id: string, child: StoredChild): Trigger[] {
+function firstSnapshot(logic: unknown, node: AnyStateNode, id: string, child: StoredChild): Trigger[] {
   // A promise, callback or observable starts again when its actor is loaded, and then reports its snapshots.
   if ("serial" in child.snapshot) return [];
-  const logic = logicOf(machine, child.src);
   const { value, context } = child.snapshot as StoredSnapshot;
   const snapshot: unknown = isMachine(logic) ? logic.resolveState({ value, context }) : child.snapshot;
   const event = { type: `xstate.snapshot.${id}`, snapshot };

@@ -7,13 +7,16 @@ import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { declarationsOf, type Spawn } from "./declarations.js";
 import { describeMachine, hasTransitionFor, isMachine } from "./describe.js";
 import type { DurableActor } from "./durable-actor.js";
-import { activeNodes, logicOf } from "./fit.js";
+import { activeNodes } from "./fit.js";
 import { isActive } from "./invoke-options.js";
+import { actorsOf, childLogic, findListed, type ListedActors } from "./listed-actors.js";
 import { type Finding, missedTransition, type RunningMachine } from "./missed-transitions.js";
 import { decodeSnapshot } from "./snapshot-codec.js";
 import type { StoredChild, StoredSnapshot } from "./stored-snapshot.js";
 
 type Stored = StoredSnapshot<unknown>;
+/** `src` is the source under which the child is stored. */
+type NamedSpawn = Omit<Spawn, "source"> & { readonly src: string };
 
 /**
  * Examines a restored actor and its child machines. It takes trial steps, so drop the actor afterwards.
@@ -22,7 +25,7 @@ type Stored = StoredSnapshot<unknown>;
  * @throws StepFailure
  */
 export function upgradeFindings(machine: AnyStateMachine, actor: DurableActor, original: Stored): Finding[] {
-  const machines = runningMachines(machine, decodeSnapshot(actor.save().bytes).root, original, []);
+  const machines = runningMachines(machine, actor.listedActors(), decodeSnapshot(actor.save().bytes).root, original, []);
   const findings = machines.flatMap((each) =>
     [...missingFields(each), ...unhandledEvents(each, machines), ...childFindings(each)].map(located(each)),
   );
@@ -36,17 +39,18 @@ export function upgradeFindings(machine: AnyStateMachine, actor: DurableActor, o
 
 function runningMachines(
   machine: AnyStateMachine,
+  shared: ListedActors,
   stored: Stored,
   original: Stored | undefined,
   path: readonly string[],
 ): RunningMachine[] {
   const below = Object.entries(stored.children ?? {}).flatMap(([id, child]) => {
-    const logic = logicOf(machine, child.src);
+    const logic = childLogic(machine, child.src, shared);
     if (!isMachine(logic) || !isActive(child)) return [];
     const before = original?.children?.[id]?.snapshot as Stored | undefined;
-    return runningMachines(logic, child.snapshot as Stored, before, [...path, id]);
+    return runningMachines(logic, shared, child.snapshot as Stored, before, [...path, id]);
   });
-  return [{ machine, stored, original, path, nodes: activeNodes(machine.root, stored.value) }, ...below];
+  return [{ machine, shared, stored, original, path, nodes: activeNodes(machine.root, stored.value) }, ...below];
 }
 
 function located({ path }: RunningMachine): (finding: Finding) => Finding {
@@ -73,8 +77,11 @@ function unhandledEvents({ stored }: RunningMachine, machines: readonly RunningM
   });
 }
 
-function childFindings({ machine, stored, nodes }: RunningMachine): Finding[] {
-  const { spawns } = declarationsOf(machine);
+function childFindings({ machine, shared, stored, nodes }: RunningMachine): Finding[] {
+  const spawns = declarationsOf(machine).spawns.flatMap(({ source, ...spawn }): NamedSpawn[] => {
+    const src = typeof source === "string" ? source : findListed(source, actorsOf(machine), shared)?.src;
+    return src === undefined ? [] : [{ ...spawn, src }];
+  });
   const children = Object.entries(stored.children ?? {});
   const running = children.filter(([, child]) => isActive(child));
   const absent = spawns.filter(
@@ -91,7 +98,7 @@ function childFinding(
   id: string,
   child: StoredChild,
   nodes: readonly AnyStateNode[],
-  spawns: readonly Spawn[],
+  spawns: readonly NamedSpawn[],
 ): Finding | null {
   const invoke = nodes.flatMap((node) => node.invoke).findLast((each) => each.id === id);
   if (invoke?.systemId !== undefined && invoke.systemId !== child.systemId) {
@@ -108,11 +115,11 @@ function childFinding(
   return wasInvoked ? warning(`the child ${id} is no longer invoked, so leaving its state will not stop it`) : null;
 }
 
-function creates(spawn: Spawn, id: string, child: StoredChild): boolean {
+function creates(spawn: NamedSpawn, id: string, child: StoredChild): boolean {
   return spawn.src === child.src && (spawn.id ?? id) === id;
 }
 
-function lackedOption({ systemId, syncSnapshot }: Spawn, child: StoredChild): string | null {
+function lackedOption({ systemId, syncSnapshot }: NamedSpawn, child: StoredChild): string | null {
   if (systemId === true && child.systemId === undefined) return "a systemId";
   if (typeof systemId === "string" && systemId !== child.systemId) return `the systemId ${systemId}`;
   return syncSnapshot && child.syncSnapshot !== true ? "syncSnapshot" : null;

@@ -48,6 +48,11 @@ describe.for<[string, (machine: current.AnyStateMachine) => unknown]>([
   });
 });
 
+it("rejects a machine of XState 5.18 among the actors of a kind", () => {
+  const actors = { old: machineOf(tooOld) };
+  expect(() => actorKind("order", machineOf(current), { actors })).toThrow(/actors\.old .*another XState made it/);
+});
+
 it("runs the actions of the oldest XState only for an event that is committed", async () => {
   const receipts: unknown[] = [];
   const actions = [() => receipts.push("sent"), oldest.assign(({ event }) => ({ cents: Number(event["amount"]) }))];

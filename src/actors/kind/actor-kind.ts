@@ -15,6 +15,7 @@ import {
   record,
   withMethods,
 } from "../../option-checks.js";
+import { isMachine } from "../../statechart/describe.js";
 import { checkSystemId } from "../../statechart/system-ids.js";
 import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { MachineView } from "../../statechart/view.js";
@@ -210,6 +211,7 @@ function resolveChildren({
 }: ActorKindOptions): Pick<KindSettings, "systemId" | "actors" | "finishedChildrenMax"> {
   for (const [name, logic] of Object.entries(record("actors", actors))) {
     withMethods(`actors.${name}`, logic, ["transition", "getInitialSnapshot"]);
+    if (isMachine(logic)) assertSupportedMachine(`actors.${name}`, logic);
   }
   return {
     ...(systemId !== undefined && { systemId: checkSystemId("systemId", systemId) }),

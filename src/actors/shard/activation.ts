@@ -74,7 +74,7 @@ export function activate(around: Surroundings, record: ActorRecord, publisher?: 
     const misfit = ownMisfitOf(kind.machine, decoded.root);
     if (misfit !== null) return { actor: null, reason: misfitReason(kind, misfit, isOlder) };
     const actor = newActor(around, record.id, record.incarnation, publisher);
-    const root = withInvokeOptions(kind.machine, decoded.root, isOlder);
+    const root = withInvokeOptions(kind.machine, decoded.root, isOlder, actor.listedActors());
     const effects = actor.restore({ ...decoded, root }, record.snapshot);
     if (!isOlder) return { actor, effects, migrated: null };
     const saved = actor.save();

@@ -104,6 +104,32 @@ describe("a running invoked child", () => {
   });
 });
 
+describe("a child whose logic only the kind lists", () => {
+  function kindOf(version: string, config: object, options: object = {}): ActorKind {
+    const office = machineOf(config);
+    const on = { remind: { actions: sendTo(({ system }) => system.get("post"), { type: "mail" }) }, mailed: "closed" };
+    const entry = spawnChild(office, { id: "office", ...options });
+    return order(version, open({ entry, on }), { actors: { office } });
+  }
+
+  it("gives its own child a new systemId", async () => {
+    const on = { mailed: { actions: sendParent({ type: "mailed" }) } };
+    const rig = await stored(kindOf("1", { invoke: MAILER, on }));
+    const next = kindOf("2", { invoke: { ...MAILER, systemId: "post" }, on });
+    expect(await valueAfter(rig, next, "remind")).toBe("closed");
+  });
+
+  it.for<[string, object, object]>([
+    ["in the child office, an always", open({ always: "closed" }), {}],
+    ["the child office was spawned without the systemId post", open({}), { systemId: "post" }],
+    ["State 'open' does not exist", nested({}), {}],
+  ])("fails the check with: %s", async ([reason, config, options]) => {
+    const rig = await stored(kindOf("1", open({ invoke: MAILER })));
+    const { problems } = await check(rig, kindOf("2", config, options));
+    expect(problems).toMatchObject([{ reason: expect.stringContaining(reason) }]);
+  });
+});
+
 describe("the check", () => {
   const entry = (options: object): object => ({ entry: spawnChild("mailer", { id: "m", ...options }) });
   const assigning = (systemId: (event: object) => string | undefined): object => ({
