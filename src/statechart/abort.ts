@@ -35,10 +35,21 @@ export function abortPromise(self: object, code: AbortCode): void {
   controller.abort(Object.defineProperty(reason, "code", { value: code, enumerable: true }));
 }
 
-/** XState does not label its logic. These two names occur in every supported version, and survive minification. */
+/**
+ * XState does not label its logic, so `start` is compared with that of `fromPromise`, which is the same in every supported
+ * version. Logic that only resembles it must keep its own `start`.
+ */
 function isFromPromise({ config, start }: AnyActorLogic): boolean {
   const source = String(start);
-  return typeof config === "function" && source.includes("AbortController") && source.includes("._relay(");
+  if (typeof config !== "function" || !source.includes("AbortController")) return false;
+  return outlineOf(source) === outlineOf(String(fromPromise(async () => {}).start));
+}
+
+/** Lists a function's property names and calls, which are the same in a minified copy of XState. */
+function outlineOf(source: string): string {
+  const code = source.replaceAll(/\/\/.*/g, "");
+  const parts = code.match(/\.\w+|(?<![\w$])(?!(?:if|return|function|start|AbortController)\b)[\w$]+\(/g) ?? [];
+  return parts.map((part) => (part.startsWith(".") ? part : "()")).join("");
 }
 
 function wrap(logic: AnyActorLogic): AnyActorLogic {

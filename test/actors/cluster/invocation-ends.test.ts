@@ -1,4 +1,5 @@
 /** How invocations end at a stop or a move, what they are told, and how many run at once. */
+import { createRequire } from "node:module";
 import { describe, expect, it } from "vitest";
 import { type AnyActorLogic, type AnyActorRef, createMachine, fromCallback, fromPromise, sendTo } from "xstate";
 import { actorKind, type ActorKindOptions, actors, attemptOf } from "../../../src/actors.js";
@@ -136,6 +137,44 @@ describe("the reason of an abort", () => {
     await cluster.world.run(100);
     await cluster.settle(machineAt(cluster.root, "shop.a").send({ type: "cancel" }));
     expect(reasonsOf(runs)).toEqual(["AbortError STATE_EXITED"]);
+  });
+});
+
+describe("promise logic", () => {
+  const minified = createRequire(import.meta.url)("../../../node_modules/xstate/dist/xstate.umd.min.js") as {
+    fromPromise: typeof fromPromise;
+  };
+  const logging: typeof fromPromise = (create) => {
+    const logic = fromPromise(create);
+    return { ...logic, transition: (...args) => logic.transition(...args) };
+  };
+
+  it.for([
+    ["inside a wrapper", logging],
+    ["of a minified copy of XState", minified.fromPromise],
+  ] as const)("%s is told why it was aborted", async ([, from]) => {
+    const codes: unknown[] = [];
+    const work = from(({ signal }) => new Promise(() => (signal.onabort = () => codes.push(signal.reason.code))));
+    const cluster = new Cluster();
+    await cluster.settle(cluster.node("a", { machine: machineOf(work) }).until("SYNCHRONIZED"));
+    await cluster.settle(machineAt(cluster.root, "shop.a").send({ type: "cancel" }));
+    expect(codes).toEqual(["STATE_EXITED"]);
+  });
+
+  it("is not mistaken for custom logic that resembles it", async () => {
+    const stream: AnyActorLogic = {
+      ...fromPromise(() => new Promise(() => {})),
+      start: (_, { self, system }) => {
+        const { signal } = new AbortController();
+        (system as unknown as { _relay(...args: unknown[]): void })._relay(self, self._parent, { type: "cancel", signal });
+      },
+    };
+    const kind = actorKind("job", machineOf(stream));
+    const cluster = new Cluster();
+    const handle = actors(await cluster.host("a", [kind])).of(kind);
+    await cluster.settle(handle.create("j"));
+    await cluster.world.run(100);
+    expect(await cluster.settle(handle.get("j"))).toMatchObject({ value: "idle" });
   });
 });
 
