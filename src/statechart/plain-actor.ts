@@ -7,7 +7,8 @@
  * PLA3. An actor that fails leaves no child running. XState itself does not stop them.
  * PLA4. An async action that rejects is an unhandled error of the root actor, not of the process.
  * PLA5. An event that `send` rejects has changed nothing.
- * PLA6. While the node stops, the error of an invocation is ignored, because the stop may have caused it.
+ * PLA6. While the node stops, the error of an invocation is ignored, because the stop may have caused it. After
+ *       `ignoreResults`, so is its result.
  */
 import { AsyncResource } from "node:async_hooks";
 import {
@@ -20,6 +21,7 @@ import {
   type AnyStateMachine,
   createActor,
   type InspectionEvent,
+  isMachineSnapshot,
   type Observer,
   type Snapshot,
 } from "xstate";
@@ -104,6 +106,7 @@ export class PlainActor {
   #reported: AnyMachineSnapshot | null = null;
   #isOver = false;
   #isStopping = false;
+  #ignoresResults = false;
   /** True after an endless chain of events: the actors then process only their stop. */
   #isHalted = false;
 
@@ -150,6 +153,11 @@ export class PlainActor {
       this.#attempt = null;
     }
     return attempt.rejection;
+  }
+
+  /** Call this when a call of the stopping node has failed, which an invocation may have caught. */
+  ignoreResults(): void {
+    this.#ignoresResults = true;
   }
 
   stop(): void {
@@ -263,6 +271,7 @@ export class PlainActor {
   }
 
   #unlessInterrupted(before: AnySnapshot, after: AnySnapshot): AnySnapshot {
+    if (after.status === "done" && this.#ignoresResults && !isMachineSnapshot(after)) return before;
     return after.status === "error" && this.#options.isHostEnding() ? before : after; // PLA6
   }
 

@@ -2,7 +2,7 @@
 import { deadlineOf, type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../errors.js";
 import { toError } from "../../mishaps.js";
-import { onDrain, onEndingCalls, onPrepareStop, onRefusingCommands } from "../../node/core/background-work.js";
+import { onCallFailure, onDrain, onEndingCalls, onPrepareStop, onRefusingCommands } from "../../node/core/background-work.js";
 import { directoryOf } from "../../node/directory/host-directory.js";
 import { directoryEvents } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
@@ -69,6 +69,11 @@ export class Hosts {
     node.on("state.changed", refreshAll);
     node.on("transport.changed", refreshAll);
     onRefusingCommands(runtime.core, refreshAll);
+    // An invocation may catch the error, and its result would then be one that the stop has caused.
+    onCallFailure(node, (code) => {
+      if (runtime.core.isLeaving || (runtime.work.isDraining && code === "DRAINING"))
+        this.#byKind.forEach((host) => host?.stopInvocations());
+    });
   }
 
   async host(kinds: readonly ActorKind[], options: ActorHostOptions): Promise<ActorHost> {

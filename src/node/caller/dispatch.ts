@@ -8,6 +8,7 @@ import { CommandError, type CommandErrorCode } from "../../errors.js";
 import { callUser } from "../../mishaps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
+import { tellCallFailure } from "../core/background-work.js";
 import type { NodeCore } from "../core/core.js";
 import type { OwnCalls } from "../core/own-calls.js";
 import type { DirectCall, RoutableCall } from "../direct/direct-call.js";
@@ -258,6 +259,7 @@ export class Dispatch implements RoutableCall, CallSink, Waiting {
 
   #fail(outcome: Outcome, status: Uncompleted): void {
     if (this.#measured !== undefined) endCall(this.#measured, outcome, this.route);
+    if (status !== "failed" && status !== "cancelled") tellCallFailure(this.#port.core, outcome.code);
     this.#taker.uncompleted(status, this.#toError(outcome, status), this);
   }
 

@@ -65,6 +65,21 @@ export function tellEndingCalls(core: NodeCore): void {
   for (const listener of callEndListeners.get(core) ?? []) listener();
 }
 
+const callFailureListeners = new WeakMap<NodeCore, Set<(code: string) => void>>();
+
+/**
+ * Calls `listener` when one of the endpoint's own calls ends without an answer from a handler, before the caller learns of
+ * it. Returns a function that unregisters.
+ */
+export function onCallFailure(endpoint: object, listener: (code: string) => void): () => void {
+  return register(callFailureListeners, endpoint, listener);
+}
+
+/** The listeners run in a microtask, because the caller may be in the middle of a step. */
+export function tellCallFailure(core: NodeCore, code: string): void {
+  for (const listener of callFailureListeners.get(core) ?? []) void Promise.resolve(code).then(listener);
+}
+
 const refusalListeners = new WeakMap<NodeCore, Set<() => void>>();
 
 /** Calls `listener` when `drain()` makes the node refuse new commands. Returns a function that unregisters. */

@@ -15,7 +15,7 @@ import { EndlessLoopError } from "../../statechart/loop-bounds.js";
 import { PlainActor, type PlainStep } from "../../statechart/plain-actor.js";
 import { activeStates, eventProblem, innermostStates, type MachineView } from "../../statechart/view.js";
 import { isDependencyDown } from "../../supervision/exit.js";
-import { onDrain, onEndingCalls } from "../core/background-work.js";
+import { onCallFailure, onDrain, onEndingCalls } from "../core/background-work.js";
 import { untilTrue } from "../ending/shutdown.js";
 import type { Node } from "../node.js";
 import { describeIssues } from "../options/schema-issues.js";
@@ -49,6 +49,7 @@ export class MachineHost {
     node.on("state.changed", () => this.#followNode());
     node.on("node.ended", () => this.#actor?.stop());
     onEndingCalls(node, () => this.#actor?.stop());
+    onCallFailure(node, () => this.#runtime.core.isLeaving && this.#actor?.ignoreResults());
     onDrain(node, async () => {
       await this.#until(() => this.#runtime.work.executor.size === 0); // MHO4
       this.#actor?.stop();

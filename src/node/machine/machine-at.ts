@@ -15,7 +15,7 @@ import {
   type StateOf,
   wantedStates,
 } from "../../statechart/view.js";
-import { onDrain } from "../core/background-work.js";
+import { onDrain, tellCallFailure } from "../core/background-work.js";
 import { coreOf } from "../core/endpoint-core.js";
 import type { Endpoint } from "../node.js";
 import type { PathCallOptions } from "../options/calls.js";
@@ -215,9 +215,13 @@ class Follower implements Disposable {
     const what = `${awaited} of the machine at ${path}`;
     this.#deadline = deadlineOf(options, { clock: endpoint.clock, what, why: () => this.#problem });
     // A stop waits for the endpoint's own calls, and this one would be repeated for ever.
-    const end = (): void => this.#deadline.end(new NodeEndedError(endpoint.path, `it no longer waits for ${what}`));
+    const core = coreOf(endpoint);
+    const end = (): void => {
+      if (core !== undefined) tellCallFailure(core, "NODE_ENDED");
+      this.#deadline.end(new NodeEndedError(endpoint.path, `it no longer waits for ${what}`));
+    };
     this.#cleanups = [onDrain(endpoint, async () => end()), endpoint.on("node.ended", end)];
-    if (coreOf(endpoint)?.isOver === true) end();
+    if (core?.isOver === true) end();
   }
 
   async next(question: { watcher?: string; states?: readonly string[] }): Promise<[MachineView, ...MachineView[]]> {

@@ -1,7 +1,7 @@
 /** How invocations end at a stop or a move, what they are told, and how many run at once. */
 import { createRequire } from "node:module";
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyActorRef, createMachine, fromCallback, fromPromise, sendTo } from "xstate";
+import { type AnyActorLogic, type AnyActorRef, createMachine, fromCallback, fromPromise, type InspectionEvent, sendTo } from "xstate";
 import { actorKind, type ActorKindOptions, actors, attemptOf } from "../../../src/actors.js";
 import { machineAt, nodeOf } from "../../../src/index.js";
 import { tasks } from "../../../src/services.js";
@@ -77,6 +77,43 @@ describe("an orderly stop", () => {
     await cluster.settle(first.stop());
     await cluster.host("b", [kind]);
     expect(await cluster.settle(actors(cluster.root).of(kind).get("j"))).toMatchObject({ value: "working" });
+  });
+
+  /** After 500 ms the invocation calls its own node, and returns a fallback if that fails. */
+  function withFallback(cluster: Cluster) {
+    return machineOf(
+      fromPromise(async ({ system }) => {
+        const node = nodeOf(system);
+        await new Promise<void>((resolve) => cluster.world.clock.setTimeout(resolve, 500));
+        return node.call(node.path, "slow", null).catch(() => "fallback");
+      }),
+    );
+  }
+
+  it.for(["stop", "drain"] as const)("is no result of an invocation whose call the %s refuses", async (end) => {
+    const cluster = new Cluster({ isHosting: false });
+    const kind = actorKind("job", withFallback(cluster));
+    const node = cluster.node("a", slowHandler(cluster));
+    await cluster.settle(actors(node).host([kind], { state: cluster.state }));
+    await cluster.settle(actors(node).of(kind).create("j"));
+    void cluster.root.call(node.path, "slow", null).catch(() => {});
+    await cluster.world.run(100);
+    await cluster.settle(node[end]());
+    const store = await cluster.state.open(kind.name);
+    expect(await store.scan({ limit: 1 })).toMatchObject([{ states: ["working"] }]);
+  });
+
+  it("does not lead a machine node to onDone with a fallback", async () => {
+    const cluster = new Cluster();
+    const entered: string[] = [];
+    const inspect = (event: InspectionEvent): void => {
+      if (event.type === "@xstate.event") entered.push(event.event.type);
+    };
+    const node = cluster.node("a", { machine: withFallback(cluster), inspect, ...slowHandler(cluster) });
+    await cluster.settle(node.until("SYNCHRONIZED"));
+    await cluster.settle((await stopSlowly(cluster, "a")).stopped);
+    expect(entered).toContain("xstate.promise.resolve");
+    expect(entered.filter((type) => type.startsWith("xstate.done.actor.0"))).toEqual([]);
   });
 
   it("commits results while it waits for handlers, but no errors", async () => {
