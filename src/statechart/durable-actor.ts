@@ -32,6 +32,9 @@ import {
   type EndedLimits,
   forgetResults,
   pruneFinished,
+  type Pruning,
+  pruningAfter,
+  PRUNINGS_WHEN_FULL,
   referenceTo,
   trimObservable,
 } from "./ended-children.js";
@@ -98,6 +101,8 @@ export class DurableActor implements Tree {
   readonly #timers = new TimerTable(() => this.nextSerial());
   /** The children that may be running. */
   #children: Set<Member> | undefined;
+  /** The children that the current step has created. */
+  #created: Member[] | undefined;
   #root: Member | undefined;
   #inspection: Subscription | undefined;
   #mode: "idle" | "stepping" | "restoring" | "reading" = "idle";
@@ -309,6 +314,7 @@ export class DurableActor implements Tree {
     const member = newMember({ tree: this, ref, parent, path, logic: inner, type, handle });
     ref.logic = logic;
     exposeActor(member); // XS4
+    if (parent !== undefined && this.isStepping) (this.#created ??= []).push(member);
     if (parent !== undefined) return this.watch(member);
     this.#root = member;
     exposeSystem(member);
@@ -351,8 +357,9 @@ export class DurableActor implements Tree {
       throw new StepFailure("notStorable", `two running children have the id ${twin.ref.id}; stop the first one`);
     }
     let bytes = this.#encode(outline, context);
-    if (this.#children !== undefined && bytes.length > this.#limits.bytesMax) {
-      this.#prune(root, true);
+    for (const pruning of this.#children === undefined ? NONE : PRUNINGS_WHEN_FULL) {
+      if (bytes.length <= this.#limits.bytesMax) break;
+      this.#prune(root, pruning);
       outline = this.#newOutline(root);
       bytes = this.#encode(outline, context);
     }
@@ -377,16 +384,18 @@ export class DurableActor implements Tree {
   /** Completes the children that have ended in this step. Returns them as the step's commit is to show them. */
   #settleChildren(root: Member): readonly Entry[] {
     if (this.#children === undefined) return NONE;
+    const pruning = pruningAfter(this.#created ?? NONE, this.#limits);
     const ended = [...this.#children].filter((member) => !isRunning(member));
     const entries = ended.map((member) => ({ member, snapshot: endChild(member, this.#limits, this.#locate) }));
     for (const member of ended) this.#children.delete(member);
-    this.#prune(root, false);
+    this.#prune(root, pruning);
+    this.#created = undefined;
     return entries;
   }
 
-  #prune(root: Member, isFull: boolean): void {
+  #prune(root: Member, pruning: Pruning): void {
     const running = [root, ...(this.#children ?? NONE)];
-    if (isRunning(root)) pruneFinished(running, this.#timers.timers, this.#limits, this.#locate, isFull);
+    if (isRunning(root)) pruneFinished(running, this.#timers.timers, pruning, this.#limits, this.#locate);
   }
 
   /** The snapshots of children that have left the tree are kept only if there is room for them. */

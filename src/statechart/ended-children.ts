@@ -3,12 +3,12 @@
  * steps see the same whether or not the actor was loaded again in between.
  *
  * A child keeps those of its results that can be stored. As in XState, the machine can read them from its `children`,
- * so a finished child is pruned only if the kind asks for that or the snapshot has outgrown its limit. A child without a
- * reference then keeps only small results, and stays in `children` only while it is one of the latest to have finished.
+ * so those are pruned late: the earliest go when the machine spawns more, or when the snapshot needs the room. A child
+ * to which the machine holds a reference is never pruned.
  */
 import { type AnyActorRef, type AnyMachineSnapshot, matchesState, type Snapshot, type StateValue } from "xstate";
 import { type Member, members, trim } from "./durable-logic.js";
-import { isAttached, isInvoked, statusOf } from "./durable-persist.js";
+import { isAttached, isInvoked, isRunning, statusOf } from "./durable-persist.js";
 import type { LiveTimer } from "./durable-timers.js";
 import { mapReferences } from "./references.js";
 import { type EndedSnapshot, type Locate, storedBytesOf, type StoredReference } from "./snapshot-codec.js";
@@ -20,15 +20,31 @@ type Fields = Readonly<Record<string, unknown>>;
 export interface EndedLimits {
   /** The limit for the whole snapshot. */
   readonly bytesMax: number;
-  /** How many finished children without a reference a machine keeps. If undefined, all until the snapshot is full. */
+  /** How many finished children without a reference a machine keeps, if the kind says so. */
   readonly finishedChildrenMax: number | undefined;
 }
+
+export interface Pruning {
+  /** @default all running machines */
+  readonly parents?: Iterable<Member>;
+  readonly childrenMax: number;
+  /** Children that are neither pruned nor counted. */
+  readonly spared?: ReadonlySet<Member>;
+  /** Whether the children that stay lose their large results. */
+  readonly isTrimming: boolean;
+}
+
+/** Tried in this order until a snapshot fits its limit. */
+export const PRUNINGS_WHEN_FULL: readonly Pruning[] = [
+  ...[64, 32, 16].map((childrenMax) => ({ childrenMax, isTrimming: false })),
+  ...[16, 0].map((childrenMax) => ({ childrenMax, isTrimming: true })),
+];
 
 const RESULTS = ["context", "output", "error"] as const;
 /** A result that the machine has no reference to may take this part of the snapshot's limit. */
 const UNREFERENCED_SHARE = 1 / 256;
-/** Takes the place of `finishedChildrenMax` once the snapshot has been full. */
-const KEPT_WHEN_FULL = 16;
+/** Each child that is kept adds to the time of every step. */
+const KEPT_BY_DEFAULT = 128;
 
 /** Completes the end of a child that is no longer running. Returns its last snapshot, with all its results. */
 export function endChild(member: Member, { bytesMax }: EndedLimits, locate: Locate): AnySnapshot {
@@ -63,25 +79,34 @@ function trimResults(member: Member, bytesMax: number, locate: Locate): void {
 export function pruneFinished(
   running: readonly Member[],
   timers: readonly LiveTimer[],
-  limits: EndedLimits,
+  { parents = running, childrenMax, spared, isTrimming }: Pruning,
+  { bytesMax }: EndedLimits,
   locate: Locate,
-  isFull: boolean,
 ): void {
-  const { bytesMax, finishedChildrenMax = KEPT_WHEN_FULL } = limits;
-  const smallBytes = Math.max(16, bytesMax * UNREFERENCED_SHARE);
+  const smallBytes = isTrimming ? Math.max(16, bytesMax * UNREFERENCED_SHARE) : Infinity;
   let referenced: ReadonlySet<Member> | undefined;
-  for (const parent of running) {
-    if (!isFull && !parent.hasPruned && limits.finishedChildrenMax === undefined) continue;
+  for (const parent of parents) {
     const finished = finishedChildrenOf(parent);
-    if (finished.length <= finishedChildrenMax && finished.every((each) => each.resultBytes <= smallBytes)) continue;
+    if (finished.length <= childrenMax && finished.every((each) => each.resultBytes <= smallBytes)) continue;
     const kept = (referenced ??= referencedBy(running, timers));
-    const loose = finished.filter((member) => !kept.has(member));
+    const loose = finished.filter((member) => !kept.has(member) && spared?.has(member) !== true);
     for (const member of loose) if (member.resultBytes > smallBytes) trimResults(member, smallBytes, locate);
     const spawned = loose
       .filter((member) => !isInvoked(member))
       .toSorted((one, other) => other.endOrder - one.endOrder);
-    if (spawned.length > finishedChildrenMax) removeChildren(parent, spawned.slice(finishedChildrenMax));
+    if (spawned.length > childrenMax) removeChildren(parent, spawned.slice(childrenMax));
   }
+}
+
+/**
+ * The pruning after a step that has created these children. By default only a `spawn` causes one, so a machine can read
+ * the results of any number of children that it has spawned together.
+ */
+export function pruningAfter(created: readonly Member[], { finishedChildrenMax }: EndedLimits): Pruning {
+  if (finishedChildrenMax !== undefined) return { childrenMax: finishedChildrenMax, isTrimming: true };
+  const spawned = created.filter((member) => isRunning(member.parent) && !isInvoked(member));
+  const parents = new Set(spawned.map(({ parent }) => parent as Member));
+  return { parents, childrenMax: KEPT_BY_DEFAULT, spared: new Set(spawned), isTrimming: false };
 }
 
 function finishedChildrenOf({ type, ref }: Member): Member[] {

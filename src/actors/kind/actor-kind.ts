@@ -95,7 +95,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   readonly actors?: Readonly<Record<string, AnyActorLogic>>;
   /**
    * How many finished spawned children a machine keeps in `children` if no context refers to them. With this option, such
-   * children keep only small results. @default all, and 16 once they have filled the snapshot
+   * children keep only small results. @default the latest 128 at each spawn, or fewer if the snapshot needs the room
    */
   readonly finishedChildrenMax?: number;
   /** How many events `explain` lists. They are stored with the snapshot. @default 10 */

@@ -181,18 +181,30 @@ describe.for([
     actions: enqueueActions(({ event, enqueue }) => enqueue.spawnChild("job", { id: (event as AnyEventObject)["id"] })),
   };
 
-  it("keeps all finished children and their results until the snapshot is full, and few from then on", async () => {
-    const outputs = look((_, self) =>
-      Object.values<AnyActorRef>(self.getSnapshot().children).map((child) => child.getSnapshot().output?.length ?? 0),
-    );
+  const outputs = look((_, self) =>
+    Object.values<AnyActorRef>(self.getSnapshot().children).map((child) => child.getSnapshot().output?.length ?? 0),
+  );
+
+  it("reads the results of all children that it has spawned together, and prunes them at the next spawn", async () => {
+    const entry = Array.from({ length: 130 }, (_, place) => spawnChild("job", { id: `job-${place}` }));
+    const job = createMachine({ type: "final", output: "x" });
+    const spawnAll = { actions: entry };
+    const { send } = await start(machineOf({ context: {}, on: { spawnAll, work, look: outputs } }, { job }));
+    await send("spawnAll");
+    expect((await send("look")).context.seen).toEqual(entry.map(() => 1));
+    await send("work", { id: "next" });
+    expect((await send("look")).context.seen).toHaveLength(129);
+  });
+
+  it("prunes finished children when the snapshot needs the room", async () => {
     const job = fromPromise(async () => "x".repeat(200));
     const machine = machineOf({ context: {}, on: { work, look: outputs } }, { job });
-    const { send, stored } = await start(machine, { maxSnapshotBytes: 8_000 });
-    for (let place = 0; place < 20; place++) await send("work", { id: `job-${place}` });
-    expect((await send("look")).context.seen).toEqual(Array.from({ length: 20 }, () => 200));
-    for (let place = 20; place < 45; place++) await send("work", { id: `job-${place}` });
-    expect((await send("look")).context.seen).toHaveLength(16);
-    expect((await stored()).length).toBeLessThan(2_000);
+    const { send } = await start(machine, { maxSnapshotBytes: 2_000 });
+    for (let place = 0; place < 4; place++) await send("work", { id: `job-${place}` });
+    expect((await send("look")).context.seen).toEqual([200, 200, 200, 200]);
+    for (let place = 4; place < 8; place++) await send("work", { id: `job-${place}` });
+    const { seen } = (await send("look")).context;
+    expect([seen.length, seen[0]]).toEqual([8, 0]);
   });
 
   it.for(["the top machine", "a child"])("ignores what %s sends to a pruned child", async (sender) => {
