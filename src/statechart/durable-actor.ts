@@ -237,7 +237,11 @@ export class DurableActor implements Tree {
     }
   }
 
-  withPrunedChildren(member: Member, before: AnySnapshot, transition: (given: AnySnapshot) => AnySnapshot): AnySnapshot {
+  withPrunedChildren(
+    member: Member,
+    before: AnySnapshot,
+    transition: (given: AnySnapshot) => AnySnapshot,
+  ): AnySnapshot {
     return withPrunedChildren(member, before, this.#prunedIds, transition);
   }
 

@@ -18,7 +18,12 @@ type Stored = StoredSnapshot<unknown>;
  * @param isUpgrade Whether to drop a `systemId` that the `invoke` does not declare. Under the same version of the
  * machine, that is a child which was spawned in place of the invoked one.
  */
-export function withInvokeOptions(machine: AnyStateMachine, stored: Stored, isUpgrade: boolean, shared: ListedActors): Stored {
+export function withInvokeOptions(
+  machine: AnyStateMachine,
+  stored: Stored,
+  isUpgrade: boolean,
+  shared: ListedActors,
+): Stored {
   if (stored.children === undefined) return stored;
   const updated = updateMachine(machine, stored, isUpgrade, shared);
   const ids = systemIdsOf(updated);

@@ -39,7 +39,9 @@ export function withPrunedChildren(
   };
   const known: Record<PropertyKey, unknown> = { ...(before as AnyMachineSnapshot).children };
   for (const id of prunedIds) known[id] ??= standIn(id);
-  const children = new Proxy(known, { get: (_, id) => known[id] ?? (typeof id === "string" ? standIn(id) : undefined) });
+  const children = new Proxy(known, {
+    get: (_, id) => known[id] ?? (typeof id === "string" ? standIn(id) : undefined),
+  });
   const given = { ...before, children };
   try {
     const after = transition(given) as AnyMachineSnapshot;

@@ -25,7 +25,13 @@ type NamedSpawn = Omit<Spawn, "source"> & { readonly src: string };
  * @throws StepFailure
  */
 export function upgradeFindings(machine: AnyStateMachine, actor: DurableActor, original: Stored): Finding[] {
-  const machines = runningMachines(machine, actor.listedActors(), decodeSnapshot(actor.save().bytes).root, original, []);
+  const machines = runningMachines(
+    machine,
+    actor.listedActors(),
+    decodeSnapshot(actor.save().bytes).root,
+    original,
+    [],
+  );
   const findings = machines.flatMap((each) =>
     [...missingFields(each), ...unhandledEvents(each, machines), ...childFindings(each)].map(located(each)),
   );

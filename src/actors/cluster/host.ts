@@ -2,7 +2,13 @@
 import { deadlineOf, type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { ActorError, InvalidOptionError } from "../../errors.js";
 import { toError } from "../../mishaps.js";
-import { onCallFailure, onDrain, onEndingCalls, onPrepareStop, onRefusingCommands } from "../../node/core/background-work.js";
+import {
+  onCallFailure,
+  onDrain,
+  onEndingCalls,
+  onPrepareStop,
+  onRefusingCommands,
+} from "../../node/core/background-work.js";
 import { directoryOf } from "../../node/directory/host-directory.js";
 import { directoryEvents } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";

@@ -122,7 +122,7 @@ export class Stepper {
   /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
   attempt(input: StepInput, cause: Cause, base: ActorRecord = this.#head as ActorRecord): Change | StepFailure {
     let outcome = this.#attempt(input, cause, base);
-    for (const ids: string[] = []; outcome instanceof PrunedChildFailure && ids.length < PRUNED_IDS_MAX; ) {
+    for (const ids: string[] = []; outcome instanceof PrunedChildFailure && ids.length < PRUNED_IDS_MAX;) {
       ids.push(outcome.id);
       outcome = this.#attempt(input, cause, base, ids);
     }

@@ -1,7 +1,15 @@
 /** How invocations end at a stop or a move, what they are told, and how many run at once. */
 import { createRequire } from "node:module";
 import { describe, expect, it } from "vitest";
-import { type AnyActorLogic, type AnyActorRef, createMachine, fromCallback, fromPromise, type InspectionEvent, sendTo } from "xstate";
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  createMachine,
+  fromCallback,
+  fromPromise,
+  type InspectionEvent,
+  sendTo,
+} from "xstate";
 import { actorKind, type ActorKindOptions, actors, attemptOf } from "../../../src/actors.js";
 import { machineAt, nodeOf } from "../../../src/index.js";
 import { tasks } from "../../../src/services.js";
@@ -203,7 +211,10 @@ describe("promise logic", () => {
       ...fromPromise(() => new Promise(() => {})),
       start: (_, { self, system }) => {
         const { signal } = new AbortController();
-        (system as unknown as { _relay(...args: unknown[]): void })._relay(self, self._parent, { type: "cancel", signal });
+        (system as unknown as { _relay(...args: unknown[]): void })._relay(self, self._parent, {
+          type: "cancel",
+          signal,
+        });
       },
     };
     const kind = actorKind("job", machineOf(stream));
