@@ -117,7 +117,7 @@ describe("an orderly stop", () => {
     const inspect = (event: InspectionEvent): void => {
       if (event.type === "@xstate.event") entered.push(event.event.type);
     };
-    const node = cluster.node("a", { machine: withFallback(cluster), inspect, ...slowHandler(cluster) });
+    const node = cluster.node("a", { machine: withFallback(cluster), inspect, ...slowHandler(cluster) } as object);
     await cluster.settle(node.until("SYNCHRONIZED"));
     await cluster.settle((await stopSlowly(cluster, "a")).stopped);
     expect(entered).toContain("xstate.promise.resolve");
@@ -199,9 +199,11 @@ describe("promise logic", () => {
     ["of a minified copy of XState", minified.fromPromise],
   ] as const)("%s is told why it was aborted", async ([, from]) => {
     const codes: unknown[] = [];
-    const work = from(({ signal }) => new Promise(() => (signal.onabort = () => codes.push(signal.reason.code))));
+    const work = from(
+      ({ signal }) => new Promise(() => signal.addEventListener("abort", () => codes.push(signal.reason.code))),
+    );
     const cluster = new Cluster();
-    await cluster.settle(cluster.node("a", { machine: machineOf(work) }).until("SYNCHRONIZED"));
+    await cluster.settle(cluster.node("a", { machine: machineOf(work) } as object).until("SYNCHRONIZED"));
     await cluster.settle(machineAt(cluster.root, "shop.a").send({ type: "cancel" }));
     expect(codes).toEqual(["STATE_EXITED"]);
   });
@@ -211,6 +213,7 @@ describe("promise logic", () => {
       ...fromPromise(() => new Promise(() => {})),
       start: (_, { self, system }) => {
         const { signal } = new AbortController();
+        // oxlint-disable-next-line no-underscore-dangle -- custom logic has no other way to reach its parent
         (system as unknown as { _relay(...args: unknown[]): void })._relay(self, self._parent, {
           type: "cancel",
           signal,
