@@ -12,6 +12,8 @@ const SUSPECT_AFTER = 2;
 export const TURN_MS = 5_000;
 /** How many marks are kept beyond `interruptionsMax`. */
 const EXTRA_MARKS = 8;
+/** One mark proves nothing: it may be that of a replaced process that is still stopping. */
+const CULPRIT_MARKS_MIN = 2;
 const NONE: Interruptions = { hosts: [], strikes: 0, turn: null };
 
 /** Why an invocation must run apart from the others. */
@@ -24,17 +26,19 @@ export interface Suspicion {
 export interface Marker {
   readonly host: string;
   readonly interruptionsMax: number;
+  /** Whether another process is known to have stopped in order, although it could not remove its marks. */
+  readonly hasDeparted?: (host: string) => boolean;
 }
 
 export function isMarkedBy(progress: Progress, serial: number, { host }: Marker): boolean {
   return retryOf(progress, serial)?.interruptions?.hosts.at(-1) === host;
 }
 
-/** The interruptions without this process's mark: the process is alive, so its own run has not killed it. */
-export function interruptionsOf(progress: Progress, serial: number, { host }: Marker): Interruptions {
+/** The interruptions without the marks of processes that were not killed: this one, and those that stopped in order. */
+export function interruptionsOf(progress: Progress, serial: number, { host, hasDeparted }: Marker): Interruptions {
   const stored = retryOf(progress, serial)?.interruptions ?? NONE;
-  const hosts = stored.hosts.filter((each) => each !== host);
-  if (stored.hosts.at(-1) !== host) return { ...stored, hosts };
+  const hosts = stored.hosts.filter((each) => each !== host && hasDeparted?.(each) !== true);
+  if (stored.hosts.at(-1) === hosts.at(-1)) return { ...stored, hosts };
   return { hosts, strikes: stored.strikes - Number(stored.turn !== null), turn: null };
 }
 
@@ -45,7 +49,7 @@ export function suspicionOf({ hosts, strikes }: Interruptions, { interruptionsMa
 
 /** Only an invocation that ran alone when its process died is blamed for the crash. */
 export function isCulprit({ hosts, turn }: Interruptions, { interruptionsMax }: Marker): boolean {
-  return turn === "alone" && hosts.length >= interruptionsMax;
+  return turn === "alone" && hosts.length >= Math.max(CULPRIT_MARKS_MIN, interruptionsMax);
 }
 
 /** The interruptions as they must read if the run that starts now kills its process. */

@@ -14,6 +14,7 @@ import type { MessagePort, Shard, ShardLimits, ShardObserver, ShardStats } from 
 import { startShard } from "../shard/shard.js";
 import { Tracing } from "../shard/tracing.js";
 import type { KindStore, ShardStore } from "../state/state.js";
+import { hasDeparted } from "./departures.js";
 import { inBackground } from "./directory-client.js";
 import { withinGeneration } from "./generations.js";
 import { HostOperations } from "./host-operations.js";
@@ -64,7 +65,10 @@ export class KindHost {
   constructor(options: KindHostOptions) {
     const { kind, store, router, leaseMs } = options;
     this.#options = options;
-    this.#invocations = invocationHost(kind, router.clock, router.runtime.core);
+    this.#invocations = {
+      ...invocationHost(kind, router.clock, router.runtime.core),
+      hasDeparted: (boot) => hasDeparted(store, boot),
+    };
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({

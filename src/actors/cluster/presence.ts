@@ -8,6 +8,7 @@
 import { textOf } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
 import type { KindStore, PresenceRecord } from "../state/state.js";
+import { announce } from "./departures.js";
 import type { Membership } from "./membership.js";
 import type { StorageHealth } from "./storage-health.js";
 
@@ -42,7 +43,7 @@ const RENEWALS_OF_A_RIVAL = 2;
 export async function proveWritable(store: KindStore, signal: AbortSignal): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return void (await store.announce?.("starting", 0));
+      return void (await announce(store, "starting", 0));
     } catch (error) {
       if (attempt === FAILURES_MAX || signal.aborted) throw error;
     }
@@ -93,9 +94,9 @@ export class Presence {
     const ttlMs = membership.isListed && this.rival === null ? INTERVALS_PER_TTL * this.#intervalMs : 0; // PR2
     const doOthersWork = health.doOthersWork();
     this.#sentAtMs = core.now();
-    let records: readonly PresenceRecord[] | undefined;
+    let records: readonly PresenceRecord[];
     try {
-      records = await store.announce?.(this.#name, ttlMs);
+      records = await announce(store, this.#name, ttlMs);
     } catch (error) {
       return this.#failed(textOf(error), doOthersWork);
     } finally {
@@ -104,7 +105,7 @@ export class Presence {
     if (this.#isStopped) return;
     this.#failures = 0;
     health.recovered();
-    this.#review(records ?? []);
+    this.#review(records);
   }
 
   #failed(reason: string, doOthersWork: boolean): void {

@@ -23,6 +23,7 @@ import { compareVersions } from "../../../machines/actors/versions.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import type { Shard, ShardEnd } from "../shard/ports.js";
 import type { KindStore, ShardStore } from "../state/state.js";
+import { recordDeparture } from "./departures.js";
 import { Membership } from "./membership.js";
 import { ShardSlot } from "./shard-slot.js";
 import { StorageMonitor } from "./storage-monitor.js";
@@ -67,6 +68,8 @@ export class ShardKeeper {
   #owners: readonly (ShardOwner | undefined)[] = [];
   #isLeaving = false;
   #isStopped = false;
+  /** Whether a shard has ended without an orderly close, and so may hold crash marks of this host. */
+  #hasLostShard = false;
   #isReviewDue = false;
   #forgetRetry: (() => void) | null = null;
   #forgetConfirmation: (() => void) | null = null;
@@ -161,7 +164,10 @@ export class ShardKeeper {
     const left = this.#port.runtime.core.isOver ? this.membership.leave() : null;
     await Promise.all(slots.map(({ ended }) => ended));
     signal?.removeEventListener("abort", abort);
-    await (left ?? this.membership.leave());
+    const { core } = this.#port.runtime;
+    const recorded =
+      this.#hasLostShard && core.isLeaving && !core.isOver ? recordDeparture(this.#port.store, core) : null;
+    await Promise.all([left ?? this.membership.leave(), recorded]);
   }
 
   get #path(): string {
@@ -280,6 +286,7 @@ export class ShardKeeper {
 
   #ended(shard: number, end: ShardEnd): void {
     this.slots.delete(shard);
+    this.#hasLostShard ||= end.cause !== "closed";
     if (end.cause === "fenced" || end.cause === "failed") this.#noteSetback(shard, end);
     else this.#setbacks.delete(shard);
     this.refresh();
