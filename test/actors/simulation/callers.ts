@@ -1,9 +1,11 @@
 /** Makes calls to the actors, and checks each answer against the history. */
-import { type ActorAnswer, ActorError, type ActorsOf } from "../../../src/actors.js";
+import { isDeepStrictEqual } from "node:util";
+import { type ActorAnswer, ActorError, type ActorsOf, type ActorView } from "../../../src/actors.js";
 import { codeOf, textOf } from "../../../src/mishaps.js";
+import { nameOf, type RecorderContext, type RecorderEvent } from "./events.js";
 import type { History, Mark } from "./history.js";
-import type { Journal } from "./journal.js";
-import { nameOf, type RecorderContext, type RecorderEvent } from "./machine.js";
+import type { Journal, Problem } from "./journal.js";
+import type { Settings } from "./settings.js";
 
 /** A node or client that calls actors. */
 export interface Caller {
@@ -31,6 +33,11 @@ const EXPECTED: ReadonlySet<string> = new Set([
 
 export class Callers {
   calls = 0;
+  /** Set while no message is lost or late and no shard moves, so that no call has a reason to be repeated. */
+  isUndisturbed = false;
+  /** What the watch of each actor has seen last. */
+  readonly #watched = new Map<string, ActorView>();
+  readonly #settings: Settings;
   readonly #history: History;
   readonly #journal: Journal;
   /** For each event: how many of its calls have not been told `notStarted`. */
@@ -40,7 +47,8 @@ export class Callers {
   /** For each caller and actor: the acknowledged events, with the numbers of their calls. */
   readonly #acknowledged = new Map<string, (readonly [call: number, name: string])[]>();
 
-  constructor(history: History, journal: Journal) {
+  constructor(history: History, journal: Journal, settings: Settings) {
+    this.#settings = settings;
     this.#history = history;
     this.#journal = journal;
   }
@@ -48,7 +56,8 @@ export class Callers {
   create(caller: Caller, id: string, timeoutMs: number): Promise<Result> {
     const life = `create${this.calls}`;
     return this.#call(caller, id, life, async (check) => {
-      const answer = check(await caller.actors.create(id, { id, life }, { timeoutMs, idempotencyKey: life }));
+      const input = { id, life, ballast: "x".repeat(this.#settings.ballastBytes) };
+      const answer = check(await caller.actors.create(id, input, { timeoutMs, idempotencyKey: life }));
       if (answer.isDuplicate || (answer.context as RecorderContext).life === life) return;
       this.#journal.violated("linearizable", `${life} claims to have created ${id}, and another call did`);
     });
@@ -82,13 +91,17 @@ export class Callers {
     const isRepeated = this.#possible.has(name);
     const number = this.calls;
     this.#count(name, 1);
-    return this.#call(caller, id, name, async (check) => {
+    return this.#call(caller, id, name, async (check, mark) => {
       const options = { timeoutMs, ...(hasKey && { idempotencyKey: name }) };
       const answer = await caller.actors.send(id, event, options).catch((error: unknown) => {
         if (error instanceof ActorError && error.outcome === "notStarted") this.#count(name, -1);
         throw error;
       });
-      this.#checkFirst(name, check(answer));
+      check(answer);
+      // Without a key of its own, a caller is not told that a fault made it repeat the call.
+      if (hasKey || this.isUndisturbed) this.#checkOwn(name, answer, isRepeated);
+      if (this.#history.hasRestartedSince(mark)) return;
+      this.#checkFirst(name, answer);
       if (!(answer.context as RecorderContext).log.some((entry) => nameOf(entry) === name)) {
         // Keys outlive their actor, so a deleted one may have applied the event.
         if (answer.isDuplicate && this.#history.wasDeletedSince(id, 0)) return;
@@ -103,8 +116,31 @@ export class Callers {
       let mark = first;
       for await (const change of caller.actors.watch(id, { signal })) {
         this.#history.checkView(change, `a watch of ${id}`, mark);
+        const last = this.#watched.get(id)?.revision ?? Infinity;
+        if (this.isUndisturbed && change.revision > last + 1) {
+          this.#journal.violated("watch", `a watch of ${id} skips from revision ${last} to ${change.revision}`);
+        }
+        this.#watched.set(id, change);
         mark = { ...mark, life: (change.context as RecorderContext).life, revision: change.revision + 1 };
       }
+    });
+  }
+
+  /** Null if the watch of the actor has seen its last stored event. */
+  watchBehind(id: string): Problem {
+    const seen = (this.#watched.get(id)?.context as RecorderContext | undefined)?.log;
+    if (seen !== undefined && isDeepStrictEqual(seen.at(-1), this.#history.actors.get(id)?.log.at(-1))) return null;
+    return ["watch", `a watch of ${id} does not reach the stored state`];
+  }
+
+  /** Call it when no message is in flight. */
+  deadLetters(caller: Caller, timeoutMs: number): Promise<Result> {
+    return this.#call(caller, "", "deadLetters", async () => {
+      const listed = new Set(
+        (await caller.actors.deadLetters({ timeoutMs })).map(({ event }) => (event as RecorderEvent).op),
+      );
+      const missing = [...this.#history.deadLetters].find((op) => !listed.has(op));
+      if (missing !== undefined) this.#journal.violated("messages", `the dead letter ${missing} is not listed`);
     });
   }
 
@@ -140,17 +176,20 @@ export class Callers {
   }
 
   #isJustified(code: string, id: string, name: string, mark: Mark): boolean {
-    const wasDeleted = this.#history.wasDeletedSince(id, mark.deletions);
+    const isGone = this.#history.wasDeletedSince(id, mark.deletions) || this.#history.hasRestartedSince(mark);
     if (code === "ACTOR_NOT_FOUND") return this.#wasAbsent(id, mark);
-    if (code === "ACTOR_DONE") return wasDeleted || this.#history.actors.get(id)?.row.status === "done";
+    if (code === "ACTOR_DONE") return isGone || this.#history.actors.get(id)?.row.status === "done";
     if (code === "ACTOR_STEP_FAILED") return name.startsWith("fail");
-    if (code === "ACTOR_PAUSED") return wasDeleted || this.#history.actors.get(id)?.wasPaused === true;
+    if (code === "ACTOR_TOO_LARGE") return name.startsWith("bloat") || name.startsWith("tell oversized");
+    if (code === "ACTOR_OVERLOADED") return this.#settings.limits.maxPending !== undefined;
+    if (code === "ACTOR_PAUSED") return isGone || this.#history.actors.get(id)?.wasPaused === true;
     return EXPECTED.has(code);
   }
 
   /** Whether the id had no actor at some time since the mark. */
-  #wasAbsent(id: string, { life, deletions }: Mark): boolean {
-    return life === undefined || this.#history.wasDeletedSince(id, deletions);
+  #wasAbsent(id: string, mark: Mark): boolean {
+    const history = this.#history;
+    return mark.life === undefined || history.wasDeletedSince(id, mark.deletions) || history.hasRestartedSince(mark);
   }
 
   #count(name: string, change: number): void {
@@ -158,9 +197,18 @@ export class Callers {
   }
 
   #checkFirst(name: string, { isDuplicate }: ActorAnswer): void {
-    if (isDuplicate) return;
+    if (isDuplicate || this.#history.lost.has(name)) return;
     if (this.#firsts.has(name)) this.#journal.violated("once-per-key", `two answers to ${name} claim to be the first`);
     this.#firsts.add(name);
+  }
+
+  #checkOwn(name: string, { isDuplicate, context }: ActorAnswer, isRepeated: boolean): void {
+    const last = (context as RecorderContext).log.at(-1);
+    if (!isDuplicate && (last === undefined || nameOf(last) !== name)) {
+      this.#journal.violated("own-answer", `the answer to ${name} is not the state right after that event`);
+    } else if (isDuplicate && !isRepeated && this.isUndisturbed) {
+      this.#journal.violated("own-answer", `${name} was sent once, and answered as a duplicate`);
+    }
   }
 
   #checkOrder(pair: string, call: number, name: string): void {
@@ -168,7 +216,7 @@ export class Callers {
     const acknowledged = this.#acknowledged.get(pair) ?? [];
     const placeOf = (each: string): number => this.#history.places.get(each) ?? 0;
     for (const [otherCall, other] of acknowledged) {
-      if (otherCall < call === placeOf(other) < placeOf(name)) continue;
+      if (this.#history.lost.has(other) || otherCall < call === placeOf(other) < placeOf(name)) continue;
       this.#journal.violated("linearizable", `${name} and ${other} of one caller were applied out of order`);
     }
     this.#acknowledged.set(pair, [...acknowledged, [call, name]]);

@@ -1,15 +1,16 @@
 /** The processes of a run: a root, hosts and clients. A process that is killed or whose node ends is started again. */
-import { type ActorHost, type ActorRetention, actors } from "../../../src/actors.js";
+import { type ActorHost, actors } from "../../../src/actors.js";
 import { createClient, createNode, type Logger, memoryLog, type Node } from "../../../src/index.js";
 import { codeOf, textOf } from "../../../src/mishaps.js";
 import { hosting } from "../../../src/services.js";
-import type { Here, SimulatedClock, SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
+import { type Here, type SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
 import type { Random } from "../../../src/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { Caller } from "./callers.js";
 import type { Effects } from "./effects.js";
 import type { Journal } from "./journal.js";
 import { KIND, recorderKind } from "./machine.js";
+import type { Settings } from "./settings.js";
 import type { Storage } from "./storage.js";
 
 export const ROOT = "shop";
@@ -21,10 +22,7 @@ export interface ClusterOptions {
   readonly journal: Journal;
   readonly storage: Storage;
   readonly effects: Effects;
-  readonly idleMs: number;
-  readonly maxAwake: number;
-  readonly retention: ActorRetention;
-  readonly unmigratable: string | null;
+  readonly settings: Settings;
 }
 
 export interface Member extends Caller {
@@ -39,7 +37,7 @@ export interface Member extends Caller {
 
 export const LEASE_MS = 1_000;
 /** How far the wall clock of a host may be off. */
-const SKEW_MS = 200;
+export const SKEW_MS = 200;
 /** When a process is stopped that its successor has not displaced. */
 const OVERLAP_MS = 5_000;
 const ignore = (): void => {};
@@ -52,6 +50,8 @@ export class Cluster {
   processes = 0;
   /** How many messages the roots have sent. */
   rootMessages = 0;
+  /** The `event`s of all warnings and errors. */
+  readonly logged = new Set<string>();
   readonly #options: ClusterOptions;
 
   constructor(options: ClusterOptions) {
@@ -83,6 +83,26 @@ export class Cluster {
     return member;
   }
 
+  /** Starts a root that is also a host, on a network of its own. It is no member, and is not started again. */
+  startApart(): Member {
+    const { clock, random } = this.#options;
+    const name = `apart@${++this.processes}`;
+    const process = new SimulatedNetwork({ clock, random }).host(name);
+    const node = this.#root({ transport: process.transport, clock: process.clock, random, logger: this.#logger(name) });
+    const member = {
+      name,
+      role: "apart",
+      process,
+      node,
+      version: this.version,
+      actors: actors(node).of(KIND),
+      host: null,
+    };
+    void this.#host(member, node);
+    node.start().catch(ignore);
+    return member;
+  }
+
   /** Ends the process. Another takes its role after the delay, unless one has already. */
   kill(member: Member, restartMs: number): void {
     member.process.kill();
@@ -98,7 +118,7 @@ export class Cluster {
     member.process.clock.defer(() => void member.node?.stop());
   }
 
-  #root(here: Here): Node {
+  #root(here: Here & { readonly logger: Logger }): Node {
     const publish = here.transport.publish.bind(here.transport);
     here.transport.publish = (...args): void => {
       this.rootMessages++;
@@ -116,15 +136,21 @@ export class Cluster {
   }
 
   async #host(member: Member, node: Node): Promise<void> {
-    const { storage, effects, journal, idleMs, maxAwake, retention, unmigratable } = this.#options;
-    const kind = recorderKind(effects.of(node.clock), { version: member.version, idleMs, retention, unmigratable });
+    const { storage, effects, journal, settings } = this.#options;
+    const environment = effects.of({ name: member.name, node, crash: () => this.kill(member, 10) });
+    const kind = recorderKind(environment, member.version, settings);
     try {
-      member.host = await actors(node).host([kind], { state: storage.connect(member), leaseMs: LEASE_MS, maxAwake });
+      member.host = await actors(node).host([kind], {
+        state: storage.connect(member),
+        leaseMs: LEASE_MS,
+        ...settings.limits,
+      });
     } catch (error) {
-      if (codeOf(error) !== "NODE_ENDED" && codeOf(error) !== "ACTOR_HOST_CONFLICT") {
-        journal.violated("no-uncaught", `${member.name} cannot host: ${textOf(error)}`);
-      }
-      this.kill(member, 10);
+      const text = `${member.name} cannot host: ${textOf(error)}`;
+      const isStorage = text.includes("injected");
+      if (isStorage || codeOf(error) === "NODE_ENDED" || codeOf(error) === "ACTOR_HOST_CONFLICT") journal.note(text);
+      else journal.violated("no-uncaught", text);
+      this.kill(member, isStorage ? LEASE_MS : 10);
     }
   }
 
@@ -132,7 +158,10 @@ export class Cluster {
     const { journal } = this.#options;
     const note = (fields: object, text?: string): void => {
       journal.note(`${name} logs: ${text}`);
-      if ("event" in fields && fields.event === "actor.actionFailed") journal.violated("no-uncaught", `${text}`);
+      const { event, action } = fields as { readonly event?: string; readonly action?: string };
+      this.logged.add(event ?? "");
+      // A paused actor takes no events of its own. `Effects` notices any other that is dropped.
+      if (event === "actor.actionFailed" && action !== "send") journal.violated("no-uncaught", `${text}`);
     };
     return { debug: ignore, info: ignore, warn: note, error: note };
   }

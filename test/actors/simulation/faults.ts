@@ -29,18 +29,22 @@ export class Faults {
     this.#options = options;
   }
 
-  begin(): void {
+  begin({ mayUpgrade = true } = {}): void {
     const { network, storage, random } = this.#options;
     network.setFaults(pick(random, NETWORKS));
     storage.faultRate = pick(random, [0, 0.01, 0.05, 0.15]);
-    this.#isUpgrading = random() < 0.4;
+    this.#isUpgrading = mayUpgrade && random() < 0.4;
   }
 
-  harm(): void {
+  /** Does the harm of this name, or any. */
+  harm(only?: string): void {
     const { cluster, clock, random, journal } = this.#options;
     const member = pick(random, random() < 0.7 ? cluster.hosts : [...cluster.members.values()]);
     const harms = member.role.startsWith("h") ? { ...this.#harms, ...this.#deploys } : this.#harms;
-    const [name, harm] = pick(random, Object.entries(harms));
+    const [name, harm] = pick(
+      random,
+      Object.entries(harms).filter(([each]) => each === (only ?? each)),
+    );
     const forMs = pick(random, [20, 300, 2_000, 4_000]);
     if (!member.process.isAlive) return;
     journal.note(`fault: ${name} ${member.name}, ${forMs} ms`);
@@ -58,6 +62,7 @@ export class Faults {
     network.heal();
     network.setFaults({});
     storage.faultRate = 0;
+    storage.slownessMs = 0;
     // Hosts that are down may stay so for a while, so that the others have to do without them.
     for (const { role, process } of cluster.members.values()) {
       if (!process.isAlive && !role.startsWith("h")) cluster.start(role);

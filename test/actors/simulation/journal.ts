@@ -16,7 +16,17 @@ export type Invariant =
   | "heals"
   | "deletion"
   | "retention"
+  | "overload"
+  | "own-answer"
+  | "watch"
+  | "no-false-failure"
+  | "crashes"
+  | "readiness"
+  | "reported"
   | "no-uncaught";
+
+/** What is still wrong, and the invariant that breaks if it stays so. */
+export type Problem = readonly [Invariant, string] | null;
 
 export class Journal {
   readonly lines: string[] = [];
@@ -29,6 +39,13 @@ export class Journal {
 
   note(text: string): void {
     this.lines.push(`${this.#clock.now().toFixed(1)} ms: ${text}`);
+  }
+
+  /** Leaves out the lines that `work` notes. */
+  unnoted(work: () => void): void {
+    const { length } = this.lines;
+    work();
+    this.lines.length = length;
   }
 
   violated(invariant: Invariant, what: string): void {

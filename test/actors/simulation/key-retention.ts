@@ -11,7 +11,7 @@ const LATE_MAX_MS = 1_000;
 export class KeyRetention {
   /** The shards that have been purged. */
   readonly purged = new Set<number>();
-  readonly #keys: (ActorKey & { readonly shard: number; readonly atMs: number })[] = [];
+  #keys: (ActorKey & { readonly shard: number; readonly atMs: number })[] = [];
   readonly #clock: Clock;
   readonly #journal: Journal;
   readonly #keysMs: number;
@@ -24,6 +24,11 @@ export class KeyRetention {
 
   committed(shard: number, keys: readonly ActorKey[]): void {
     for (const { id, key } of keys) this.#keys.push({ id, key, shard, atMs: this.#clock.now() });
+  }
+
+  /** The database has lost these keys. */
+  forget(lost: readonly ActorKey[]): void {
+    this.#keys = this.#keys.filter(({ id, key }) => !lost.some((each) => each.id === id && each.key === key));
   }
 
   async checkPurge(store: ShardStore): Promise<void> {

@@ -3,77 +3,23 @@
  * also the actor's history. Version 2 renames a state that has a timer, and version 3 only corrects the migration.
  */
 import {
+  type AnyActorRef,
   type AnyStateMachine,
   assign,
   cancel,
   enqueueActions,
+  fromCallback,
   fromPromise,
   raise,
   sendParent,
   setup,
   stopChild,
 } from "xstate";
-import {
-  type ActorKind,
-  actorKind,
-  type ActorRetention,
-  sendToActor,
-  type StoredSnapshot,
-} from "../../../src/actors.js";
+import { type ActorKind, actorKind, sendToActor, type StoredSnapshot } from "../../../src/actors.js";
+import { type Applied, messagesOf, type RecorderContext, type RecorderEvent, type RecorderInput } from "./events.js";
+import type { Settings } from "./settings.js";
 
 export const KIND = "recorder";
-
-/**
- * What callers send. `arm` starts an `after`, `remind` a delayed event, `work` a promise, `hire` an invoked machine and
- * `spawn` a spawned one; the type after each of these cancels it. `tell` sends two messages.
- */
-export type CallType =
-  | "add"
-  | "fail"
-  | "arm"
-  | "disarm"
-  | "remind"
-  | "forget"
-  | "work"
-  | "abandon"
-  | "hire"
-  | "dismiss"
-  | "spawn"
-  | "stop"
-  | "tell"
-  | "finish";
-
-export interface RecorderEvent {
-  readonly type: CallType | "alarm" | "reminder" | "result" | "message" | "progress" | "report";
-  /** Names the call that caused the event. With the type, it is unique in a run. */
-  readonly op: string;
-  /** The length of a timer or an invocation. */
-  readonly ms?: number;
-  /** The receiver of a `tell`, the sender of a `message`, or the `op` to `forget` or `stop`. */
-  readonly other?: string;
-}
-
-/** An event that was applied, and the time on its host's clock. */
-export interface Entry extends RecorderEvent {
-  readonly atMs: number;
-}
-
-export interface RecorderInput {
-  readonly id: string;
-  /** Names the call that created the actor, and so tells it from a deleted one with the same id. */
-  readonly life: string;
-}
-
-/** An event, and the life of the actor that applied it. */
-export interface Applied {
-  readonly event: RecorderEvent;
-  readonly life: string;
-}
-
-export interface RecorderContext extends RecorderInput {
-  readonly log: readonly Entry[];
-  readonly alarm: RecorderEvent | null;
-}
 
 /** The process in which the machine runs. */
 export interface Environment {
@@ -81,19 +27,30 @@ export interface Environment {
   /** Called inside a step. It throws to fail the step. */
   applying(event: RecorderEvent): void;
   acted(effect: "action" | "emit", applied: Applied): void;
-  work(cause: Applied, self: object): Promise<void>;
-  /** Sends a message in place of `sendToActor`, which plain XState cannot run. */
-  readonly send?: () => void;
+  work(job: Job, self: object, signal: AbortSignal): Promise<void>;
+  /** Sends the events of an `echo` or a `stream` to their actor. */
+  produce(cause: Applied, send: (event: RecorderEvent) => void): void;
+  /** Plain XState cannot run `sendToActor`. */
+  readonly isPlain: boolean;
 }
 
-export function nameOf({ type, op }: RecorderEvent): string {
-  return `${type} ${op}`;
+/** The input of a promise. */
+export interface Job extends Applied {
+  /** Absent in a child machine. */
+  readonly parent?: AnyActorRef;
 }
 
-/** The `op`s of the messages that one `tell` sends, in order. */
-export function messagesOf({ op }: RecorderEvent): readonly string[] {
-  return [`${op}.1`, `${op}.2`];
+/** The output of a promise. An instance of a class cannot be stored, and the machine keeps only its `op`. */
+class Receipt {
+  readonly op: string;
+
+  constructor(op: string) {
+    this.op = op;
+  }
 }
+
+/** Above the default of `maxSnapshotBytes`. */
+const BLOAT_BYTES = 270_000;
 
 interface Args {
   readonly context: RecorderContext;
@@ -101,7 +58,10 @@ interface Args {
 }
 
 function jobOf(environment: Environment) {
-  return fromPromise<string, Applied>(({ input, self }) => environment.work(input, self).then(() => input.event.op));
+  return fromPromise<Receipt, Job>(async ({ input, self, signal }) => {
+    await environment.work(input, self, signal);
+    return new Receipt(input.event.op);
+  });
 }
 
 /** The child machine. It tells its parent of its `progress` after a timer, and sends a `report` after a promise. */
@@ -121,8 +81,8 @@ function childMachine(environment: Environment) {
         invoke: {
           id: "job",
           src: "job",
-          input: ({ context: { event, life } }) => ({ event: { ...event, type: "progress" as const }, life }),
-          onDone: { target: "done", actions: sendParent(({ event }) => ({ type: "report", op: event.output })) },
+          input: ({ context: { event, life, id } }) => ({ event: { ...event, type: "progress" as const }, life, id }),
+          onDone: { target: "done", actions: sendParent(({ event }) => ({ type: "report", op: event.output.op })) },
         },
       },
       done: { type: "final" },
@@ -131,48 +91,59 @@ function childMachine(environment: Environment) {
 }
 
 function causeOf({ context, event }: Args): Applied {
-  return { event, life: context.life };
+  return { event, life: context.life, id: context.id };
 }
 
 export function recorderMachine(environment: Environment, version: number): AnyStateMachine {
   const armed = version === 1 ? "armed" : "set";
-  const message = (place: number): ((args: never, params: never) => void) =>
-    environment.send ??
-    sendToActor(
-      KIND,
-      ({ event }: Args) => event.other ?? "",
-      ({ context, event }: Args) => ({ type: "message", op: messagesOf(event)[place], other: context.id }),
-    );
   return setup({
     types: { context: {} as RecorderContext, events: {} as RecorderEvent, input: {} as RecorderInput },
-    actors: { job: jobOf(environment), child: childMachine(environment) },
+    actors: {
+      job: jobOf(environment),
+      child: childMachine(environment),
+      source: fromCallback<RecorderEvent, Applied>(({ input, sendBack }) => environment.produce(input, sendBack)),
+    },
     delays: { alarm: ({ event }) => event.ms ?? 0 },
     actions: {
       // The effects come first, so that a step that fails has some to discard.
-      record: enqueueActions(({ enqueue, context: { life }, event: trigger }, given: unknown) => {
-        const event = (given ?? trigger) as RecorderEvent;
-        const applied = { type: "applied", event, life };
+      record: enqueueActions(({ enqueue, context: { life, id }, event: trigger }, given: unknown) => {
+        const { padding: _padding, ...event } = (given ?? trigger) as RecorderEvent;
+        const applied = { type: "applied", event, life, id };
         enqueue(() => environment.acted("action", applied));
         enqueue.emit(applied);
         enqueue.assign({ log: ({ context }) => [...context.log, { ...event, atMs: environment.nowMs() }] });
+        enqueue.assign({ blankFields: ({ context }) => Object.keys(context.blank).length });
         enqueue.assign(() => (environment.applying(event), {}));
       }),
-      first: message(0) as () => void,
-      second: message(1) as () => void,
+      send: enqueueActions(({ enqueue, context, event }) => {
+        if (environment.isPlain) return;
+        for (const message of messagesOf(event, context.id)) enqueue(sendToActor(KIND, event.other ?? "", message));
+      }),
     },
   }).createMachine({
     id: KIND,
     version: String(version),
-    context: ({ input }) => ({ ...input, log: [], alarm: null }),
+    context: ({ input }) => ({ ...input, log: [], alarm: null, blank: { field: undefined }, blankFields: 1 }),
     initial: "open",
     states: {
       open: {
         type: "parallel",
         on: {
           add: { actions: "record" },
-          fail: { actions: ["first", "record"] },
-          tell: { actions: ["first", "second", "record"] },
-          message: { actions: "record" },
+          fail: { actions: ["send", "record"] },
+          bloat: { actions: ["record", assign({ ballast: "x".repeat(BLOAT_BYTES) })] },
+          tell: { actions: ["send", "record"] },
+          message: { actions: ["send", "record"] },
+          echo: {
+            actions: ["record", (args) => environment.produce(causeOf(args), (event) => args.self.send(event))],
+          },
+          stream: {
+            actions: [
+              "record",
+              enqueueActions((args) => args.enqueue.spawnChild("source", { id: args.event.op, input: causeOf(args) })),
+            ],
+          },
+          own: { actions: "record" },
           remind: {
             actions: [
               "record",
@@ -230,14 +201,14 @@ export function recorderMachine(environment: Environment, version: number): AnyS
                 invoke: {
                   id: "job",
                   src: "job",
-                  input: causeOf,
+                  input: (args) => ({ ...causeOf(args), parent: args.self }),
+                  // The state is not left, so the finished promise remains its child.
                   onDone: {
-                    target: "idle",
                     actions: {
                       type: "record",
-                      params: ({ event }: { readonly event: { readonly output: string } }) => ({
+                      params: ({ event }: { readonly event: { readonly output: Receipt } }) => ({
                         type: "result",
-                        op: event.output,
+                        op: event.output.op,
                       }),
                     },
                   },
@@ -252,19 +223,12 @@ export function recorderMachine(environment: Environment, version: number): AnyS
   });
 }
 
-export interface RecorderOptions {
-  readonly version: number;
-  readonly idleMs: number;
-  readonly retention: ActorRetention;
-  /** The actor that the migration of version 2 cannot convert. */
-  readonly unmigratable: string | null;
-}
-
-export function recorderKind(environment: Environment, options: RecorderOptions): ActorKind {
-  const { version, idleMs, retention, unmigratable } = options;
+export function recorderKind(environment: Environment, version: number, settings: Settings): ActorKind {
+  const { idleMs, retention, kind, unmigratable } = settings;
   return actorKind(KIND, recorderMachine(environment, version), {
     idleMs,
     retention,
+    ...kind,
     recentEvents: 2,
     retry: { maxAttempts: 3, initialDelayMs: 50 },
     onEmit: (applied: Applied) => environment.acted("emit", applied),

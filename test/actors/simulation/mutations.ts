@@ -1,5 +1,6 @@
 /** Known bugs of durable actors, which the simulation has to notice. */
 import type { Mutation } from "../../simulation/mutations/mutation.js";
+import { type Bug, SCENARIO_BUGS } from "./scenario-mutations.js";
 
 const SHARD = "src/actors/shard";
 const COMMITTER = `${SHARD}/committer.ts`;
@@ -10,7 +11,7 @@ const PERSIST = "src/statechart/durable-persist.ts";
 const PROGRESS = "machines/actors/progress.ts";
 const WRITES = "src/actors/state/tables/writes.ts";
 
-const BUGS: readonly (readonly [name: string, bug: string, file: string, find: string, replace: string])[] = [
+const BUGS: readonly Bug[] = [
   ["no-fence", "a former owner can still commit", "src/actors/state/memory.ts", "void previous?.release();", ""],
   [
     "failed-is-committed",
@@ -221,9 +222,11 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
   ],
 ];
 
-export const ACTOR_MUTATIONS: readonly Mutation[] = BUGS.map(([name, bug, file, find, replace]) => ({
-  name: `actor-${name}`,
-  bug,
-  edits: [{ file, find, replace }],
-  withinSeeds: 1_000,
-}));
+export const ACTOR_MUTATIONS: readonly Mutation[] = [...BUGS, ...SCENARIO_BUGS].map(
+  ([name, bug, file, find, replace, ...more]) => ({
+    name: `actor-${name}`,
+    bug,
+    edits: [{ file, find, replace }, ...more],
+    withinSeeds: 2_000,
+  }),
+);

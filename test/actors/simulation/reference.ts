@@ -1,7 +1,8 @@
 /** A plain XState actor that is given the history of a durable one. It knows which timers and invocations are pending. */
 import { type AnyActorRef, type AnyMachineSnapshot, createActor } from "xstate";
 import type { Journal } from "./journal.js";
-import { type Applied, type Entry, nameOf, type RecorderInput, recorderMachine } from "./machine.js";
+import { type Applied, type Entry, nameOf, type RecorderInput } from "./events.js";
+import { recorderMachine } from "./machine.js";
 
 interface PendingTimer {
   readonly dueAtMs: number;
@@ -13,13 +14,22 @@ let current: Entry = { type: "add", op: "", atMs: 0 };
 
 const ignore = (): void => {};
 const recorder = recorderMachine(
-  { nowMs: () => current.atMs, applying: ignore, acted: ignore, work: () => new Promise(ignore), send: ignore },
+  {
+    nowMs: () => current.atMs,
+    applying: ignore,
+    acted: ignore,
+    work: () => new Promise(ignore),
+    produce: ignore,
+    isPlain: true,
+  },
   1,
 );
 
 export class Reference {
   /** By the `op` that set them. */
   readonly timers = new Map<string, PendingTimer>();
+  /** The promises whose result has counted. Plain XState was given only their event. */
+  readonly #settled = new Set<string>();
   readonly #actor: AnyActorRef;
   readonly #journal: Journal;
 
@@ -44,7 +54,8 @@ export class Reference {
     const jobs = new Map<string, AnyActorRef>();
     for (const machine of [this.#actor, ...childrenOf(this.#actor)]) {
       const job = childrenOf(machine).find(({ id }) => id === "job");
-      if (job !== undefined) jobs.set((job.getSnapshot() as { readonly input: Applied }).input.event.op, machine);
+      const op = (job?.getSnapshot() as { readonly input: Applied } | undefined)?.input.event.op;
+      if (op !== undefined && !this.#settled.has(op)) jobs.set(op, machine);
     }
     return jobs;
   }
@@ -67,7 +78,8 @@ export class Reference {
 
   #settle(entry: Entry): void {
     const machine = this.jobs.get(entry.op);
-    if (machine !== undefined) machine.send({ type: "xstate.done.actor.job", output: entry.op });
+    this.#settled.add(entry.op);
+    if (machine !== undefined) machine.send({ type: "xstate.done.actor.job", output: { op: entry.op } });
     else this.#journal.violated("invocations", `${nameOf(entry)} counted after its state was left`);
   }
 }

@@ -5,7 +5,8 @@ import { applyEdit } from "../../simulation/mutations/mutation.js";
 import { ActorsRun } from "./actors-run.js";
 import { ACTOR_MUTATIONS } from "./mutations.js";
 
-it.each([1, 2, 3, 4, 12, 61])("keeps the invariants with seed %i", async (seed) => {
+// The even seeds play one scenario each.
+it.each([1, 3, 61, 2, 4, 6, 8, 10, 12, 14, 26])("keeps the invariants with seed %i", async (seed) => {
   expect((await new ActorsRun(seed).run()).broken).toEqual([]);
 });
 

@@ -4,9 +4,9 @@ import { pick } from "../../workflows/simulation/dags.js";
 import type { Callers, Result, Send } from "./callers.js";
 import type { Cluster, Member } from "./cluster.js";
 import type { Effects } from "./effects.js";
+import type { CallType, Details, RecorderEvent } from "./events.js";
 import type { History } from "./history.js";
-import type { Invariant } from "./journal.js";
-import type { CallType, RecorderEvent } from "./machine.js";
+import type { Problem } from "./journal.js";
 
 export interface WorkloadOptions {
   readonly random: Random;
@@ -21,7 +21,7 @@ export interface WorkloadOptions {
 /** A run uses some of these groups, so that their events meet often. A type that is listed twice is sent twice as often. */
 const FEATURES: readonly (readonly CallType[])[] = [
   ["arm", "arm", "disarm", "remind", "remind", "forget"],
-  ["work", "work", "work", "abandon"],
+  ["work", "work", "work", "abandon", "bloat"],
   ["tell", "tell", "tell", "tell"],
   ["hire", "hire", "dismiss", "spawn", "spawn", "stop"],
 ];
@@ -46,7 +46,6 @@ export class Workload {
     const { callers, cluster } = this.#options;
     const client = cluster.clients[0] as Member;
     for (const id of this.ids.slice(0, -1)) void this.#track(client, callers.create(client, id, CALM_TIMEOUT_MS));
-    if (this.#options.random() < 0.3) void callers.watch(client, "a", this.#watches.signal);
   }
 
   end(): void {
@@ -68,18 +67,41 @@ export class Workload {
     return this.#track(caller, this.#options.callers.send(caller, this.#newSend(id, "add"), CALM_TIMEOUT_MS));
   }
 
-  fail(caller: Member, id: string): void {
-    void this.#track(caller, this.#options.callers.send(caller, this.#newSend(id, "fail"), CALM_TIMEOUT_MS));
+  /** Sends an event for which nothing is made to fail. Its `op` begins with the label. */
+  send(caller: Member, id: string, type: CallType, details: Details = {}, label = "op"): Promise<Result> {
+    const event = { type, op: `${label}${this.#sends.length}`, ...this.#details(id, type), ...details };
+    const send = { id, event, hasKey: type === "finish" || this.#options.random() < 0.5 };
+    this.#sends.push(send);
+    return this.#track(caller, this.#options.callers.send(caller, send, CALM_TIMEOUT_MS));
+  }
+
+  /** Sends the latest events that have keys again. */
+  repeat(caller: Member, count: number): void {
+    for (const send of this.#sends.filter(({ hasKey }) => hasKey).slice(-count)) {
+      void this.#track(caller, this.#options.callers.send(caller, send, CALM_TIMEOUT_MS));
+    }
+  }
+
+  /** The `op` of the latest event. */
+  get lastOp(): string {
+    return this.#sends.at(-1)?.event.op ?? "";
+  }
+
+  watch(caller: Member, id: string): void {
+    void this.#options.callers.watch(caller, id, this.#watches.signal);
   }
 
   /** Resumes a paused actor, or deletes it with its parked messages. */
-  endPause(caller: Member, id: string): void {
+  endPause(caller: Member, id: string): Promise<Result> {
     const { callers, random, isDeleting } = this.#options;
-    const end = isDeleting && random() < 0.7 ? "delete" : "resume";
-    void this.#track(caller, callers[end](caller, id, CALM_TIMEOUT_MS));
+    const isDeleted = isDeleting && random() < 0.7;
+    return this.#track(
+      caller,
+      isDeleted ? this.#delete(caller, id, CALM_TIMEOUT_MS) : callers.resume(caller, id, CALM_TIMEOUT_MS),
+    );
   }
 
-  unanswered(): readonly [Invariant, string] | null {
+  unanswered(): Problem {
     for (const { caller } of this.#waiting) {
       if (caller.process.isAlive) return ["heals", `a call of ${caller.name} does not end`];
     }
@@ -127,7 +149,7 @@ export class Workload {
     return send;
   }
 
-  #details(id: string, type: CallType): Pick<RecorderEvent, "ms" | "other"> {
+  #details(id: string, type: CallType): Details {
     if (TIMED.has(type)) return { ms: this.#pick([0, 10, 100, 500, 1_200]) };
     if (type === "tell" || type === "fail") return { other: this.#pick(this.ids) };
     if (type !== "forget" && type !== "stop") return {};
@@ -148,6 +170,6 @@ export class Workload {
   }
 }
 
-function isRunning({ process }: Member): boolean {
+export function isRunning({ process }: Member): boolean {
   return process.isAlive && !process.isPaused;
 }
