@@ -2,10 +2,11 @@
  * Other processes of a benchmark: forked with one object of input, they report by messages. They run compiled, as a user's
  * program does: what loads TypeScript at run time costs a busy process a seventh of its speed.
  */
-import { type ChildProcess, execFileSync, fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { transpile } from "../test/support/transpile.js";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const COMPILED = join(ROOT, ".bench");
@@ -53,10 +54,7 @@ let isCompiled = false;
 /** Returns the folder of the compiled project. Under a TypeScript loader, the first call compiles it. */
 export function compiledFolder(): string {
   if (import.meta.url.endsWith(".js")) return ROOT;
-  const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
-  const options = ["--noEmit", "false", "--noCheck", "--outDir", COMPILED];
-  if (!isCompiled)
-    execFileSync(process.execPath, [tsc, "-p", ROOT, ...options], { stdio: ["ignore", "ignore", "inherit"] });
+  if (!isCompiled) transpile(ROOT, COMPILED);
   isCompiled = true;
   return COMPILED;
 }
