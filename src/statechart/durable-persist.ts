@@ -136,7 +136,7 @@ function asWrapped({ logic, ref, serial }: Member, stored: object): object {
 }
 
 /** Whether this is the stored form of a machine inside other logic. */
-export function isWrapped(stored: object): boolean {
+function isWrapped(stored: object): boolean {
   return "isWrapped" in stored;
 }
 

@@ -23,7 +23,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
   const look = assign(({ context }) => ({ status: context["kid"].getSnapshot().status }));
   const config = {
     context: { note: undefined, kid: null, booked: 0, status: "" },
-    entry: [assign({ kid: ({ spawn }) => spawn("kid", { id: "kid" } as never) }), spawnChild("quick", { id: "quick" })],
+    entry: [assign({ kid: ({ spawn }) => spawn("kid", { id: "kid" }) }), spawnChild("quick", { id: "quick" })],
     initial: "idle",
     states: { idle: { on: { work: "working" } }, working: { invoke: { src: "work", onDone: "worked" } }, worked: {} },
     on: {
@@ -34,7 +34,7 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
     },
   };
   const retry = { maxAttempts: 1_000_000, initialDelayMs: 20, maxDelayMs: 20 };
-  return actorKind("job", createMachine(config as never, { actors } as never), { retry });
+  return actorKind("job", createMachine(config as never, { actors }), { retry });
 }
 
 it.for([

@@ -59,7 +59,7 @@ it("runs the actions of the oldest XState only for an event that is committed", 
   const rig = new Rig();
   const shard = await rig.host(actorKind("order", machineOf(oldest, { on: { pay: { actions } } })));
   const pay = (amount: string): Promise<unknown> =>
-    rig.run(shard.send("o", { type: "pay", amount } as { type: string }));
+    rig.run(shard.send("o", Object.assign({ type: "pay" }, { amount })));
   await rig.run(shard.create("o", undefined));
   await expect(pay("five")).rejects.toThrow("cents");
   expect(receipts).toEqual([]);

@@ -5,11 +5,12 @@ import type { Meta } from "../../protocol/messages.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { eventProblem } from "../../statechart/view.js";
+import type { Clock } from "../../time/clock.js";
+import type { ActorKind } from "../kind/actor-kind.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import type { ActorAddress, ActorDeadLetter } from "../kind/views.js";
 import type { DeadLetter } from "../state/state.js";
 import { checkId, validateEvent } from "./checks.js";
-import type { ShardContext } from "./context.js";
 
 export interface Message {
   /** The version of this layout. */
@@ -64,7 +65,7 @@ export function encodeOutgoing(
 }
 
 /** @throws UnsupportedPayloadError */
-export function encodeMessage(message: Message): Uint8Array {
+function encodeMessage(message: Message): Uint8Array {
   return new Uint8Array(encodePayload(message, "message"));
 }
 
@@ -78,7 +79,10 @@ export function decodeMessage(data: Uint8Array): Message | null {
   }
 }
 
-export async function checkMessage({ kind, clock }: ShardContext, data: Uint8Array): Promise<CheckedMessage> {
+export async function checkMessage(
+  { kind, clock }: { readonly kind: ActorKind; readonly clock: Clock },
+  data: Uint8Array,
+): Promise<CheckedMessage> {
   const message = decodeMessage(data);
   if (message === null) return { data, problem: "it cannot be read" };
   if (kind.settings.events === undefined) return { data, problem: null };

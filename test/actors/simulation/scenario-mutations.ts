@@ -48,7 +48,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "own-events-dropped",
     "a busy actor drops the events that it sends to itself",
     RESIDENT,
-    "this.#inbox.size >= INBOX_SIZE_MAX",
+    "this.#inbox.ownEvents >= INBOX_SIZE_MAX",
     "this.#inbox.size >= 4",
   ],
   [

@@ -161,7 +161,7 @@ export class Gateway {
 
   async #count(wait: Wait): Promise<Accounts> {
     const [histories = []] = await Promise.all([
-      this.#histories(wait).catch((error: unknown) => void this.#failed(error)),
+      this.#histories(wait).catch((error: unknown) => this.#failed(error)),
       this.#checkDeadLetters(wait).catch((error: unknown) => this.#failed(error)),
     ]);
     if (this.#latencies.length === 0) this.#failed("no event was answered");

@@ -224,7 +224,7 @@ export const COORDINATION_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "src/node/ending/departure.ts",
-        find: "    await untilTrue(core, isWorkDone, patience);\n",
+        find: "    await untilTrue(core, () => isWorkDone?.() ?? true, patience);\n",
         replace: "    void isWorkDone;\n",
       },
       {
