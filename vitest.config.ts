@@ -4,13 +4,13 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 
-/** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
+/** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples, installations and upgrades. */
 const RELEASE = [
   "test/benchmarks/smoke.test.ts",
   "test/**/mutation-runs.test.ts",
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
-  "test/compat/previous-examples.test.ts",
+  "test/compat/{previous-examples,rolling-deploy,surface}.test.ts",
   "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
 ];
 
