@@ -160,8 +160,11 @@ export class Gateway {
   }
 
   async #count(wait: Wait): Promise<Accounts> {
-    const [histories = []] = await Promise.all([
-      this.#histories(wait).catch((error: unknown) => this.#failed(error)),
+    const [histories] = await Promise.all([
+      this.#histories(wait).catch((error: unknown) => {
+        this.#failed(error);
+        return [];
+      }),
       this.#checkDeadLetters(wait).catch((error: unknown) => this.#failed(error)),
     ]);
     if (this.#latencies.length === 0) this.#failed("no event was answered");
