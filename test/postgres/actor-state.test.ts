@@ -153,9 +153,17 @@ describe("a commit", () => {
 
   it("that times out has an unknown outcome, and the next claim sees what became of it", async () => {
     const patient = await open("slow");
-    const state = postgresActors({ pool: poolWith(), statementTimeoutMs: 2_000 });
+    const real = poolWith();
+    let isDown = false;
+    const pool: SqlPool = {
+      connect: () => (isDown ? Promise.reject(new Error("no connection")) : real.connect()),
+      end: () => real.end(),
+    };
+    const state = postgresActors({ pool, statementTimeoutMs: 2_000 });
     const shard = await eventually(async () => (await state.open("slow")).claim(0));
     const unblock = await blockCommits();
+    // Without a further connection, the host cannot cancel the statement that it gives up.
+    real.once("acquire", () => (isDown = true));
     const committing = shard.commit({ actors: [actor("a")] });
     await untilWaiting(1);
     expect(await committing).toMatchObject({ status: "unknown" });
