@@ -214,6 +214,14 @@ export const TOPICS: readonly Topic[] = [
             { "one UPDATE": "bare UPDATE, 1 in flight, rate" },
           ],
           [
+            "The same with 50 kB contexts, 64 in flight",
+            "PostgreSQL, 50 kB contexts, 64 in flight, rate",
+            {
+              "by hand": "by hand, 50 kB contexts, 64 in flight, rate",
+              "one UPDATE": "bare UPDATE, 50 kB contexts, 64 in flight, rate",
+            },
+          ],
+          [
             "Events from a client over NATS, 64 in flight",
             "over NATS, 64 in flight, rate",
             { Restate: "Restate, 64 in flight, rate" },
@@ -222,6 +230,12 @@ export const TOPICS: readonly Topic[] = [
             "A host's memory with ten times as many sleeping actors",
             "many sleeping, the host's memory",
             { "a tenth of them": "few sleeping, the host's memory" },
+          ],
+          ["100,000 messages to one actor", "long backlog, messages to one actor, rate"],
+          [
+            "The host's peak memory during those messages",
+            "long backlog, the host's peak memory",
+            { "a tenth of them": "short backlog, the host's peak memory" },
           ],
         ],
       },
