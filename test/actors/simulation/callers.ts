@@ -105,6 +105,8 @@ export class Callers {
       if (!(answer.context as RecorderContext).log.some((entry) => nameOf(entry) === name)) {
         // Keys outlive their actor, so a deleted one may have applied the event.
         if (answer.isDuplicate && this.#history.wasDeletedSince(id, 0)) return;
+        // The same for a repeat under a generated key, which is not marked as a duplicate.
+        if (!hasKey && this.#history.wasDeletedSince(id, mark.deletions)) return;
         this.#journal.violated("linearizable", `${name} was acknowledged, and is not in the history`);
       } else if (!isRepeated && !hasKey) this.#checkOrder(`${caller.name} ${id}`, number, name);
     });
