@@ -26,18 +26,18 @@ export interface Suspicion {
 export interface Marker {
   readonly host: string;
   readonly interruptionsMax: number;
-  /** Whether another process is known to have stopped in order, although it could not remove its marks. */
-  readonly hasDeparted?: (host: string) => boolean;
+  /** Whether another process is known to be alive or to have stopped in order, although its marks are still there. */
+  readonly hasSurvived?: (host: string) => boolean;
 }
 
 export function isMarkedBy(progress: Progress, serial: number, { host }: Marker): boolean {
   return retryOf(progress, serial)?.interruptions?.hosts.at(-1) === host;
 }
 
-/** The interruptions without the marks of processes that were not killed: this one, and those that stopped in order. */
-export function interruptionsOf(progress: Progress, serial: number, { host, hasDeparted }: Marker): Interruptions {
+/** The interruptions without the marks of processes that were not killed: this one, and those that have survived. */
+export function interruptionsOf(progress: Progress, serial: number, { host, hasSurvived }: Marker): Interruptions {
   const stored = retryOf(progress, serial)?.interruptions ?? NONE;
-  const hosts = stored.hosts.filter((each) => each !== host && hasDeparted?.(each) !== true);
+  const hosts = stored.hosts.filter((each) => each !== host && hasSurvived?.(each) !== true);
   if (stored.hosts.at(-1) === hosts.at(-1)) return { ...stored, hosts };
   return { hosts, strikes: stored.strikes - Number(stored.turn !== null), turn: null };
 }

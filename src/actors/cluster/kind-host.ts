@@ -67,7 +67,9 @@ export class KindHost {
     this.#options = options;
     this.#invocations = {
       ...invocationHost(kind, router.clock, router.runtime.core),
-      hasDeparted: (boot) => hasDeparted(store, boot),
+      // A host that is still listed has lost the shard without dying.
+      hasSurvived: (boot) =>
+        hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),
     };
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});

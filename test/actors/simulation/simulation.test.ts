@@ -10,6 +10,10 @@ it.each([1, 3, 61, 2, 4, 6, 8, 10, 12, 14, 26])("keeps the invariants with seed 
   expect((await new ActorsRun(seed).run()).broken).toEqual([]);
 });
 
+it("does not count the mark of a live host that has lost its shard as a crash", async () => {
+  expect((await new ActorsRun(9968).run()).broken).toEqual([]);
+});
+
 it("replays a seed exactly", async () => {
   const [first, second] = [new ActorsRun(7), new ActorsRun(7)];
   expect(await first.run()).toEqual(await second.run());
