@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type Bench, type Goal, type RunOptions, takeReadings, type TakenReading } from "../../benchmarks/bench.js";
 import { median, missing, quantile, type Row, rounded, toRows } from "../../benchmarks/rows.js";
 import { toTable, verdict } from "../../benchmarks/table.js";
+import { findNatsServer } from "../support/find-nats-server.js";
 import { run, runProgram } from "./program.js";
 
 function readings(variant: string, ...values: readonly number[]): readonly TakenReading[] {
@@ -233,6 +234,7 @@ describe("the program", () => {
   });
 
   it("measures commands between two processes over a real server, run as npm run bench does", async () => {
+    await findNatsServer(); // The benchmark's own process could not skip this test.
     const options = ["--json", "--smoke"];
     const program = ["--import", "tsx", "benchmarks/main.ts"];
     const { code, stdout, stderr } = await run([...program, "commands", ...options]);
