@@ -238,7 +238,8 @@ export class Candidate<Content> {
     const claimedMs = record.by === this.#options.id ? this.#claims.get(record.term) : undefined;
     this.#claims.clear();
     this.#holding = null;
-    if (claimedMs === undefined) this.#move("holder.heard");
+    // L2: a late claim may follow a log that has since lost higher terms. The candidate claims again, with today's clock.
+    if (claimedMs === undefined || nowMs - claimedMs > this.#options.silenceMs) this.#move("holder.heard");
     else this.#begin(record, claimedMs, nowMs);
     return lost.length === 0 ? COUNTS : { verdict: "counts", returned: null, lost };
   }

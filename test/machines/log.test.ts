@@ -77,6 +77,17 @@ describe("a candidate", () => {
     expect(action).toMatchObject({ type: "write", record: { kind: "lead", over: 5_000, after: 1 } });
   });
 
+  it("claims again instead of leading by a claim that arrived late, because the log may have lost higher terms", () => {
+    const candidate = new Candidate<null>(options);
+    candidate.stand(true);
+    candidate.caughtUp(0, 0);
+    const stale = claim(BEGINNING, { by: "b:1", wallMs: 10_000, termMin: 0 });
+    expect(candidate.wake(at(0))).toEqual([{ type: "write", record: stale }]);
+    candidate.read(stale, 15_000);
+    expect(candidate.holding).toBeNull();
+    expect(candidate.wake(at(15_000))).toMatchObject([{ record: { kind: "lead", over: 10_000, term: 25_000 } }]);
+  });
+
   it("leaves a resigned log to its heir for a while", () => {
     const candidate = new Candidate<null>(options);
     candidate.stand(true);

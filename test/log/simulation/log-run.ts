@@ -39,6 +39,8 @@ class Process {
 }
 
 export class LogRun {
+  /** What happened, the latest last. */
+  readonly journal: string[] = [];
   readonly #random: Random;
   readonly #clock = new SimulatedClock();
   readonly #network: SimulatedNetwork;
@@ -74,6 +76,10 @@ export class LogRun {
 
   breaks(what: string): void {
     this.#broken ??= `${Math.round(this.#clock.now())} ms: ${what}`;
+  }
+
+  #note(what: string): void {
+    if (this.#broken === null) this.journal.push(`${Math.round(this.#clock.now())} ${what}`);
   }
 
   async run(faultsMs = FAULTS_MS): Promise<LogRunResult> {
@@ -141,6 +147,7 @@ export class LogRun {
     const snapshotEvery = 5 + Math.floor(this.#random() * 60);
     for await (const term of elect("x", { log, clock, random, id: host.name, snapshotEvery })) {
       process.term = term;
+      this.#note(`${host.name} leads in term ${term.number}`);
       await this.#lead(term, host);
     }
   }
@@ -182,6 +189,8 @@ export class LogRun {
     const process = this.#processes[place] as Process;
     const forMs = this.#random() < 0.6 ? this.#random() * 2_000 : this.#random() * 30_000;
     const kind = this.#random();
+    if (kind < 0.65)
+      this.#note(`${process.host.name} is ${kind < 0.35 ? "paused" : "cut off"} for ${Math.round(forMs)} ms`);
     if (kind < 0.35) process.host.pause(forMs);
     else if (kind < 0.65) process.connection.cutUntilMs = this.#clock.now() + forMs;
     else if (kind < 0.85) this.#restart(place);
@@ -189,6 +198,7 @@ export class LogRun {
   }
 
   #restart(place: number): void {
+    this.#note(`${this.#processes[place]?.host.name} is killed`);
     this.#processes[place]?.host.kill();
     this.#start(place);
   }
@@ -199,6 +209,7 @@ export class LogRun {
     const last = this.#server.last - Math.floor(this.#random() * 60);
     if (this.#random() < 0.5) this.#server.remake();
     else if (this.#truth.isHeldAt(last)) this.#server.rewind(last);
+    this.#note(`the log now ends at record ${this.#server.last}, in term ${this.#truth.place.term}`);
   }
 
   #heal({ host, connection }: Process): void {

@@ -1,5 +1,6 @@
 /** Candidates under all faults in virtual time. More seeds, and all known bugs: `npm run simulate -- --agreement --seeds 1000 --mutations`. */
 import { expect, it } from "vitest";
+import { extentOf } from "../../services/simulation/extent.js";
 import { LogRun } from "./log-run.js";
 
 const SEEDS = 60;
@@ -16,6 +17,10 @@ it(`keeps its promises with ${SEEDS} seeds`, async () => {
   console.log(JSON.stringify(sums));
   expect(sums.terms).toBeGreaterThan(SEEDS);
   expect(sums.snapshots).toBeGreaterThan(SEEDS);
+});
+
+it("accepts an old claim that counts after a loss of records, as long as its term is not used", async () => {
+  expect((await new LogRun(7_340_298).run(extentOf(7_340_298).logFaultsMs)).broken).toBeNull();
 });
 
 it("says the same of a seed each time", async () => {

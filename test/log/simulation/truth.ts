@@ -21,6 +21,8 @@ export class Truth implements ServerWatch {
   #isHeld: boolean[] = [];
   /** The latest that was ever given out, also by records that are lost. */
   #token = 0;
+  /** The latest term, if it began with a token that had already been issued. */
+  #staleTerm = 0;
   snapshots = 0;
   terms = 0;
 
@@ -54,15 +56,22 @@ export class Truth implements ServerWatch {
     if (replica.isWhole && !isSame) this.#port.breaks(`what is left of the log from ${first} on gives another state`);
   }
 
+  /** A delayed copy of an old claim can count once the log has lost records. That does no harm until its term is used. */
+  #checkTerm(kind: "lead" | "write" | "resign"): void {
+    const { term, token } = this.place;
+    if (kind === "lead") this.#staleTerm = token > this.#token ? 0 : term;
+    else if (term === this.#staleTerm) this.#port.breaks(`tokens went back from ${this.#token} in term ${term}`);
+    this.#token = Math.max(this.#token, token);
+  }
+
   #follow(bytes: Uint8Array, isNew: boolean): void {
     const { record, content } = read(bytes);
     if (record.kind === "ask" || weigh(this.place, record) !== "counts") return;
     const before = this.place;
     this.place = follow(before, record);
     if (record.kind === "lead" && isNew) this.terms++;
-    const isTokenNew = record.kind !== "lead" || this.place.token > this.#token;
-    if (this.place.token < before.token || (isNew && !isTokenNew)) this.#port.breaks("tokens went back");
-    this.#token = Math.max(this.#token, this.place.token);
+    if (this.place.token < before.token) this.#port.breaks(`tokens went back from ${before.token}`);
+    if (isNew) this.#checkTerm(record.kind);
     if (content === null) return;
     if (content.snapshot?.step === "last" && isNew) this.snapshots++;
     for (const decision of content.decisions) {

@@ -7,7 +7,8 @@ import { ServicesRun } from "./services-run.js";
 const LINES_MAX = 80;
 
 export async function tellServices(seed: number): Promise<{ readonly text: string; readonly isGood: boolean }> {
-  const log = await new LogRun(seed).run(extentOf(seed).logFaultsMs);
+  const logRun = new LogRun(seed);
+  const log = await logRun.run(extentOf(seed).logFaultsMs);
   const run = new ServicesRun(seed);
   const services = await run.run();
   const index = scenarioOf(seed);
@@ -15,5 +16,7 @@ export async function tellServices(seed: number): Promise<{ readonly text: strin
   const isGood = scenario === null && log.broken === null && services.broken === null;
   const told = `the log: ${log.broken ?? "broke nothing"}\nthe services: ${services.broken ?? "broke nothing"}\nthe scenario: ${scenario ?? "broke nothing"}`;
   const counts = `${services.operations} operations, ${services.terms} terms, ${services.faults} faults`;
-  return { isGood, text: `seed ${seed}\n${run.journal.slice(-LINES_MAX).join("\n")}\n${told}\n${counts}` };
+  const failed = [...(log.broken === null ? [] : [logRun]), ...(services.broken === null ? [] : [run])];
+  const journal = (isGood ? [run] : failed).flatMap((part) => part.journal.slice(-LINES_MAX));
+  return { isGood, text: [`seed ${seed}`, ...journal, told, counts].join("\n") };
 }
