@@ -13,6 +13,8 @@ export interface Timetable {
   next(timing: ScheduleTiming, afterMs: number): number | null;
   /** The last tick at or before `untilMs`. */
   latest(timing: ScheduleTiming, untilMs: number): number | null;
+  /** One sentence for each part of the timing that its author may have meant differently. */
+  warnings(timing: ScheduleTiming): readonly string[];
 }
 
 /** What a tick does while the task or run of an earlier tick has not ended. */

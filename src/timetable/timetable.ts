@@ -1,6 +1,8 @@
 /** Computes the tick times of schedules. Cron expressions, time zones and daylight saving are left to croner. */
 import { Cron } from "croner";
 import type { Timetable } from "../../machines/schedules/requests.js";
+import { cronWarning } from "./cron-dialects.js";
+import { zoneWarning } from "./time-zones.js";
 
 export const timetable: Timetable = {
   next(timing, afterMs) {
@@ -11,6 +13,10 @@ export const timetable: Timetable = {
     if ("everyMs" in timing) return Math.floor(untilMs / timing.everyMs) * timing.everyMs;
     const nextSecond = new Date((Math.floor(untilMs / 1_000) + 1) * 1_000);
     return cronOf(timing).previousRuns(1, nextSecond)[0]?.getTime() ?? null;
+  },
+  warnings(timing) {
+    if ("everyMs" in timing) return [];
+    return [cronWarning(timing.cron), zoneWarning(timing.timeZone)].filter((warning) => warning !== null);
   },
 };
 

@@ -13,6 +13,7 @@ import { propertyOf, textOf } from "../../mishaps.js";
 import type { Given } from "../../node/options/operation.js";
 import { describeIssues } from "../../node/options/schema-issues.js";
 import { flag, known, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { fromAws, withStepRanges } from "../../timetable/cron-dialects.js";
 import { timetable } from "../../timetable/timetable.js";
 import { type DeclaredTask, isDeclared, taskOptionsOf } from "../tasks/task-definition.js";
 import { type TaskOptions, toWish } from "../tasks/task-options.js";
@@ -23,7 +24,7 @@ export type ScheduleTimingOptions =
   | {
       /** Five fields (minute, hour, day of month, month, day of week), or six with seconds first. */
       readonly cron: string;
-      /** An IANA name such as "Europe/Berlin". @default "UTC" */
+      /** An IANA name such as "Europe/Berlin", not an abbreviation such as "BST". @default "UTC" */
       readonly timeZone?: string;
       readonly everyMs?: undefined;
     }
@@ -142,12 +143,16 @@ function toCron(cron: string, timeZone: string, nowMs: number): ScheduleTiming {
   // croner would read a string with a colon as a single date.
   if (typeof cron !== "string" || cron.trim() === "" || cron.includes(":") || cron.length > CRON_LENGTH_MAX)
     throw new InvalidOptionError("cron", cron, rule);
-  const timing = { cron: cron.trim().split(/\s+/).join(" "), timeZone };
+  const written = cron.trim().split(/\s+/).join(" ");
+  const aws = fromAws(written);
+  // AWS's `0/15 * * * ? *` must not become valid, because it would fire every 15 seconds instead of minutes.
+  const timing = { cron: aws === null ? withStepRanges(written) : written, timeZone };
   let nextMs: number | null;
   try {
     nextMs = timetable.next(timing, nowMs);
   } catch (error) {
-    throw new InvalidOptionError("cron", cron, `${rule} (${textOf(error).replace("CronPattern: ", "")})`);
+    const hint = aws === null ? textOf(error).replace("CronPattern: ", "") : `for AWS's meaning, write "${aws}"`;
+    throw new InvalidOptionError("cron", cron, `${rule} (${hint})`);
   }
   // An expression with a year stays valid after that year, so that the program that declares it still starts.
   if (nextMs !== null || timetable.next(timing, 0) !== null) return timing;

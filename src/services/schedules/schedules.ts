@@ -13,6 +13,7 @@ import { Dispatcher } from "./dispatcher.js";
 import type { WorkflowStarter } from "./runs.js";
 import { scheduleName, type ScheduleOptions, toSpec } from "./schedule-options.js";
 import { ask, propose } from "./schedules-host.js";
+import { rejectAmbiguousZone, TimingWarnings } from "./timing-warnings.js";
 
 /** A schedule with its next times. */
 export interface Schedule extends ScheduleSummary {
@@ -96,11 +97,13 @@ export function schedules(node: Endpoint, options: SchedulesClientOptions = {}):
 
 class SchedulesOfNode implements Schedules {
   readonly #client: ServiceClient;
+  readonly #warnings: TimingWarnings;
   #dispatcher: Dispatcher | undefined;
   #manualRuns = 0;
 
   constructor(client: ServiceClient) {
     this.#client = client;
+    this.#warnings = new TimingWarnings(client.node);
   }
 
   dispatch(workflows: WorkflowStarter, group: string): void {
@@ -120,6 +123,8 @@ class SchedulesOfNode implements Schedules {
       const { workflows, group = "default" } = this.#dispatcher ?? {};
       const nowMs = this.#client.node.clock.wallNow();
       const spec = await toSpec(scheduleName("name", name), options as ScheduleOptions, { nowMs, workflows, group });
+      await rejectAmbiguousZone(spec.timing, () => this.#get(name, until));
+      this.#warnings.warn(name, spec.timing);
       await this.#dispatcher?.joined;
       return this.#change({ type: "schedule.declare", name, spec, isPaused: options.isPaused ?? false }, until);
     });
