@@ -21,6 +21,11 @@ export function hasDispatcher(tables: ScheduleTables, group: string): boolean {
   return tables.size(`dispatchers ${group}`) > 0;
 }
 
+export function noDispatcher(group: string): string {
+  const options = group === "default" ? "workflows" : `workflows, group: ${JSON.stringify(group)}`;
+  return `no running process can start its workflow: call schedules(node, { ${options} }) in one`;
+}
+
 export function freeDispatchers(tables: ScheduleTables, group: string): readonly string[] {
   const load = (lease: string): number => tables.size(`assigned ${lease}`);
   const free = tables.keys(`dispatchers ${group}`).filter((lease) => load(lease) < DELIVERIES_MAX);
@@ -52,6 +57,7 @@ export function assign(tables: ScheduleTables, name: string, group: string, work
   const lease = free.includes(preferred) ? preferred : free[(tables.state(name).retry?.failures ?? 0) % free.length];
   if (lease === undefined) {
     tables.set(waitingTable(group), name, true);
+    if (!hasDispatcher(tables, group)) tables.report({ type: "schedule.blocked", name, problem: noDispatcher(group) });
     return tables.wakeSchedule(name, null);
   }
   const token = tables.token();

@@ -72,6 +72,30 @@ export interface ScheduleSummary {
   readonly recent: readonly TickRecord[];
 }
 
+/** How many schedules have one kind of trouble, and the first few of them. */
+export interface ScheduleTrouble {
+  readonly count: number;
+  readonly examples: readonly { readonly name: string; readonly reason: string }[];
+}
+
+export interface SchedulesHealth {
+  readonly total: number;
+  readonly paused: number;
+  /** How long the oldest due tick has waited, in milliseconds. */
+  readonly longestDelayMs: number;
+  /** Schedules that cannot start their next tick. */
+  readonly blocked: ScheduleTrouble;
+  /** Schedules that have dropped a tick lately. */
+  readonly dropping: ScheduleTrouble;
+  /** Schedules whose cron expression or time zone is easily misread. */
+  readonly ambiguous: ScheduleTrouble;
+}
+
+/** What the machine tells its own host, for logs and metrics. It is not stored. */
+export type ScheduleReport =
+  | { readonly type: "tick.recorded"; readonly name: string; readonly record: TickRecord }
+  | { readonly type: "schedule.blocked"; readonly name: string; readonly problem: string };
+
 /** One step towards starting a tick's workflow run. */
 export type DeliveryWork =
   | {
@@ -108,6 +132,7 @@ export type ScheduleRequest =
       readonly offset?: number;
       readonly limit: number;
     }
+  | { readonly type: "schedule.health" }
   | { readonly type: "dispatcher.join"; readonly group: string }
   | { readonly type: "delivery.read"; readonly name: string; readonly token: number }
   | {
@@ -122,6 +147,7 @@ export type ScheduleAnswer =
   | { readonly type: "schedule.described"; readonly schedule: ScheduleSummary | null }
   | { readonly type: "schedule.removed"; readonly wasThere: boolean }
   | { readonly type: "schedule.listed"; readonly schedules: readonly ScheduleSummary[]; readonly hasMore: boolean }
+  | { readonly type: "schedule.health"; readonly health: SchedulesHealth }
   | { readonly type: "dispatcher.joined" }
   /** Null if the delivery has been taken back. */
   | { readonly type: "delivery.run"; readonly run: string | null }

@@ -167,6 +167,7 @@ export class Scheduler {
     const failures = (tables.state(name).retry?.failures ?? 0) + 1;
     const atMs = tables.nowMs + exponentialDelayMs(RETRY_MIN_MS, RETRY_MAX_MS, failures - 1);
     tables.update(name, { retry: { atMs, failures, problem: error } });
+    tables.report({ type: "schedule.blocked", name, problem: error });
   }
 
   /** The lease of a silent dispatcher may have ended under a root that knew no schedules. A live one joins again. */

@@ -10,11 +10,13 @@
 import type { LinkedMachine } from "../state/linked-machine.js";
 import type { Proposal, Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
-import { freeDispatchers, hasDispatcher, join, leave } from "./dispatchers.js";
+import { freeDispatchers, hasDispatcher, join, leave, noDispatcher } from "./dispatchers.js";
+import { healthOf } from "./health.js";
 import {
   type ScheduleAnswer,
   type ScheduleNotice,
   type ScheduleRefusal,
+  type ScheduleReport,
   type ScheduleRequest,
   SCHEDULES,
   type SchedulesOptions,
@@ -23,7 +25,7 @@ import {
   type Timetable,
 } from "./requests.js";
 import { Scheduler } from "./scheduler.js";
-import { listSchedules, noDispatcher, summaryOf } from "./summaries.js";
+import { listSchedules, summaryOf } from "./summaries.js";
 import { FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
 
 type Of<Type extends ScheduleRequest["type"]> = Extract<ScheduleRequest, { readonly type: Type }>;
@@ -36,7 +38,7 @@ const MANUAL_MAX = 4;
 export function createSchedules(
   timetable: Timetable,
   { schedulesMax = 100_000 }: SchedulesOptions = {},
-): LinkedMachine<ScheduleRequest, ScheduleAnswer, ScheduleNotice> {
+): LinkedMachine<ScheduleRequest, ScheduleAnswer, ScheduleNotice | ScheduleReport> {
   return {
     name: SCHEDULES,
     version: 1,
@@ -81,6 +83,7 @@ function advanceWaiting(scheduler: Scheduler, table: string, group: string): voi
 function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<ScheduleRequest>, max: number): Outcome {
   const { tables } = scheduler;
   if (request.type === "schedule.list") return listSchedules(tables, request);
+  if (request.type === "schedule.health") return { type: request.type, health: healthOf(tables, scheduler.timetable) };
   if (request.type === "dispatcher.join") {
     join(tables, lease, request.group);
     return { type: "dispatcher.joined" };

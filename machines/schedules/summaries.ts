@@ -1,5 +1,5 @@
 /** What `get` and `list` show of schedules. */
-import { hasDispatcher } from "./dispatchers.js";
+import { hasDispatcher, noDispatcher } from "./dispatchers.js";
 import type { ScheduleAnswer, ScheduleRequest, ScheduleSummary } from "./requests.js";
 import type { ScheduleTables } from "./tables.js";
 
@@ -37,9 +37,4 @@ export function listSchedules(
   const page = names.toSorted().slice(offset, offset + Math.min(limit, PAGE_MAX));
   const schedules = page.flatMap((name) => summaryOf(tables, name) ?? []);
   return { type: "schedule.listed", schedules, hasMore: names.length > offset + page.length };
-}
-
-export function noDispatcher(group: string): string {
-  const options = group === "default" ? "workflows" : `workflows, group: ${JSON.stringify(group)}`;
-  return `no running process can start its workflow: call schedules(node, { ${options} }) in one`;
 }

@@ -6,7 +6,8 @@
  */
 import { Draft } from "../state/draft.js";
 import type { Facts, Tables } from "../state/log-machine.js";
-import type { DeliveryWork, ScheduleNotice, ScheduleSpec, Tick, TickRecord } from "./requests.js";
+import { STORE_HOST } from "../store/requests.js";
+import type { DeliveryWork, ScheduleNotice, ScheduleReport, ScheduleSpec, Tick, TickRecord } from "./requests.js";
 
 export const FORMAT = 1;
 
@@ -63,7 +64,7 @@ const RECENT_MAX = 5;
 /** Timers run on a monotonic clock, so a distant alarm compares itself with the wall clock once a day. */
 const ALARM_MAX_MS = 86_400_000;
 
-export class ScheduleTables extends Draft<ScheduleNotice> {
+export class ScheduleTables extends Draft<ScheduleNotice | ScheduleReport> {
   readonly nowMs: number;
   readonly token: () => number;
 
@@ -96,6 +97,11 @@ export class ScheduleTables extends Draft<ScheduleNotice> {
 
   record(name: string, record: TickRecord): void {
     this.update(name, { recent: [record, ...this.state(name).recent].slice(0, RECENT_MAX) });
+    this.report({ type: "tick.recorded", name, record });
+  }
+
+  report(report: ScheduleReport): void {
+    this.tell(STORE_HOST, report);
   }
 
   /** The first keys of a table. */

@@ -124,6 +124,24 @@ export interface TasksStats {
   readonly pushes: ClaimStats;
 }
 
+/** A rate limit that new tasks have raised, while older tasks still impose the old rate on them. */
+export interface OldRate {
+  readonly key: string;
+  /** How many tasks wait for this key. */
+  readonly waiting: number;
+  /** Names both rates, and says what to do. */
+  readonly reason: string;
+}
+
+export interface TasksHealth {
+  readonly unfinished: number;
+  readonly tasksMax: number;
+  /** How many tasks wait for a key with an old rate. */
+  readonly behindOldRate: number;
+  /** The few such keys for which the most tasks wait. */
+  readonly oldRates: readonly OldRate[];
+}
+
 /** One operation of the board's: who did what, and when. */
 export interface TrailEntry {
   /** Grows by 1 from one to the next. */

@@ -17,6 +17,7 @@ import type {
   TaskDescription,
   TaskQueue,
   TaskError,
+  TasksHealth,
   TasksStats,
   TaskSummary,
   TrailEntry,
@@ -214,6 +215,7 @@ export type TaskRequest =
   /** The answer to the notice of this name. */
   | { readonly type: "worker.doubted" }
   | { readonly type: "task.stats" }
+  | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
   | {
       readonly type: "trail.read";
@@ -323,6 +325,7 @@ export type TaskAnswer =
   | ({ readonly type: "type.listed" } & Page<PausedType>)
   | { readonly type: "task.limits"; readonly valueBytesMax: number }
   | { readonly type: "task.counted"; readonly stats: TasksStats }
+  | { readonly type: "task.health"; readonly health: TasksHealth }
   | { readonly type: "trail.confirmed"; readonly last: number }
   | ({ readonly type: "trail.entries" } & TrailPage);
 

@@ -22,6 +22,7 @@ import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
+import { healthOf } from "./health.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
 import { pauseType, resumeType } from "./pauses.js";
 import { refuseWorker, ROOT_TOO_OLD, unknownTask, unknownWorker } from "./refusals.js";
@@ -136,6 +137,8 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return listBlockers(board, request);
     case "task.stats":
       return { type: "task.counted", stats: statsOf(board) };
+    case "task.health":
+      return { type: "task.health", health: healthOf(board) };
     case "worker.register":
       return addWorker(board, request);
     case "worker.update":

@@ -1,0 +1,63 @@
+/** Sums up all schedules for metrics and for `doctor`. */
+import { hasDispatcher, noDispatcher } from "./dispatchers.js";
+import { isoTime, type SchedulesHealth, type TickRecord, type Timetable } from "./requests.js";
+import type { ScheduleTables, SpecRow, StateRow } from "./tables.js";
+
+const EXAMPLES_MAX = 5;
+/** How long a dropped tick still counts after the next tick has started. */
+const DROP_SHOWN_MS = 86_400_000;
+
+interface Tally {
+  count: number;
+  readonly examples: { readonly name: string; readonly reason: string }[];
+}
+
+export function healthOf(tables: ScheduleTables, timetable: Timetable): SchedulesHealth {
+  const health = { total: 0, paused: 0, longestDelayMs: 0, blocked: tally(), dropping: tally(), ambiguous: tally() };
+  for (const [name, row] of tables.entries("specs")) {
+    if (tables.isTooNew(name)) continue;
+    const [spec, state] = [row as SpecRow, tables.state(name)];
+    health.total += 1;
+    add(health.ambiguous, name, timetable.warnings(spec.timing).join("; "));
+    if (state.isPaused) {
+      health.paused += 1;
+      continue;
+    }
+    const delayMs = tables.nowMs - (state.nextMs ?? tables.nowMs);
+    health.longestDelayMs = Math.max(health.longestDelayMs, delayMs);
+    add(health.blocked, name, whyBlocked(tables, spec, state, delayMs));
+    add(health.dropping, name, latestDrop(state, tables.nowMs));
+  }
+  return health;
+}
+
+/** Says why a tick was dropped. Returns "" for any other tick. */
+export function describeDrop({ outcome, atMs }: TickRecord): string {
+  if (outcome === "overlapped")
+    return `the tick of ${isoTime(atMs)} was dropped, because the previous task or run has not ended (overlap: "skip")`;
+  return outcome === "missed" ? `ticks from ${isoTime(atMs)} on were dropped, because they were over graceMs late` : "";
+}
+
+/** A tick that waits under `overlap: "queue"` has no failures, and counts only once it is late. */
+function whyBlocked(tables: ScheduleTables, { target, graceMs }: SpecRow, state: StateRow, delayMs: number): string {
+  const { retry, nextMs } = state;
+  if (target.kind === "workflow" && nextMs !== null && !hasDispatcher(tables, target.group))
+    return noDispatcher(target.group);
+  return retry !== null && (retry.failures > 0 || delayMs > graceMs) ? retry.problem : "";
+}
+
+function latestDrop({ recent }: StateRow, nowMs: number): string {
+  const place = recent.findIndex(({ outcome }) => outcome === "overlapped" || outcome === "missed");
+  const [drop, next] = [recent[place], recent[place - 1]];
+  return drop === undefined || nowMs - (next?.atMs ?? nowMs) > DROP_SHOWN_MS ? "" : describeDrop(drop);
+}
+
+function tally(): Tally {
+  return { count: 0, examples: [] };
+}
+
+function add(to: Tally, name: string, reason: string): void {
+  if (reason === "") return;
+  to.count += 1;
+  if (to.examples.length < EXAMPLES_MAX) to.examples.push({ name, reason });
+}

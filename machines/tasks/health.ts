@@ -1,0 +1,78 @@
+/** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
+import type { Board } from "./board.js";
+import type { OldRate, TasksHealth } from "./descriptions.js";
+import { throttledTable } from "./rate-limits.js";
+import type { RateLimit } from "./requests.js";
+
+/** Allowances that return `perMs` after their tasks started. */
+interface Window {
+  readonly perMs: number;
+  readonly count: number;
+}
+
+const NEARLY_FULL = 0.8;
+const OLD_RATES_MAX = 5;
+
+export function healthOf(board: Board): TasksHealth {
+  const keys = Array.from(board.entries("allowances"), ([key]) => key);
+  const throttled = keys.filter((key) => board.size(throttledTable(key)) > 0);
+  const windows = throttled.length === 0 ? new Map<string, Window[]>() : windowsByKey(board);
+  const oldRates = throttled.flatMap((key) => findOldRate(board, key, windows.get(key) ?? []) ?? []);
+  return {
+    unfinished: board.tasks.size - board.ends.size,
+    tasksMax: board.limits.tasksMax,
+    behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
+    oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
+  };
+}
+
+export function isNearlyFull({ unfinished, tasksMax }: TasksHealth): boolean {
+  return unfinished >= NEARLY_FULL * tasksMax;
+}
+
+/** The newest waiting task has the rate that is wanted now. */
+function findOldRate(board: Board, key: string, windows: readonly Window[]): OldRate | null {
+  let [newestMs, newest, slowest]: [number, RateLimit | null, RateLimit | null] = [-Infinity, null, null];
+  for (const [id] of board.entries(throttledTable(key))) {
+    const { rateLimit, createdMs } = board.task(id);
+    if (rateLimit === null) continue;
+    if (createdMs >= newestMs) [newestMs, newest] = [createdMs, rateLimit];
+    if (slowest === null || isSlower(rateLimit, slowest)) slowest = rateLimit;
+  }
+  if (newest === null || slowest === null) return null;
+  const cause = isSlower(slowest, newest)
+    ? `older tasks that wait keep ${rateText(slowest)}: let them finish, or cancel them and create them again`
+    : oldWindows(newest, windows);
+  if (cause === null) return null;
+  const reason = `the rate limit ${key} is now ${rateText(newest)}, but ${cause}`;
+  return { key, waiting: board.size(throttledTable(key)), reason };
+}
+
+/** Old starts matter once they take half of the new limit. */
+function oldWindows({ max, perMs }: RateLimit, windows: readonly Window[]): string | null {
+  const longer = windows.filter((window) => window.perMs > perMs);
+  const count = longer.reduce((sum, window) => sum + window.count, 0);
+  if (2 * count < max) return null;
+  const longestMs = longer.reduce((longest, window) => Math.max(longest, window.perMs), 0);
+  return `${count} earlier starts count against it for up to ${longestMs} ms: wait, or use a new key`;
+}
+
+/** A row of `cooling` is named `START PER_MS KEY`: see `beginWindow`. */
+function windowsByKey(board: Board): ReadonlyMap<string, readonly Window[]> {
+  const byKey = new Map<string, Window[]>();
+  for (const [name, row] of board.entries("cooling")) {
+    const [key, count] = row as readonly [key: string, count: number];
+    const windows = byKey.get(key) ?? [];
+    windows.push({ perMs: Number(name.split(" ", 2)[1]), count });
+    byKey.set(key, windows);
+  }
+  return byKey;
+}
+
+function isSlower(one: RateLimit, other: RateLimit): boolean {
+  return one.max * other.perMs < other.max * one.perMs;
+}
+
+function rateText({ max, perMs }: RateLimit): string {
+  return `${max} starts in ${perMs} ms`;
+}
