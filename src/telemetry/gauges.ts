@@ -1,5 +1,6 @@
 /** What is read from nodes when metrics are collected. Between two collections it costs nothing. */
 import type { Node } from "../node/node.js";
+import { schedulesHealth, tasksHealth } from "../services/client/job-health.js";
 import { hasOwnHost } from "../services/host/own-host.js";
 import { stores } from "../services/store/store.js";
 import { tasks } from "../services/tasks/tasks.js";
@@ -46,7 +47,12 @@ function askHost(node: Node): Promise<readonly Reading[]> {
 
 async function ofServices(node: Node): Promise<readonly Reading[]> {
   const here = { at: node.path };
-  const [board, store] = await Promise.all([tasks(node, here).stats(), stores(node, here).health()]);
+  const [board, store, ...more] = await Promise.all([
+    tasks(node, here).stats(),
+    stores(node, here).health(),
+    ofTaskLimits(node),
+    ofSchedules(node),
+  ]);
   return [
     ["host.up", 1],
     ...Object.entries(board.tasks).map(([state, count]): Reading => ["tasks", count, state]),
@@ -57,5 +63,28 @@ async function ofServices(node: Node): Promise<readonly Reading[]> {
     ["workers.used_slots", board.used],
     ["store.keys", store.keys],
     ["store.size", store.bytes],
+    ...more.flat(),
+  ];
+}
+
+async function ofTaskLimits(node: Node): Promise<readonly Reading[]> {
+  const health = await tasksHealth(node, node.path);
+  if (health === null) return [];
+  return [
+    ["tasks.unfinished", health.unfinished],
+    ["tasks.unfinished_max", health.tasksMax],
+    ["tasks.behind_old_rate", health.behindOldRate],
+  ];
+}
+
+async function ofSchedules(node: Node): Promise<readonly Reading[]> {
+  const health = await schedulesHealth(node, node.path);
+  if (health === null) return [];
+  const { total, paused, blocked, longestDelayMs } = health;
+  return [
+    ["schedules", total - paused - blocked.count, "active"],
+    ["schedules", blocked.count, "blocked"],
+    ["schedules", paused, "paused"],
+    ["schedules.longest_delay", longestDelayMs / 1_000],
   ];
 }

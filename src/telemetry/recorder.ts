@@ -30,6 +30,7 @@ export interface GaugeValue {
 }
 
 const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60, 300];
+const DROPS = ["overlapped", "missed"];
 const OTHER = "(other)";
 
 const TIMED: { readonly [Kind in ActivityKind]?: { readonly duration: MetricName; readonly wait?: MetricName } } = {
@@ -47,6 +48,7 @@ const SAMPLED: Readonly<Record<Sample["kind"], MetricName>> = {
   actorEvent: "actor.events",
   actorCommit: "actor.commit.duration",
   actorTimer: "actor.timer.delay",
+  scheduleTick: "schedule.ticks",
 };
 
 /** @throws InvalidOptionError */
@@ -91,6 +93,8 @@ export class Recorder implements Telemetry {
 
   readonly sample = ({ kind, name, path, detail, value }: Sample): void => {
     const [metric, node] = [SAMPLED[kind], this.#labelOf(path)];
+    // Prometheus would see no increase at a schedule's first drop if the series began with 1.
+    if (kind === "scheduleTick") for (const drop of DROPS) this.#series.of(metric, [node, name, drop]).record(0);
     if (METRICS[metric].type === "counter") this.#series.of(metric, [node, name, detail]).record(value);
     else this.#series.of(metric, [node, name]).record(value / 1_000);
   };

@@ -7,7 +7,7 @@ import { checkDurability, type Varz } from "../../src/cli/doctor/monitor.js";
 import { whyStuck } from "../../src/cli/doctor/runs.js";
 import { createNode, elect, memoryLog, memoryTransport } from "../../src/index.js";
 import { formatNatsPermissions, jetStreamLog, type JetStreamLogOptions, natsPermissions } from "../../src/nats.js";
-import { hosting, tasks } from "../../src/services.js";
+import { hosting, schedules, tasks } from "../../src/services.js";
 import { postgresState, workflows } from "../../src/workflows.js";
 import { ask, connect, isAtLeast, QUICK } from "../nats/jet-stream-kit.js";
 import { eventually } from "../support/eventually.js";
@@ -126,6 +126,18 @@ test("dead tasks and runs without their executor are named", async () => {
     .toMatch(
       new RegExp(`\ntasks warn 1 dead .*bill-7 \\(bill\\)\nruns warn .*${id} \\(it waits for the executor ship`),
     );
+});
+
+test("a nearly full queue and the schedules are checked", async () => {
+  const { url } = await start({ jetstream: false });
+  const transport = await connect(url, { tree: "shop" });
+  await using root = createNode({ path: "shop", transport, ...hosting(memoryLog(), { tasks: { tasksMax: 1 } }) });
+  await root.start();
+  await tasks(root).create({ type: "bill" });
+  await schedules(root).declare("bill", { cron: "@yearly", task: { type: "bill" }, isPaused: true });
+  expect(await examined({ NATS_URL: url })).toMatch(
+    /\ntasks warn 1 of at most 1 .*\nschedules ok 1 schedules; 1 paused/,
+  );
 });
 
 test.each<[Partial<RunSummary>, boolean, string | null]>([

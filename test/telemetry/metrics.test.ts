@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { createNode, type Node, pool, type Telemetry } from "../../src/index.js";
 import { openTelemetryMetrics } from "../../src/opentelemetry.js";
 import { prometheusMetrics } from "../../src/prometheus.js";
-import { locks, stores, tasks } from "../../src/services.js";
+import { locks, schedules, stores, tasks } from "../../src/services.js";
 import { METRIC_NAMES, openTelemetryName, prometheusName } from "../../src/telemetry/catalogue.js";
 import { workflows } from "../../src/workflows.js";
 import { gate } from "../node/kit.js";
@@ -23,6 +23,10 @@ async function busyTree(telemetry: Telemetry) {
   );
   await world.settle(Promise.all(['a"b\\', "nobody's"].map((type) => tasks(shop).create({ type }))));
   await world.settle(workflows(a, { executors: { one: () => 1 } }).run([{ id: "one" }]));
+  await world.settle(
+    schedules(shop).declare("report", { cron: "@yearly", task: { type: "report", delayMs: 3_600_000 } }),
+  );
+  await world.settle(schedules(shop).runNow("report"));
   await callWithExpiredTicket(tree, telemetry);
   await openDoors(tree);
   let child: Node | undefined;

@@ -14,7 +14,7 @@ const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor U
 const HELP = `${USAGE}
 
 Checks the servers' versions, limits and security, the root's log and its durability, the clock, this user's permissions,
-the tree, direct routes, dead tasks and stuck workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes
+the tree, direct routes, tasks, schedules and workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes
 nothing. The server logs each probe of a permission as a "Publish Violation", and delivers none.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name

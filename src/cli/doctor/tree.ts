@@ -7,6 +7,7 @@ import { realClock } from "../../time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
 import { checkActors } from "./actors.js";
 import { type Finding, judged } from "./finding.js";
+import { checkSchedules, checkTaskLimits } from "./jobs.js";
 import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
 
@@ -46,8 +47,14 @@ async function checkServices(client: Endpoint, timeoutMs: number): Promise<reado
   } catch (error) {
     return [unanswered("services", error)];
   }
-  const runs = within(() => checkRuns(storeState(client), "the store"));
-  return [...queue, await runs.catch((error: unknown) => unanswered("runs", error))];
+  const attempt = (check: string, run: () => Promise<Finding | readonly Finding[]>) =>
+    within(run).catch((error: unknown) => unanswered(check, error));
+  const more = await Promise.all([
+    attempt("tasks", () => checkTaskLimits(client)),
+    attempt("schedules", () => checkSchedules(client)),
+    attempt("runs", () => checkRuns(storeState(client), "the store")),
+  ]);
+  return [...queue, ...more.flat()];
 }
 
 async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {

@@ -94,7 +94,7 @@ export interface Measurement {
   end?(end: ActivityEnd, durationMs: number): void;
 }
 
-/** One measurement of a user's machine. It never contains an actor's id or an event's data. */
+/** One measurement of a user's machine or schedule. It never contains an actor's id or an event's data. */
 export interface Sample {
   /**
    * - `machineStep`: a node's machine has started, processed an event or ended. `detail` is its status afterwards.
@@ -102,9 +102,10 @@ export interface Sample {
    * - `actorEvent`: something else has happened to a durable actor, such as an `activation`, a `retry` or a `pause`.
    * - `actorCommit`: a group of steps was stored. `value` is how long that took.
    * - `actorTimer`: a durable timer has fired. `value` is how late it was.
+   * - `scheduleTick`: the root has started or dropped a tick of a schedule. `detail` is the tick's outcome.
    */
-  readonly kind: "machineStep" | "actorStep" | "actorEvent" | "actorCommit" | "actorTimer";
-  /** The `id` of a node's machine, or the kind of a durable actor. */
+  readonly kind: "machineStep" | "actorStep" | "actorEvent" | "actorCommit" | "actorTimer" | "scheduleTick";
+  /** The `id` of a node's machine, the kind of a durable actor, or the name of a schedule. */
   readonly name: string;
   /** The node or client at which it happens. */
   readonly path: string;
@@ -115,7 +116,7 @@ export interface Sample {
 }
 
 export interface ActivityListener {
-  /** Receives the measurements of machine nodes and durable actors. */
+  /** Receives the measurements of machine nodes, durable actors and schedules. */
   sample?(sample: Sample): void;
   /** Work begins. Return nothing to hear no more of it. */
   begin?(activity: Activity): Measurement | undefined;

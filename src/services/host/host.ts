@@ -38,7 +38,9 @@ import {
   type With,
 } from "./host-decisions.js";
 import { Messenger } from "./messenger.js";
+import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
+import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "./store-pushes.js";
 
 export interface HostPort {
@@ -62,6 +64,8 @@ export class Host {
   readonly #decisions: HostDecisions;
   readonly #messenger: Messenger;
   readonly #pushes: StorePushes;
+  readonly #schedules: ScheduleReports;
+  readonly #queue: QueueMonitor;
   readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
   readonly #look: Alarm;
@@ -88,6 +92,9 @@ export class Host {
         node.call(path, operation, telling, path === node.path ? { ...options, idempotent: false } : options),
     });
     this.#pushes = new StorePushes(this.#messenger, port.store);
+    this.#schedules = new ScheduleReports(node);
+    const health = this.#decisions.ask({ service: "tasks", request: { type: "task.health" } }, node.path);
+    this.#queue = new QueueMonitor(node, () => port.term.decide(health));
     this.#alarms = new MachineAlarms({
       clock: node.clock,
       term: port.term,
@@ -127,6 +134,7 @@ export class Host {
     this.#isOpen = false;
     this.#look.stop();
     this.#alarms.close();
+    this.#queue.close();
     for (const forget of this.#forget) forget();
   }
 
@@ -247,7 +255,11 @@ export class Host {
       this.#messenger.delete(lease);
     }
     for (const { lease, content } of notices) this.#messenger.tell(lease, content);
-    for (const notice of own) this.#pushes.take(notice);
+    for (const notice of own) {
+      this.#pushes.take(notice);
+      this.#schedules.take(notice);
+    }
+    this.#queue.changed();
   }
 
   /** Returns when to look again. */

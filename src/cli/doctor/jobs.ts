@@ -1,0 +1,43 @@
+/** Finds the limits that hold up the task queue, and schedules that do not fire as their authors expect. */
+import type { ScheduleTrouble } from "../../../machines/schedules/requests.js";
+import { isNearlyFull } from "../../../machines/tasks/health.js";
+import type { Endpoint } from "../../index.js";
+import { schedulesHealth, tasksHealth } from "../../services/client/job-health.js";
+import { formatCount } from "../format.js";
+import { type Finding, judged } from "./finding.js";
+
+/** Returns only warnings, so nothing for a healthy queue or an older root. */
+export async function checkTaskLimits(client: Endpoint): Promise<readonly Finding[]> {
+  const health = await tasksHealth(client);
+  if (health === null) return [];
+  const { unfinished, tasksMax, behindOldRate, oldRates } = health;
+  return [
+    judged("tasks", `${formatCount(unfinished)} of at most ${formatCount(tasksMax)} tasks are unfinished`, [
+      isNearlyFull(health),
+      "warn",
+      "new tasks are rejected at the limit: add workers, cancel tasks, or raise the root's tasks.tasksMax",
+    ]),
+    judged("tasks", `${formatCount(behindOldRate)} tasks wait behind an old rate limit`, [
+      behindOldRate > 0,
+      "warn",
+      oldRates.map(({ reason }) => reason).join("; "),
+    ]),
+  ].filter(({ status }) => status !== "ok");
+}
+
+/** Returns nothing for a tree without schedules, or an older root. */
+export async function checkSchedules(client: Endpoint): Promise<readonly Finding[]> {
+  const health = await schedulesHealth(client);
+  if (health === null || health.total === 0) return [];
+  const total = `${formatCount(health.total)} schedules`;
+  const warning = ({ count, examples }: ScheduleTrouble, what: string): Finding => {
+    const cure = examples.map(({ name, reason }) => `${name}: ${reason}`).join("; ");
+    return judged("schedules", `${formatCount(count)} of ${total} ${what}`, [count > 0, "warn", cure]);
+  };
+  const warnings = [
+    warning(health.blocked, "are blocked"),
+    warning(health.dropping, "have dropped ticks lately"),
+    warning(health.ambiguous, "may fire at other times than intended"),
+  ].filter(({ status }) => status !== "ok");
+  return warnings.length > 0 ? warnings : [judged("schedules", `${total}; ${formatCount(health.paused)} paused`)];
+}

@@ -1,0 +1,77 @@
+/**
+ * Logs that the task queue is nearly full, or that old tasks hold back a raised rate limit.
+ *
+ * The monitor reads the queue shortly after a decision, so an idle root reads nothing. Neither does one without a logger.
+ */
+import type { TasksHealth } from "../../../machines/tasks/descriptions.js";
+import { isNearlyFull } from "../../../machines/tasks/health.js";
+import { codeOf, surface } from "../../mishaps.js";
+import type { NodeCore } from "../../node/core/core.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
+import type { Node } from "../../node/node.js";
+import type { Timer } from "../../time/clock.js";
+import type { Outcome } from "./host-contract.js";
+import { LogLimiter } from "./log-limiter.js";
+
+const DELAY_MIN_MS = 1_000;
+/** A check may visit every unfinished task, so a long queue is checked less often. */
+const DELAY_PER_TASK_MS = 0.1;
+
+export class QueueMonitor {
+  readonly #node: Node;
+  readonly #askHealth: () => Promise<Outcome>;
+  readonly #full: LogLimiter;
+  readonly #rates: LogLimiter;
+  /** Undefined without a logger, and after `close`. */
+  #core: NodeCore | undefined;
+  #timer: Timer | null = null;
+  #delayMs = DELAY_MIN_MS;
+  #isReading = false;
+  #hasChanged = false;
+
+  constructor(node: Node, askHealth: () => Promise<Outcome>) {
+    const core = coreOf(node);
+    this.#node = node;
+    this.#askHealth = askHealth;
+    this.#core = core?.options.logger === null ? undefined : core;
+    this.#full = new LogLimiter(node.clock);
+    this.#rates = new LogLimiter(node.clock);
+  }
+
+  /** Call it after each decision. */
+  changed(): void {
+    this.#hasChanged = true;
+    if (this.#core === undefined || this.#timer !== null || this.#isReading) return;
+    this.#timer = this.#node.clock.setTimeout(() => void this.#check(), this.#delayMs);
+  }
+
+  close(): void {
+    if (this.#timer !== null) this.#node.clock.clearTimeout(this.#timer);
+    this.#core = undefined;
+  }
+
+  async #check(): Promise<void> {
+    [this.#timer, this.#isReading, this.#hasChanged] = [null, true, false];
+    try {
+      const outcome = await this.#askHealth();
+      if (outcome.status === "answered") this.#report((outcome.answer as { readonly health: TasksHealth }).health);
+    } catch (error) {
+      if (codeOf(error) !== "TERM_OVER" && codeOf(error) !== "LOG_BUSY") surface(error, "a check of the tasks failed");
+    }
+    this.#isReading = false;
+    if (this.#hasChanged) this.changed();
+  }
+
+  #report(health: TasksHealth): void {
+    if (this.#core === undefined) return;
+    const { log, path } = this.#core;
+    const { unfinished, tasksMax, oldRates } = health;
+    this.#delayMs = Math.max(DELAY_MIN_MS, Math.ceil(unfinished * DELAY_PER_TASK_MS));
+    if (isNearlyFull(health) && this.#full.admit() !== null) {
+      const message = `${unfinished} tasks are unfinished, and new ones are rejected at ${tasksMax}: add workers, or raise tasksMax`;
+      log.warn({ event: "tasks.nearlyFull", path, unfinished, tasksMax }, message);
+    }
+    for (const { key, waiting, reason } of oldRates)
+      if (this.#rates.admit(key) !== null) log.warn({ event: "tasks.oldRate", path, key, waiting }, reason);
+  }
+}
