@@ -10,7 +10,7 @@ import { build, type Plugin } from "esbuild";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Packages that programs also import themselves, that need their own files, or that are loaded on demand. */
-const EXTERNAL = ["xstate", "msgpackr", "write-file-atomic", "ajv", "pg", "pino", "nats", "@opentelemetry/api"];
+const EXTERNAL = ["xstate", "msgpackr", "ajv", "pg", "pino", "nats", "@opentelemetry/api"];
 
 /** The bundled CommonJS dependencies load Node's modules with `require`. */
 const REQUIRE =

@@ -1,11 +1,11 @@
 /** Writes and reads backup files. A file appears under its name only when it is complete and synced. */
 import { existsSync } from "node:fs";
-import { mkdir, open, readFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import writeAtomically from "write-file-atomic";
 import { RequestRefusedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { flag } from "../../option-checks.js";
+import { writeAtomically } from "./atomic-file.js";
 import { type BackupInfo, decodeBackup, type EncodedBackup } from "./format.js";
 import { beginOperation, filePath, type Operation, type ProgressOptions } from "./progress.js";
 
@@ -30,8 +30,7 @@ export async function saveBackup(
   deadline.signal.throwIfAborted();
   report({ phase: "writing", bytes: 0, totalBytes: bytes.length });
   await mkdir(dirname(file), { recursive: true });
-  await writeAtomically(file, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), { mode: 0o600 });
-  await syncFolder(dirname(file));
+  await writeAtomically(file, bytes, { mode: 0o600 });
   report({ phase: "writing", bytes: bytes.length, totalBytes: bytes.length });
   return info;
 }
@@ -58,11 +57,4 @@ export async function loadBackup(
 export async function verifyBackup(file: string, options: ProgressOptions = {}): Promise<BackupInfo> {
   using operation = beginOperation("the check of a backup", options, []);
   return (await loadBackup(file, operation)).info;
-}
-
-/** Makes the names in a folder durable. */
-export async function syncFolder(dir: string): Promise<void> {
-  if (process.platform === "win32") return;
-  const folder = await open(dir, "r");
-  await folder.sync().finally(() => folder.close());
 }

@@ -1,13 +1,12 @@
 /** Rebuilds a cluster from the folder of one surviving member, after its majority is lost for good. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import writeAtomically from "write-file-atomic";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
 import { union, without } from "../../../machines/raft/configuration.js";
 import type { Saved } from "../../../machines/raft/messages.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { InvalidOptionError } from "../../errors.js";
-import { syncFolder } from "../../log/backup/file.js";
+import { writeAtomically } from "../../log/backup/atomic-file.js";
 import { countRows } from "../../log/backup/format.js";
 import type { LogImage } from "../../log/backup/image.js";
 import { beginOperation, filePath } from "../../log/backup/progress.js";
@@ -91,8 +90,7 @@ export async function recoverRaftCluster(
       throw new InvalidOptionError("cluster", cluster, "an id that this folder has not had before");
     const blocks = firstWal({ member, members, cluster }, images, clockSkewOf(options));
     operation.deadline.signal.throwIfAborted();
-    await writeAtomically(keptFile, Buffer.from(wal.buffer, wal.byteOffset, wal.length), { mode: 0o600 });
-    await syncFolder(dir);
+    await writeAtomically(keptFile, wal, { mode: 0o600 });
     await folder.replace(blocks);
     return { member, members, cluster, survivor, keptFile };
   } finally {

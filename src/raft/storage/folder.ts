@@ -2,8 +2,7 @@
 import { constants, fstatSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import writeAtomically from "write-file-atomic";
-import { syncFolder } from "../../log/backup/file.js";
+import { syncFolder, writeAtomically } from "../../log/backup/atomic-file.js";
 import { codeOf } from "../../mishaps.js";
 import type { Names } from "../../protocol/subjects.js";
 import { decodeText } from "../../text-input.js";
