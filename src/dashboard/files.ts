@@ -1,8 +1,6 @@
 /** The page, and the files that `npm run build` made for it. They are read and compressed when the first browser comes. */
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
-import { createRequire } from "node:module";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { Refusal } from "./guard.js";
@@ -48,16 +46,14 @@ async function fileOf(name: string): ReturnType<typeof load> {
 async function load(name: string) {
   const type = TYPES.get(name);
   if (type === undefined) throw new Refusal(404, `there is no file '${name}'`);
-  const plain = await readFile(placeOf(name));
+  const plain = Buffer.from(await textOf(name));
   const href = `?file=${name}&v=${createHash("sha256").update(plain).digest("hex").slice(0, 12)}`;
   return { type, plain, href, packed: await promisify(gzip)(plain, { level: 9 }) };
 }
 
-function placeOf(name: string): string {
-  try {
-    return createRequire(import.meta.url).resolve(`#dashboard/${name}`);
-  } catch {
-    const cure = "keep the package fractal-tree out of your bundle; in its repository, run npm run build";
-    throw new Refusal(500, `the dashboard's file ${name} was not found: ${cure}`);
-  }
+/** The files are a module, so that a bundler includes them. */
+async function textOf(name: string): Promise<string> {
+  const text = (await import("#dashboard/files.js").catch(() => null))?.files[name];
+  if (text === undefined) throw new Refusal(500, `the dashboard's file ${name} was not found: run npm run build`);
+  return text;
 }

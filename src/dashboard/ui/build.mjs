@@ -1,8 +1,9 @@
-/** Bundles the page into dist/dashboard, with the licences of the libraries that go into it. */
-import { readFileSync, writeFileSync } from "node:fs";
+/** Bundles the page into the module dist/dashboard/files.js, with the licences of the libraries that go into it. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { build } from "esbuild";
 
-const { metafile } = await build({
+const { metafile, outputFiles } = await build({
   entryPoints: [
     "src/dashboard/ui/app.tsx",
     "src/dashboard/ui/inspector.ts",
@@ -16,7 +17,11 @@ const { metafile } = await build({
   target: "es2023",
   loader: { ".svg": "copy" },
   metafile: true,
+  write: false,
 });
+const files = Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), text]));
+mkdirSync("dist/dashboard", { recursive: true });
+writeFileSync("dist/dashboard/files.js", `export const files = ${JSON.stringify(files)};\n`);
 const folders = Object.keys(metafile.inputs).flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
 const licences = [...new Set(folders)].map((folder) => `${folder}\n\n${readFileSync(`${folder}/LICENSE`, "utf8")}`);
 writeFileSync("dist/dashboard/LICENSES.txt", licences.join("\n"));
