@@ -232,7 +232,8 @@ export class Database {
   }
 
   async #createPool(lane: Lane): Promise<SqlPool> {
-    const { default: pg } = await import("pg");
+    // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
+    const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
     return new pg.Pool({
       connectionString: this.#options.connectionString,
       fallback_application_name: "fractal-tree",
