@@ -13,7 +13,7 @@ import type { Transport } from "../../transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { environment } from "../environment.js";
 import { parseArguments, UsageError } from "../usage.js";
-import { backupActors, type TakeBackup } from "./actor-logs.js";
+import { backupActors, type TakeBackup, verifyActors, warnOfUnlistedSets } from "./actor-logs.js";
 import {
   COMMON_OPTIONS,
   describeBackup,
@@ -42,7 +42,7 @@ See docs/operations/backup.md.
                                                gets one file for each log, and --log is their prefix. Default: actors
   --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
   --overwrite                                  replaces FILE if it exists
-  --verify                                     checks FILE and describes it, without writing anything
+  --verify                                     checks and describes FILE, or with --actors the whole set
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
 
@@ -76,10 +76,13 @@ export async function backup(args: readonly string[]): Promise<number> {
     const { verify = false, overwrite = false } = flags;
     if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
     const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
-    const text = `${file} ${verify ? "is intact, and holds" : "now holds"} ${describeBackup(info)}`;
-    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info }) : text);
+    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info }) : describeFile(file, info, verify));
     return 0;
   });
+}
+
+function describeFile(file: string, info: BackupInfo, wasVerified: boolean): string {
+  return `${file} ${wasVerified ? "is intact, and holds" : "now holds"} ${describeBackup(info)}`;
 }
 
 function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
@@ -88,11 +91,14 @@ function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
 }
 
 async function takeActors(flags: Flags, options: BackupFileOptions): Promise<0> {
-  const { log: prefix = DEFAULT_PREFIX } = flags;
-  rejectFlags(flags, ["verify"], "with --actors; verify each file on its own", USAGE);
+  const { log: prefix = DEFAULT_PREFIX, verify = false } = flags;
+  const { file, overwrite: _, ...wait } = options;
   assertToken("--log", prefix);
-  const backups = await withSource(flags, (takeLog) => backupActors(prefix, takeLog, options));
-  const lines = backups.map((each) => `${each.file} now holds ${describeBackup(each)}`);
+  const backups = verify
+    ? await verifyActors(prefix, file, wait)
+    : await withSource(flags, (takeLog) => backupActors(prefix, takeLog, options));
+  warnOfUnlistedSets(backups);
+  const lines = backups.map((each) => describeFile(each.file, each, verify));
   console.log(flags.json === true ? JSON.stringify({ ok: true, backups }) : lines.join("\n"));
   return 0;
 }

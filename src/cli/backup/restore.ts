@@ -1,12 +1,14 @@
 /** `fractal-tree restore`: loads backups into empty logs on JetStream, or into a new Raft folder. */
-import { verifyBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
+import { restoreLogs } from "../../log/backup/restore-logs.js";
 import { restoreLog, type RestoreOptions } from "../../log/backup/restore.js";
+import type { PartialSetOptions } from "../../log/backup/sets.js";
 import { jetStreamLog } from "../../nats.js";
 import { restoreRaftFolder } from "../../raft.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { integerVariable, present } from "../environment.js";
 import { parseArguments, UsageError } from "../usage.js";
+import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
 import {
   CLUSTER_OPTIONS,
   clusterOptionsOf,
@@ -15,6 +17,7 @@ import {
   describeStart,
   engineOf,
   EXIT_CODES,
+  FLAG,
   integerFlag,
   JET_STREAM_OPTIONS,
   jetStreamAddressOf,
@@ -28,8 +31,9 @@ const USAGE =
 
 const HELP = `${USAGE}
 
-Loads each backup into an empty log, on any engine. A damaged file or a log with data is rejected, and nothing changes.
-Stop the old root first, and start the new one afterwards. See docs/operations/backup.md.
+Loads each backup into an empty log, on any engine. A damaged file, a set that lacks a file, or a log with data is
+rejected, and nothing changes. Stop the old root first, and start the new one afterwards. After an interruption, run the
+same command again. See docs/operations/backup.md.
 
 Into JetStream (the default)
   --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 1
@@ -43,6 +47,7 @@ Into Raft
   --cluster ID                                 the id of the new cluster. Default: a random one, with --members
 
   --log NAME                                   the name of the new log. Default: the name in the backup
+  --partial                                    accepts a set of backups that lacks files, or mixes several runs
   --clock-skew-ms N                            how far the old hosts' clocks may be ahead of this one. Default: 60000
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
@@ -59,11 +64,12 @@ const OPTIONS = {
   ...STREAM_OPTIONS,
   engine: TEXT,
   log: TEXT,
+  partial: FLAG,
   "clock-skew-ms": TEXT,
 };
 
 type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
-type Options = Omit<RestoreOptions, "log">;
+type Options = Omit<RestoreOptions, "log"> & PartialSetOptions;
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function restore(args: readonly string[]): Promise<number> {
@@ -74,7 +80,11 @@ export async function restore(args: readonly string[]): Promise<number> {
   }
   if (files.length === 0) throw new UsageError("the name of the backup file is missing", USAGE);
   if (files.length > 1) rejectFlags(flags, ["log"], "with several files", USAGE);
-  const own = present({ name: flags.log, clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE) });
+  const own = present({
+    name: flags.log,
+    partial: flags.partial,
+    clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE),
+  });
   return runOperation(flags, USAGE, async (wait) => {
     const { dir } = flags;
     const options = { ...wait, ...own };
@@ -86,7 +96,11 @@ export async function restore(args: readonly string[]): Promise<number> {
   });
 }
 
-async function intoJetStream(files: readonly string[], flags: Flags, options: Options): Promise<readonly BackupInfo[]> {
+async function intoJetStream(
+  files: readonly string[],
+  flags: Flags,
+  { name, partial = false, ...options }: Options,
+): Promise<readonly BackupInfo[]> {
   if (engineOf(flags.engine, USAGE) === "raft")
     throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
   rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
@@ -94,16 +108,16 @@ async function intoJetStream(files: readonly string[], flags: Flags, options: Op
     replicas: integerFlag("replicas", flags.replicas, USAGE) ?? integerVariable("FRACTAL_TREE_REPLICAS", USAGE),
     streamBytesMax: integerFlag("stream-bytes-max", flags["stream-bytes-max"], USAGE),
   });
-  // A damaged later file must not leave the earlier ones restored.
-  for (const file of files.slice(1)) await verifyBackup(file);
   await using transport = await openTransport(flags, USAGE);
   const log = jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) });
-  const backups: BackupInfo[] = [];
-  for (const file of files) backups.push(await restoreLog(file, { ...options, log }));
-  return backups;
+  if (name !== undefined) return [await restoreLog(files[0] as string, { ...options, log, name })];
+  const ordered = catalogsLast(files);
+  const backups = await restoreLogs(ordered, { ...options, log, partial });
+  return files.map((file) => backups[ordered.indexOf(file)] as BackupInfo);
 }
 
 function print({ json }: Flags, result: { readonly backups: readonly BackupInfo[] }, advice: readonly string[]): 0 {
+  warnOfUnlistedSets(result.backups);
   const lines = result.backups.map((each) => `Restored ${describeBackup(each)}.`);
   console.log(json === true ? JSON.stringify({ ok: true, ...result }) : [lines.join("\n"), ...advice].join("\n\n"));
   return 0;

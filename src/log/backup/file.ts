@@ -22,12 +22,10 @@ export async function saveBackup(
   { deadline, report }: Operation,
   take: () => Promise<EncodedBackup>,
 ): Promise<BackupInfo> {
-  if (existsSync(filePath("file", file)) && !flag("overwrite", overwrite)) {
-    const message = `${file} exists; choose another name, or pass --overwrite (in a program, overwrite: true)`;
-    throw new RequestRefusedError({ code: "BACKUP_EXISTS", message });
-  }
+  assertReplaceable(file, overwrite);
   const { info, bytes } = await take();
   deadline.signal.throwIfAborted();
+  assertReplaceable(file, overwrite);
   report({ phase: "writing", bytes: 0, totalBytes: bytes.length });
   await mkdir(dirname(file), { recursive: true });
   await writeAtomically(file, bytes, { mode: 0o600 });
@@ -35,15 +33,24 @@ export async function saveBackup(
   return info;
 }
 
+/** @throws InvalidOptionError, RequestRefusedError */
+export function assertReplaceable(file: string, overwrite: boolean): void {
+  if (!existsSync(filePath("file", file)) || flag("overwrite", overwrite)) return;
+  const message = `${file} exists; choose another name, or pass --overwrite (in a program, overwrite: true)`;
+  throw new RequestRefusedError({ code: "BACKUP_EXISTS", message });
+}
+
+export function unreadable(path: string, error: unknown): RequestRefusedError {
+  const message = `the backup ${path} cannot be read: ${codeOf(error)}`;
+  return new RequestRefusedError({ code: "BACKUP_UNREADABLE", message });
+}
+
 /** Reads and checks a whole backup. @throws InvalidOptionError, RequestRefusedError */
 export async function loadBackup(
   file: string,
   { deadline, report }: Operation,
 ): Promise<ReturnType<typeof decodeBackup>> {
-  const reading = readFile(filePath("file", file)).catch((error: unknown) => {
-    const message = `the backup ${file} cannot be read: ${codeOf(error)}`;
-    throw new RequestRefusedError({ code: "BACKUP_UNREADABLE", message });
-  });
+  const reading = readFile(filePath("file", file)).catch((error: unknown) => Promise.reject(unreadable(file, error)));
   const bytes = await deadline.race(reading);
   report({ phase: "reading", bytes: bytes.length, totalBytes: bytes.length });
   return decodeBackup(bytes, file);

@@ -5,7 +5,7 @@
  *
  * A section is a uint32 length followed by that many bytes. The first one is the header, in JSON. Each other one is a
  * MessagePack list of `[table, key, value]`, as in a log's snapshots. Numbers are big-endian. Later formats keep the
- * signature, the format number and the checksum in their places.
+ * signature, the format number and the checksum in their places. Readers ignore fields of the header that they do not know.
  */
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -17,6 +17,16 @@ import { decodePayload } from "../../protocol/payload.js";
 import { forEachChange, type Run } from "../change-runs.js";
 import { SnapshotWriter } from "../snapshots.js";
 import type { LogImage } from "./image.js";
+
+/** Says which other backups a file belongs with. */
+export interface BackupSet {
+  /** The same in all files that one run of the backup wrote. */
+  readonly id: string;
+  /** The log whose backup lists the members. */
+  readonly index: string;
+  /** All logs of the set. Only the backup of `index` has this list. */
+  readonly logs?: readonly string[];
+}
 
 /** Describes a backup file. */
 export interface BackupInfo {
@@ -33,6 +43,8 @@ export interface BackupInfo {
   readonly bytes: number;
   /** The SHA-256 of the file without its last 32 bytes, which hold this value; in hexadecimal. */
   readonly checksum: string;
+  /** Present if the file is one of a set, as `fractal-tree backup --actors` writes them. */
+  readonly set?: BackupSet;
 }
 
 export interface EncodedBackup {
@@ -40,7 +52,7 @@ export interface EncodedBackup {
   readonly bytes: Uint8Array;
 }
 
-type Header = Pick<BackupInfo, "log" | "createdAtMs" | "position" | "rows">;
+type Header = Pick<BackupInfo, "log" | "createdAtMs" | "position" | "rows" | "set">;
 
 const FORMAT = 1;
 const NAME = "FTBACKUP";
@@ -87,6 +99,18 @@ export async function encodeBackup(image: LogImage, signal: AbortSignal): Promis
   return { bytes, info: { format: FORMAT, ...header, bytes: bytes.length, checksum: checksum.toString("hex") } };
 }
 
+/** Returns a copy of a backup whose header names its set. */
+export function withSet({ info, bytes }: EncodedBackup, set: BackupSet): EncodedBackup {
+  const old = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const rowsAt = SECTIONS_AT + 4 + old.readUInt32BE(SECTIONS_AT);
+  const header = JSON.parse(old.toString("utf8", SECTIONS_AT + 4, rowsAt)) as Header;
+  const json = Buffer.from(JSON.stringify({ ...header, set }));
+  const chunks = [old.subarray(0, SECTIONS_AT), uint32(json.length), json, old.subarray(rowsAt, -CHECKSUM_BYTES)];
+  const checksum = chunks.reduce((hash, chunk) => hash.update(chunk), createHash("sha256")).digest();
+  const changed = Buffer.concat([...chunks, checksum]);
+  return { bytes: changed, info: { ...info, bytes: changed.length, checksum: checksum.toString("hex"), set } };
+}
+
 /** Checks and decodes a whole backup. `source` names it in errors. @throws RequestRefusedError */
 export function decodeBackup(
   data: Uint8Array,
@@ -102,10 +126,19 @@ export function decodeBackup(
   }
   const content = contentOf(bytes.subarray(SECTIONS_AT, -CHECKSUM_BYTES));
   if (content === null) throw damaged(source, "has a valid checksum, but its content is not that of a backup");
-  const { log, createdAtMs, position, rows } = content.header;
+  const { log, createdAtMs, position, rows, set } = content.header;
   const checksum = bytes.subarray(-CHECKSUM_BYTES).toString("hex");
   return {
-    info: { format, log, createdAtMs, position, rows, bytes: bytes.length, checksum },
+    info: {
+      format,
+      log,
+      createdAtMs,
+      position,
+      rows,
+      bytes: bytes.length,
+      checksum,
+      ...(set !== undefined && { set }),
+    },
     image: { name: log, createdAtMs, position, tables: content.tables },
   };
 }
@@ -136,7 +169,11 @@ function contentOf(sections: Buffer): { readonly header: Header; readonly tables
     }
     const { index, term, token, wallMs } = header.position;
     const hasNumbers = [header.createdAtMs, index, term, token, wallMs].every((each) => Number.isSafeInteger(each));
-    return hasNumbers && isPath(header.log) && header.rows === countRows(tables) ? { header, tables } : null;
+    const { log, set } = header;
+    const names = set === undefined ? [log] : [log, set.index, ...(set.logs ?? [])];
+    return hasNumbers && names.every((name) => isPath(name)) && header.rows === countRows(tables)
+      ? { header, tables }
+      : null;
   } catch {
     return null;
   }

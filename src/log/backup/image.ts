@@ -21,6 +21,8 @@ export interface LogImage {
 export class Replay {
   readonly replica = new Replica();
   place: Place = BEGINNING;
+  /** The writer of the latest claim that was read, even if it has resigned since. */
+  lastLeader = "";
   readonly #name: string;
   #hasBegun = false;
 
@@ -42,7 +44,9 @@ export class Replay {
     if (record.kind === "ask" || weigh(this.place, record) !== "counts") return;
     this.place = follow(this.place, record);
     if (content !== null) this.replica.apply(content, this.place.index);
-    if (record.kind === "lead") this.replica.dropPieces();
+    if (record.kind !== "lead") return;
+    this.lastLeader = record.by;
+    this.replica.dropPieces();
   }
 
   /** @throws LogDamagedError */

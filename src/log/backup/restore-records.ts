@@ -4,7 +4,7 @@
  * RS3. All rows are one decision, which counts only with its last record, so no reader ever sees some of them. The record
  *      before that decision marks the log as incomplete, and the decision removes the mark.
  */
-import type { Place } from "../../../machines/log/record.js";
+import { claim, type Place } from "../../../machines/log/record.js";
 import { claimForRestore, disownLeases, RESTORING } from "../../../machines/log/restored-state.js";
 import { PayloadTooLargeError } from "../../errors.js";
 import { delayOrNone } from "../../option-checks.js";
@@ -29,7 +29,9 @@ export interface RestoreRecords {
   /** The writer's id. */
   readonly by: string;
   readonly term: number;
-  /** A claim, the mark, the rows, the removal of the mark, and a resignation. */
+  /** The index of the record that these follow. */
+  readonly after: number;
+  /** A claim, the writes, and a resignation. */
   readonly records: readonly Uint8Array[];
 }
 
@@ -44,11 +46,17 @@ export function clockSkewOf({ clockSkewMs = 60_000 }: ClockSkewOptions): number 
 /** Disowns the leases in `image`, and returns the records that follow `place`. @throws PayloadTooLargeError */
 export function restoreRecords(
   { tables, position, createdAtMs }: LogImage,
-  target: { readonly place: Place; readonly recordBytesMax: number; readonly clockSkewMs: number },
+  target: {
+    readonly place: Place;
+    readonly recordBytesMax: number;
+    readonly clockSkewMs: number;
+    /** Begins the writer's id, so that a repeated restore recognizes its own work. Starts with `RESTORER`. */
+    readonly signature?: string;
+  },
 ): RestoreRecords {
-  const { place, recordBytesMax, clockSkewMs } = target;
+  const { place, recordBytesMax, clockSkewMs, signature = RESTORER } = target;
   for (const change of disownLeases(tables)) tables.apply(change, 0);
-  const by = `${RESTORER}${randomId(Math.random, 12)}`;
+  const by = `${signature}${randomId(Math.random, 12)}`;
   const lead = claimForRestore(place, by, { position, createdAtMs, nowMs: realClock.wallNow(), clockSkewMs });
   const { term, token, wallMs } = lead;
   const records = [encodeRecord(lead)];
@@ -64,7 +72,21 @@ export function restoreRecords(
   // A recovery copies every log of a folder, also one whose own restore had not finished.
   write(encodeRun(isIncomplete ? [RESTORING, "", true] : [RESTORING, [""]]));
   records.push(encodeRecord({ kind: "resign", by, term, after: place.index + records.length, heir: "" }));
-  return { by, term, records };
+  return { by, term, after: place.index, records };
+}
+
+/** Returns the records that only mark an empty log as incomplete. */
+export function markRecords(place: Place): RestoreRecords {
+  const by = `${RESTORER}${randomId(Math.random, 12)}`;
+  const lead = claim(place, { by, wallMs: realClock.wallNow(), termMin: 0 });
+  const { term, token, wallMs, after } = lead;
+  const content = { decisions: [encodeRun([RESTORING, "", true])], snapshot: null };
+  const records = [
+    encodeRecord(lead),
+    encodeRecord({ kind: "write", by, term, after: after + 1, token, wallMs }, content),
+    encodeRecord({ kind: "resign", by, term, after: after + 2, heir: "" }),
+  ];
+  return { by, term, after, records };
 }
 
 function encodeRun(run: Run): Uint8Array {
