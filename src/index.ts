@@ -44,12 +44,15 @@ export { HandlerError, type HandlerErrorOptions } from "./node/options/handler-e
 export { backupLog } from "./log/backup/backup.js";
 export { verifyBackup } from "./log/backup/file.js";
 export { restoreLog } from "./log/backup/restore.js";
+export { restoreLogs } from "./log/backup/restore-logs.js";
 export type { LogPosition } from "../machines/log/restored-state.js";
 export type { BackupOptions } from "./log/backup/backup.js";
 export type { BackupFileOptions } from "./log/backup/file.js";
-export type { BackupInfo } from "./log/backup/format.js";
+export type { BackupInfo, BackupSet } from "./log/backup/format.js";
 export type { BackupProgress, ProgressOptions } from "./log/backup/progress.js";
 export type { RestoreOptions } from "./log/backup/restore.js";
+export type { RestoreLogsOptions } from "./log/backup/restore-logs.js";
+export type { PartialSetOptions } from "./log/backup/sets.js";
 export type { ClockSkewOptions } from "./log/backup/restore-records.js";
 export { elect } from "./log/elect.js";
 export { hostMachine } from "./log/host-machine.js";

@@ -5,6 +5,7 @@ import { loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import { beginOperation, filePath, type ProgressOptions } from "../../log/backup/progress.js";
 import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-records.js";
+import { assertWholeSets, type PartialSetOptions } from "../../log/backup/sets.js";
 import { list } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
 import { Folder } from "../storage/folder.js";
@@ -23,7 +24,7 @@ export interface InitRaftOptions extends ProgressOptions {
   readonly cluster?: string;
 }
 
-export interface RestoreRaftOptions extends InitRaftOptions, ClockSkewOptions {
+export interface RestoreRaftOptions extends InitRaftOptions, ClockSkewOptions, PartialSetOptions {
   /** The name of the new log, if there is one backup. @default the name in the backup */
   readonly name?: string;
 }
@@ -51,20 +52,25 @@ export async function initRaftCluster(options: InitRaftOptions): Promise<Require
  * Restores backups, one for each log, into an empty folder. That folder is a log of its own, or the first member of a new
  * cluster if `members` is given. The folder receives everything or nothing. `restoreLog` describes tokens and leases.
  *
- * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE` or `LOG_NOT_EMPTY`
+ * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_INCOMPLETE`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE` or `LOG_NOT_EMPTY`
  * @throws RaftMemberError, InvalidOptionError, InvalidPathError, WaitTimeoutError
  */
 export async function restoreRaftFolder(
   files: string | readonly string[],
   options: RestoreRaftOptions,
 ): Promise<RestoredRaftFolder> {
-  using operation = beginOperation("the restore of a backup", options, [...OPTIONS, "name", "clockSkewMs"]);
+  using operation = beginOperation("the restore of a backup", options, [...OPTIONS, "name", "clockSkewMs", "partial"]);
   const dir = resolve(filePath("dir", options.dir));
   const [settings, clockSkewMs] = [settingsOf(options), clockSkewOf(options)];
   if (options.name !== undefined) assertPath("name", options.name);
   const loaded = [];
   for (const file of typeof files === "string" ? [files] : list("files", files))
     loaded.push(await loadBackup(file, operation));
+  if (options.name === undefined)
+    assertWholeSets(
+      loaded.map(({ info }) => info),
+      options,
+    );
   const images = loaded.map(({ image }) => ({ ...image, name: options.name ?? image.name }));
   const names = images.map(({ name }) => name);
   if (new Set(names).size < names.length)
