@@ -32,6 +32,12 @@ it("moves all logs of the actors between engines, with their identity and rising
   const first = await visit(original, "a");
   await cli("backup", path("one"), "--actors", "--dir", path("original"));
   expect(readdirSync(path("one"))).toEqual(["actors.kinds.backup", "actors.order.1.backup"]);
+  expect((await cli("backup", path("one"), "--actors", "--verify")).stdout).toContain("order.1.backup is intact");
+  const incomplete = await runCli(
+    ["restore", path("one/actors.kinds.backup"), "--tree", "t", "--servers", server.url],
+    { code: 1 },
+  );
+  expect(incomplete.stderr).toMatch(/lacks actors\.order\.1.*BACKUP_INCOMPLETE/);
   await cli("restore", ...filesIn("one"), "--tree", "t");
   const second = await visit(jetStreamLog(await connect(server.url), QUICK), "b");
   await cli("backup", path("two"), "--actors", "--tree", "t");
