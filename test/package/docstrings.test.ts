@@ -23,7 +23,7 @@ import { mergers } from "fractal-tree/machines";
 import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, variable, workflows, workSteps } from "fractal-tree/workflows";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
-import { backupLog, type Log, restoreLog } from "fractal-tree";
+import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, logActors, postgresActors } from "fractal-tree/actors";
 import { SkippingClock } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";

@@ -51,8 +51,8 @@ export async function verifyActors(prefix: string, dir: string, options: Progres
 
 /** Moves the catalogs to the end. Hosts read the catalog first, and in a set without a member list only its name shows it. */
 export function catalogsLast(files: readonly string[]): string[] {
-  const rank = (file: string): number => Number(file.endsWith(catalogLog("") + BACKUP_SUFFIX));
-  return files.toSorted((one, other) => rank(one) - rank(other));
+  const suffix = catalogLog("") + BACKUP_SUFFIX;
+  return files.toSorted((one, other) => Number(one.endsWith(suffix)) - Number(other.endsWith(suffix)));
 }
 
 /** Says so if a set has no member list, because a missing file then goes unnoticed. */
