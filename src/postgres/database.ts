@@ -128,9 +128,10 @@ export class Database {
   }
 
   /** As `rows`, for the statement that renews a lease (PG1). */
-  async heartbeat<Row>(statement: string, values: unknown[]): Promise<Row[]> {
+  async heartbeat<Row>(statement: string, values: unknown[], timeoutMs?: number): Promise<Row[]> {
     await this.open();
-    return this.#connected("heartbeat", (session) => this.#run<Row>(session, statement, values));
+    const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+    return this.#connected("heartbeat", (session) => this.#run<Row>(session, statement, values), signal);
   }
 
   /** Lends a connection to `work`. After an error it is closed, which ends its transaction. */
@@ -217,7 +218,9 @@ export class Database {
     if (this.#closing !== null)
       throw new StateManagerError("the PostgreSQL state is closed", "close it after the nodes that use it");
     try {
-      const pool = this.#options.pool ?? (await (this.#pools[lane] ??= this.#createPool(lane)));
+      const max = lane === "work" ? this.#limit.max : 1;
+      const pool =
+        this.#options.pool ?? (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max)));
       return await Checkout.from(pool, this.silenceMs, signal);
     } catch (thrown) {
       const error = this.#explain(thrown);
@@ -230,23 +233,24 @@ export class Database {
     const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = this.#options;
     return toStateError(error, secretsIn(connectionString));
   }
+}
 
-  async #createPool(lane: Lane): Promise<SqlPool> {
-    // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
-    const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
-    return new pg.Pool({
-      connectionString: this.#options.connectionString,
-      fallback_application_name: "fractal-tree",
-      max: lane === "work" ? this.#limit.max : 1,
-      connectionTimeoutMillis: CONNECT_MS,
-      keepAlive: true,
-      allowExitOnIdle: true,
-    });
-  }
+/** Loads `pg` only now, so that programs without PostgreSQL need not install it. */
+export async function createPool(connectionString: string | undefined, max: number): Promise<SqlPool> {
+  // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
+  const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
+  return new pg.Pool({
+    connectionString,
+    fallback_application_name: "fractal-tree",
+    max,
+    connectionTimeoutMillis: CONNECT_MS,
+    keepAlive: true,
+    allowExitOnIdle: true,
+  });
 }
 
 /** These errors name the type of a wrong value, and not the value: it may contain the password. */
-function checkAddress({ connectionString, pool }: DatabaseOptions): void {
+export function checkAddress({ connectionString, pool }: DatabaseOptions): void {
   if (pool !== undefined && typeof propertyOf(pool, "connect") !== "function")
     throw new InvalidOptionError("pool", typeof pool, "a Pool of pg, with the method connect");
   if (connectionString !== undefined && typeof connectionString !== "string")

@@ -54,6 +54,18 @@ export function toStateError(thrown: unknown, secrets: readonly string[]): State
   return new StateManagerError(`${reason}: ${redact(text, secrets)}`, remedy, safeCause(thrown, secrets));
 }
 
+/** Network errors, and the classes of SQLSTATE for connections, rollbacks, resources, shutdowns and a standby's writes. */
+const OUTAGE_CODE = /^(E[A-Z_]+|(08|40|53|57|58)\w{3}|25006)$/;
+/** The driver gives these failures no code, and neither does `Checkout`. */
+const OUTAGE_TEXT = /Connection terminated|timeout|not queryable|did not answer|no connection to PostgreSQL/;
+
+/** Whether a `StateManagerError` may pass without a change of the configuration. */
+export function isOutage(error: unknown): boolean {
+  const cause = propertyOf(error, "cause");
+  const code = codeOf(cause instanceof AggregateError ? cause.errors[0] : cause);
+  return (OUTAGE_CODE.test(code) && !code.startsWith("ERR_") && code !== "ENOENT") || OUTAGE_TEXT.test(textOf(error));
+}
+
 /** Loggers print a cause with all its fields. One that contains a secret is replaced by its message and code. */
 function safeCause(thrown: unknown, secrets: readonly string[]): unknown {
   const printed = inspect(thrown, { depth: 4 });

@@ -1,0 +1,91 @@
+/** The statements on one log's rows. Each is one round trip and one transaction. */
+import { BinaryArray } from "../../postgres/binary-array.js";
+import type { Database } from "../../postgres/database.js";
+
+/** The latest record that a reader has got. */
+export interface Position {
+  readonly sequence: number;
+  readonly stamp: string;
+}
+
+export interface Page {
+  readonly first: number;
+  readonly last: number;
+  /** The stamp that the reader's latest record has now; null if that record is gone. */
+  readonly stamp: string | null;
+  readonly records: readonly (readonly [sequence: number, stamp: string, base64: string])[];
+}
+
+const PAGE_RECORDS_MAX = 1_000;
+const PAGE_BYTES = 4 * 1_048_576;
+
+/** Waits for the disk and for synchronous standbys, whatever the database's default is. */
+const COMMIT_SYNCHRONOUSLY = `set_config('synchronous_commit',
+  case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' else 'on' end, true)`;
+
+export class LogTable {
+  readonly #database: Database;
+  readonly #name: string;
+  readonly #timeoutMs: number;
+
+  constructor(database: Database, name: string, timeoutMs: number) {
+    this.#database = database;
+    this.#name = name;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Appends the records, and returns the position that they follow. */
+  async append(records: readonly Uint8Array[], stamp: string): Promise<Position> {
+    const s = this.#database.schema;
+    const array = new BinaryArray("bytea");
+    for (const record of records) array.bytea(record);
+    const [before] = await this.#run<Position>(
+      `with head as (
+         insert into ${s}.logs as l values ($1, 1, $2, $3, '')
+         on conflict (name) do update set last = l.last + $2, stamp = $3, previous_stamp = l.stamp
+         returning last - $2 as sequence, previous_stamp),
+       added as (
+         insert into ${s}.log_records
+         select $1, head.sequence + place, $3, record from head, unnest($4::bytea[]) with ordinality as r (record, place))
+       select json_build_object('sequence', sequence, 'stamp', previous_stamp)::text as json, ${COMMIT_SYNCHRONOUSLY}
+       from head`,
+      [records.length, stamp, array.take()],
+    );
+    return before as Position;
+  }
+
+  /** Reads the records after a sequence, up to a bound in bytes. Returns null for a log without any record. */
+  async read(after: number): Promise<Page | null> {
+    const s = this.#database.schema;
+    const [page = null] = await this.#run<Page>(
+      `select json_build_object('first', first, 'last', last,
+         'stamp', case when last = $2 then stamp else (select stamp from ${s}.log_records where log = $1 and sequence = $2) end,
+         'records', case when last = $2 then '[]' else (
+           select coalesce(json_agg(json_build_array(sequence, stamp, encode(record, 'base64')) order by sequence), '[]')
+           from (select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
+                 from ${s}.log_records where log = $1 and sequence > greatest($2, first - 1)
+                   and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
+           where bytes_before < ${PAGE_BYTES}) end)::text as json
+       from ${s}.logs where name = $1`,
+      [after],
+    );
+    return page;
+  }
+
+  /** Deletes the records before a sequence, unless the log no longer has the record at `read`. */
+  async truncate(sequence: number, read: Position): Promise<void> {
+    const s = this.#database.schema;
+    await this.#run(
+      `with head as (
+         update ${s}.logs set first = $2 where name = $1 and first < $2
+           and exists (select from ${s}.log_records where log = $1 and sequence = $3 and stamp = $4)
+         returning first)
+       delete from ${s}.log_records where log = $1 and sequence < (select first from head)`,
+      [sequence, read.sequence, read.stamp],
+    );
+  }
+
+  #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {
+    return this.#database.heartbeat(statement, [this.#name, ...values], this.#timeoutMs);
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * One reader and writer of a log in PostgreSQL. It runs one statement at a time: an append if records wait, else a
+ * truncation, else a read.
+ *
+ * PL1. Records that directly follow the reader's position are delivered from memory once they are committed.
+ * PL2. Before it delivers more, it checks that the latest record that it delivered is still stored (L8).
+ * PL3. Records whose append failed are dropped. Their writer sends them again (LG1).
+ */
+import { sleep } from "../../async/sleep.js";
+import { toError } from "../../mishaps.js";
+import { isOutage } from "../../postgres/errors.js";
+import { randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+import type { LogReader, OpenLog } from "../log.js";
+import type { LogTable, Page, Position } from "./log-table.js";
+
+export interface OpenPostgresLogOptions {
+  readonly table: LogTable;
+  readonly reader: LogReader;
+  readonly silenceMs: number;
+  readonly pollMs: number;
+}
+
+const START: Position = { sequence: 0, stamp: "" };
+const APPEND_BYTES = 4 * 1_048_576;
+const RETRY_MS = 250;
+
+export class OpenPostgresLog implements OpenLog {
+  /** Resolves when the log is closed and its last statement has ended. */
+  readonly ended: Promise<void>;
+  readonly #options: OpenPostgresLogOptions;
+  #position = START;
+  #waiting: Uint8Array[] = [];
+  #truncateBefore = 0;
+  #isCaughtUp = false;
+  /** There may be records that the reader has not got. */
+  #isBehind = true;
+  /** The reason for a reset that the reader has yet to be told of. */
+  #resetReason: string | null = null;
+  #doubtMs = 0;
+  #isClosed = false;
+  #wake = (): void => {};
+
+  constructor(options: OpenPostgresLogOptions) {
+    this.#options = options;
+    this.ended = this.#run();
+  }
+
+  append(record: Uint8Array): void {
+    this.#waiting.push(record);
+    this.#wake();
+  }
+
+  truncate(sequence: number): void {
+    this.#truncateBefore = sequence;
+    this.#wake();
+  }
+
+  check(): void {
+    this.#isBehind = true;
+    this.#wake();
+  }
+
+  reread(reason: string): void {
+    this.#resetReason ??= reason;
+    this.#wake();
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#wake();
+    return this.ended;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isClosed) {
+      // The reader is never called from within its own call, and the records of one iteration share a statement.
+      await new Promise<void>((resolve) => realClock.defer(resolve));
+      await this.#step().catch((error: unknown) => this.#failed(error));
+    }
+  }
+
+  async #step(): Promise<void> {
+    if (this.#isClosed) return;
+    if (this.#resetReason !== null) return this.#reset(this.#resetReason);
+    if (this.#isBehind) return this.#read();
+    if (this.#truncateBefore > 0) return this.#truncate();
+    if (this.#waiting.length > 0) return this.#append();
+    return this.#idle();
+  }
+
+  /** A leader reads with each of its heartbeats, so it need not poll as often as a standby. */
+  #idle(): Promise<void> {
+    const { reader, pollMs, silenceMs } = this.#options;
+    return new Promise((resolve) => {
+      const timer = realClock.setTimeout(() => this.check(), reader.isHolder === true ? silenceMs / 2 : pollMs);
+      this.#wake = () => {
+        this.#wake = () => {};
+        realClock.clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  async #append(): Promise<void> {
+    let bytes = 0;
+    const count = this.#waiting.findIndex((record) => (bytes += record.length) > APPEND_BYTES);
+    const records = this.#waiting.splice(0, count === -1 ? Infinity : Math.max(1, count)); // PL3
+    const stamp = randomId(Math.random, 12);
+    const before = await this.#options.table.append(records, stamp);
+    if (before.sequence !== this.#position.sequence || before.stamp !== this.#position.stamp) return this.check();
+    for (const record of records) this.#deliver(record, { sequence: this.#position.sequence + 1, stamp }); // PL1
+  }
+
+  async #truncate(): Promise<void> {
+    const sequence = this.#truncateBefore;
+    this.#truncateBefore = 0;
+    await this.#options.table.truncate(sequence, this.#position);
+  }
+
+  async #read(): Promise<void> {
+    const page = await this.#options.table.read(this.#position.sequence);
+    if (!this.#mayDeliver || !this.#isStillStored(page)) return;
+    if (this.#position === START && (page?.first ?? 1) > 1) this.#options.reader.shortened?.();
+    this.#isBehind = false;
+    for (const [sequence, stamp, base64] of page?.records ?? []) {
+      this.#deliver(Buffer.from(base64, "base64"), { sequence, stamp });
+    }
+    if (page !== null && page.records.length > 0 && this.#position.sequence < page.last) this.#isBehind = true;
+    else if (!this.#isCaughtUp && this.#mayDeliver) this.#catchUp();
+  }
+
+  /** PL2 */
+  #isStillStored(page: Page | null): boolean {
+    const { sequence, stamp } = this.#position;
+    if (sequence === 0 || page?.stamp === stamp) return true;
+    const wasRemoved = page !== null && page.first > sequence;
+    // The leader of the lost records may not have noticed yet.
+    if (!wasRemoved) this.#doubtMs = this.#options.silenceMs;
+    this.reread(wasRemoved ? "records were removed before they were read" : "the database has lost records");
+    return false;
+  }
+
+  get #mayDeliver(): boolean {
+    return !this.#isClosed && this.#resetReason === null;
+  }
+
+  #deliver(record: Uint8Array, position: Position): void {
+    if (!this.#mayDeliver) return;
+    this.#position = position;
+    this.#options.reader.record(record, position.sequence);
+  }
+
+  #catchUp(): void {
+    const doubtMs = this.#doubtMs;
+    this.#isCaughtUp = true;
+    this.#doubtMs = 0;
+    this.#options.reader.caughtUp(doubtMs);
+  }
+
+  #reset(reason: string): void {
+    this.#position = START;
+    this.#waiting = [];
+    this.#truncateBefore = 0;
+    this.#isCaughtUp = false;
+    this.#isBehind = true;
+    this.#resetReason = null;
+    this.#options.reader.reset(reason);
+  }
+
+  async #failed(error: unknown): Promise<void> {
+    if (this.#isClosed) return;
+    this.#waiting = []; // PL3
+    this.#isBehind = true;
+    if (!isOutage(error)) this.#options.reader.failed(toError(error));
+    await sleep(realClock, RETRY_MS);
+  }
+}

@@ -1,0 +1,73 @@
+/** Logs in PostgreSQL. */
+import { InvalidOptionError } from "../../errors.js";
+import { atLeast, delay, known, record } from "../../option-checks.js";
+import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { assertPath } from "../../protocol/path.js";
+import type { Log, OpenLog } from "../log.js";
+import { LogTable } from "./log-table.js";
+import { OpenPostgresLog } from "./open-postgres-log.js";
+import { LOG_LEDGER } from "./schema.js";
+
+export interface PostgresLogOptions extends DatabaseOptions {
+  /** How long the leader may be silent before another candidate takes over, in milliseconds; the same in all processes. @default 3_000 */
+  readonly silenceMs?: number;
+  /** How long a silent process keeps its locks and tasks, in milliseconds. @default 10_000 */
+  readonly leaseMs?: number;
+}
+
+export interface PostgresLog extends Log, AsyncDisposable {
+  /** Creates or updates the tables. For deployments that set `autoMigrate: false`. @throws StateManagerError */
+  migrate(): Promise<void>;
+  /** Closes the connection that the log opened. Stop the nodes that use it first. */
+  close(): Promise<void>;
+}
+
+const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "silenceMs", "leaseMs"];
+const SILENCE_MIN_MS = 300;
+/** That of a NATS server, so that a backup fits every other backend. */
+const RECORD_BYTES_MAX = 1_048_576;
+/** A designated successor has a tenth of `silenceMs` to notice a resignation and claim the log. */
+const POLLS_PER_SILENCE = 25;
+const STATEMENT_TIMEOUT_MIN_MS = 5_000;
+
+/**
+ * Stores logs in PostgreSQL 12 or newer, through the `pg` package. With `hosting`, the tasks, schedules, locks and the
+ * store of a tree then live in the database. It connects at the first use, and then creates its tables.
+ *
+ * @throws InvalidOptionError
+ * @example
+ * ```ts
+ * await using log = postgresLog({ connectionString: "postgresql://localhost/shop" });
+ * const root = createNode({ path: "shop", transport: memoryTransport(), ...hosting(log) });
+ * ```
+ */
+export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
+  // The error must not quote a connection string.
+  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
+  known("options", record("options", options), OPTIONS);
+  const { silenceMs = 3_000, leaseMs = 10_000, ...address } = options;
+  atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
+  const timeoutMs = Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs);
+  const database = new Database(address, LOG_LEDGER, timeoutMs);
+  const opened = new Set<OpenLog>();
+  const close = async (): Promise<void> => {
+    await Promise.all(Array.from(opened, (log) => log.close()));
+    await database.close();
+  };
+  return {
+    silenceMs,
+    leaseMs: delay("leaseMs", leaseMs),
+    recordBytesMax: RECORD_BYTES_MAX,
+    open: (name, reader) => {
+      assertPath("name", name);
+      const table = new LogTable(database, name, timeoutMs);
+      const log = new OpenPostgresLog({ table, reader, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
+      opened.add(log);
+      void log.ended.then(() => opened.delete(log));
+      return log;
+    },
+    migrate: () => database.migrate(),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
