@@ -1,0 +1,33 @@
+/** Proves that notifications arrive. Behind a pooler in transaction mode, `LISTEN` succeeds and then receives nothing. */
+import { withDeadline } from "../../async/deadline.js";
+import { StateManagerError } from "../../errors.js";
+import type { Checkout } from "../../postgres/checkout.js";
+import type { Connections } from "../../postgres/connections.js";
+import { randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+import { SILENCE_MS } from "./notify-link.js";
+
+/** @throws StateManagerError, or the driver's error */
+export async function probeListen(connections: Connections): Promise<void> {
+  const channel = `ft_probe_${randomId(Math.random, 16)}`;
+  const opened: Checkout[] = [];
+  try {
+    // A pooler hands a connection its own notification, so another one must send it.
+    while (opened.length < 2) opened.push(await connections.open(SILENCE_MS));
+    const [listener, sender] = opened as [Checkout, Checkout];
+    const arrived = new Promise<void>((resolve) => listener.connection.on("notification" as "error", resolve));
+    await listener.query(`listen ${channel}`);
+    await sender.query(`notify ${channel}`);
+    const wait = { clock: realClock, what: "a notification" };
+    await withDeadline({ timeoutMs: SILENCE_MS }, wait, () => arrived).catch(rejectPooler);
+  } finally {
+    for (const checkout of opened) checkout.release(true);
+  }
+}
+
+function rejectPooler(): never {
+  throw new StateManagerError(
+    "notifications do not arrive on this PostgreSQL connection, as happens behind a pooler in transaction mode",
+    "give a URL that bypasses the pooler (the option listenUrl of startApp), or use NATS",
+  );
+}

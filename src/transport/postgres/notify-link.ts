@@ -1,0 +1,135 @@
+/**
+ * One connection that listens on a transport's channels and sends its notifications. It is never reconnected: after
+ * `lost`, open another.
+ *
+ * NL1. One statement is in flight. What is sent meanwhile shares the next one, in its order.
+ * NL2. The statement only notifies. Such transactions commit one at a time, so none may also wait for the disk.
+ */
+import type { Checkout } from "../../postgres/checkout.js";
+import type { Connections } from "../../postgres/connections.js";
+import { realClock } from "../../time/real-clock.js";
+import { type Message, type Packet, PacketReader, PacketWriter } from "./packets.js";
+
+export interface NotifyLinkPort {
+  readonly id: string;
+  /** The channel on which all transports of the tree listen. */
+  readonly sharedChannel: string;
+  readonly ownChannel: string;
+  received(packet: Packet): void;
+  lost(error: unknown): void;
+}
+
+interface Listener {
+  on(event: "notification", listener: (notification: { readonly payload?: string }) => void): unknown;
+  on(event: "error", listener: (error: unknown) => void): unknown;
+}
+
+interface Run {
+  readonly channel: string;
+  readonly messages: Message[];
+}
+
+/** A server that owes an answer for this long counts as lost, in milliseconds. */
+export const SILENCE_MS = 5_000;
+/** Beyond this, messages are dropped. The sessions above send them again. */
+const WAITING_BYTES_MAX = 32 * 1_048_576;
+const NOTIFY = "select count(pg_notify(channel, piece)) from unnest($1::text[], $2::text[]) as t (channel, piece)";
+
+export class NotifyLink {
+  readonly #port: NotifyLinkPort;
+  readonly #checkout: Checkout;
+  readonly #writer: PacketWriter;
+  #runs: Run[] = [];
+  /** The runs that a message can join without overtaking an earlier one for the same receiver, by channel. */
+  readonly #openRuns = new Map<string, Run>();
+  #waitingBytes = 0;
+  #sending: Promise<void> | null = null;
+  #isEnded = false;
+
+  private constructor(checkout: Checkout, port: NotifyLinkPort) {
+    this.#port = port;
+    this.#checkout = checkout;
+    this.#writer = new PacketWriter(port.id);
+    const reader = new PacketReader();
+    const listener = checkout.connection as unknown as Listener;
+    listener.on("error", (error) => this.#lose(error));
+    listener.on("notification", ({ payload = "" }) => {
+      const packet = this.#isEnded ? null : reader.read(payload);
+      if (packet !== null) port.received(packet);
+    });
+  }
+
+  static async open(connections: Connections, port: NotifyLinkPort): Promise<NotifyLink> {
+    const checkout = await connections.open(SILENCE_MS);
+    try {
+      await checkout.query(`listen ${port.sharedChannel}; listen ${port.ownChannel}`);
+    } catch (error) {
+      checkout.release(true);
+      throw error;
+    }
+    return new NotifyLink(checkout, port);
+  }
+
+  /** The message must not change afterwards. */
+  send(channel: string, message: Message): void {
+    if (this.#isEnded || this.#waitingBytes > WAITING_BYTES_MAX) return;
+    this.#waitingBytes += message.subject.length + message.payload.length;
+    this.#runOf(channel).messages.push(message);
+    this.#sending ??= this.#sendAll();
+  }
+
+  /** Sends what waits, and ends the connection. */
+  async close(): Promise<void> {
+    await this.#sending;
+    this.#end();
+  }
+
+  #runOf(channel: string): Run {
+    const open = this.#openRuns.get(channel);
+    if (open !== undefined) return open;
+    if (channel === this.#port.sharedChannel) this.#openRuns.clear();
+    else this.#openRuns.delete(this.#port.sharedChannel);
+    const run: Run = { channel, messages: [] };
+    this.#openRuns.set(channel, run);
+    this.#runs.push(run);
+    return run;
+  }
+
+  async #sendAll(): Promise<void> {
+    try {
+      do {
+        await new Promise<void>((resolve) => realClock.defer(resolve));
+        await this.#checkout.query(NOTIFY, this.#takeRuns()); // NL1, NL2
+      } while (this.#runs.length > 0 && !this.#isEnded);
+    } catch (error) {
+      this.#lose(error);
+    }
+    this.#sending = null;
+  }
+
+  #takeRuns(): [channels: string[], pieces: string[]] {
+    const [channels, pieces]: [string[], string[]] = [[], []];
+    for (const { channel, messages } of this.#runs) {
+      for (const piece of this.#writer.write(messages)) {
+        channels.push(channel);
+        pieces.push(piece);
+      }
+    }
+    this.#runs = [];
+    this.#openRuns.clear();
+    this.#waitingBytes = 0;
+    return [channels, pieces];
+  }
+
+  #lose(error: unknown): void {
+    if (this.#end()) this.#port.lost(error);
+  }
+
+  /** Returns false if the link had ended before. */
+  #end(): boolean {
+    if (this.#isEnded) return false;
+    this.#isEnded = true;
+    this.#checkout.release(true);
+    return true;
+  }
+}

@@ -1,0 +1,245 @@
+/**
+ * The transport over PostgreSQL's `LISTEN` and `NOTIFY`.
+ *
+ * PT1. Each transport listens on a channel of its own, and announces its subscriptions on a channel that all share. A
+ *      message goes to the channels of those that want it, so one that only this process wants stays in the process.
+ * PT2. A message without any known subscriber goes to the shared channel, because an announcement may be on its way.
+ * PT3. Nothing is sent to a peer that has been silent for several heartbeats, until it is heard again.
+ */
+import { createHash } from "node:crypto";
+import { sleep } from "../../async/sleep.js";
+import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../../errors.js";
+import { callUser, surface } from "../../mishaps.js";
+import { callable, known, record } from "../../option-checks.js";
+import { type Address, Connections } from "../../postgres/connections.js";
+import { assertToken } from "../../protocol/path.js";
+import { randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
+import { ConnectionListeners } from "../connection-listeners.js";
+import { Outbox } from "../outbox.js";
+import { patternsOf, SubscriptionTable } from "../subscriptions.js";
+import type { MessageListener, PublishOptions, Subscription, Transport } from "../transport.js";
+import { probeListen } from "./listen-probe.js";
+import { NotifyLink } from "./notify-link.js";
+import type { Message, Packet } from "./packets.js";
+import { Peers } from "./peers.js";
+
+export interface PostgresTransportOptions extends Address {
+  /** The name of the tree. Transports with the same database, namespace and tree reach each other. */
+  readonly tree: string;
+  /** The first token of every subject. @default "ft" */
+  readonly namespace?: string;
+  /** Receives the reason why the connection was lost, once for each outage. @default nothing */
+  readonly onError?: (error: Error) => void;
+}
+
+/** That of a NATS server, so that an application can move there. */
+const PAYLOAD_BYTES_MAX = 1_048_576;
+const BEAT_MS = 2_000;
+const RECONNECT_MS = 250;
+
+/** The transports' own messages. Their subjects contain a space, which no subscription can. */
+const CONTROL = {
+  subscribe: " +",
+  unsubscribe: " -",
+  list: " =",
+  askForList: " ?",
+  beat: " .",
+  leave: " x",
+} as const;
+
+/**
+ * Connects to PostgreSQL and returns a transport that sends its messages as notifications. It keeps one connection,
+ * reconnects for ever, and needs no table. Every role that may connect to the database can read and forge its messages.
+ *
+ * @throws InvalidOptionError, InvalidPathError; StateManagerError if the server cannot be reached, is read-only, or is
+ * behind a pooler that drops notifications
+ * @example
+ * ```ts
+ * const transport = await postgresTransport({ connectionString: "postgresql://localhost/shop", tree: "shop" });
+ * ```
+ */
+export async function postgresTransport(options: PostgresTransportOptions): Promise<Transport> {
+  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
+  known("options", record("options", options), ["connectionString", "pool", "tree", "namespace", "onError"]);
+  const { tree, namespace = "ft", onError = () => {}, ...address } = options;
+  assertToken("tree", tree);
+  assertToken("namespace", namespace);
+  const connections = new Connections(address);
+  const transport = new PostgresTransport(connections, { tree, namespace, onError: callable("onError", onError) });
+  try {
+    await probeListen(connections);
+    await transport.start();
+    return transport;
+  } catch (error) {
+    await transport.close();
+    throw connections.explain(error);
+  }
+}
+
+type Settings = Required<Omit<PostgresTransportOptions, keyof Address>>;
+
+class PostgresTransport implements Transport {
+  readonly namespace: string;
+  readonly tree: string;
+  readonly maxPayloadBytes = PAYLOAD_BYTES_MAX;
+  readonly #connections: Connections;
+  readonly #onError: (error: Error) => void;
+  readonly #id = randomId(Math.random, 12);
+  readonly #sharedChannel: string;
+  readonly #peers = new Peers();
+  readonly #outbox = new Outbox({ messagesMax: 1_024, bytesMax: 8_388_608 });
+  readonly #connectionListeners = new ConnectionListeners();
+  readonly #subscriptions = new SubscriptionTable({
+    opened: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.subscribe, subject), // PT1
+    closed: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.unsubscribe, subject),
+  });
+  readonly #closed = new AbortController();
+  /** Messages for this process's own subscribers, delivered at the end of the event-loop iteration. */
+  #local: (Message & { readonly stamp: number })[] = [];
+  #link: NotifyLink | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(connections: Connections, { namespace, tree, onError }: Settings) {
+    this.namespace = namespace;
+    this.tree = tree;
+    this.#connections = connections;
+    this.#onError = onError;
+    // A channel's name has at most 63 bytes.
+    this.#sharedChannel = `ft_${createHash("sha256").update(`${namespace}.${tree}`).digest("hex").slice(0, 32)}`;
+  }
+
+  async start(): Promise<void> {
+    await this.#connect();
+    void this.#beat();
+  }
+
+  get connected(): boolean {
+    return this.#link !== null;
+  }
+
+  publish(subject: string, payload: Uint8Array, { ttlMs = 0 }: PublishOptions = {}): void {
+    if (this.#closed.signal.aborted) throw new TransportClosedError();
+    if (payload.length > PAYLOAD_BYTES_MAX) throw new PayloadTooLargeError(payload.length, PAYLOAD_BYTES_MAX);
+    const message = { subject, payload: Buffer.from(payload) };
+    if (this.#link !== null) this.#route(this.#link, message);
+    else if (ttlMs > 0) this.#outbox.add({ ...message, expiresAtMs: realClock.now() + ttlMs });
+  }
+
+  subscribe(subject: string, listener: MessageListener): Subscription {
+    if (this.#closed.signal.aborted) throw new TransportClosedError();
+    return this.#subscriptions.add(subject, listener);
+  }
+
+  onConnection(listener: (connected: boolean) => void): Subscription {
+    return this.#connectionListeners.add(listener);
+  }
+
+  check(): void {
+    this.#control(this.#sharedChannel, CONTROL.beat);
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const link = this.#link;
+    this.#control(this.#sharedChannel, CONTROL.leave);
+    this.#link = null;
+    this.#closed.abort();
+    this.#subscriptions.clear();
+    this.#outbox.clear();
+    this.#connectionListeners.notify(false);
+    await link?.close();
+    await this.#connections.close();
+  }
+
+  #route(link: NotifyLink, message: Message): void {
+    const patterns = patternsOf(message.subject);
+    const peers = this.#peers.wanting(patterns);
+    const isWantedHere = patterns.some((pattern) => this.#subscriptions.get(pattern) !== undefined);
+    for (const peer of peers) link.send(this.#channelOf(peer), message); // PT1
+    if (isWantedHere)
+      this.#deliverLater(peers.length > 0 ? { ...message, payload: Buffer.from(message.payload) } : message);
+    else if (peers.length === 0) link.send(this.#sharedChannel, message); // PT2
+  }
+
+  #deliverLater(message: Message): void {
+    if (this.#local.push({ ...message, stamp: this.#subscriptions.stamp() }) > 1) return;
+    realClock.defer(() => {
+      for (const each of this.#local.splice(0)) this.#deliver(each, each.stamp);
+    });
+  }
+
+  #deliver({ subject, payload }: Message, stamp: number): void {
+    for (const pattern of patternsOf(subject)) this.#subscriptions.get(pattern)?.deliver(payload, subject, stamp);
+  }
+
+  #received({ sender, messages }: Packet): void {
+    if (sender === this.#id) return;
+    if (this.#peers.heard(sender)) this.#control(this.#channelOf(sender), CONTROL.askForList); // PT3
+    for (const message of messages) {
+      if (message.subject.startsWith(" ")) this.#obey(sender, message.subject, Buffer.from(message.payload).toString());
+      else this.#deliver(message, this.#subscriptions.stamp());
+    }
+  }
+
+  #obey(sender: string, control: string, text: string): void {
+    if (control === CONTROL.subscribe) this.#peers.subscribed(sender, text);
+    else if (control === CONTROL.unsubscribe) this.#peers.unsubscribed(sender, text);
+    else if (control === CONTROL.list) this.#peers.replace(sender, text.split(" "));
+    else if (control === CONTROL.askForList) this.#sendList(this.#channelOf(sender));
+    else if (control === CONTROL.leave) this.#peers.forget(sender);
+  }
+
+  #sendList(channel: string): void {
+    this.#control(channel, CONTROL.list, Array.from(this.#subscriptions.sets(), ({ subject }) => subject).join(" "));
+  }
+
+  #control(channel: string, subject: string, text = ""): void {
+    this.#link?.send(channel, { subject, payload: Buffer.from(text) });
+  }
+
+  #channelOf(id: string): string {
+    return `${this.#sharedChannel}_${id}`;
+  }
+
+  async #beat(): Promise<void> {
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      await sleep(realClock, BEAT_MS, signal);
+      this.#peers.age(); // PT3
+      this.check();
+    }
+  }
+
+  async #connect(): Promise<void> {
+    const link = await NotifyLink.open(this.#connections, {
+      id: this.#id,
+      sharedChannel: this.#sharedChannel,
+      ownChannel: this.#channelOf(this.#id),
+      received: (packet) => this.#received(packet),
+      lost: (error) => void this.#reconnect(error),
+    });
+    if (this.#closed.signal.aborted) return link.close();
+    this.#link = link;
+    this.#peers.clear();
+    this.#sendList(this.#sharedChannel);
+    this.#control(this.#sharedChannel, CONTROL.askForList);
+    this.#outbox.flush(realClock.now(), (message) => this.#route(link, message));
+    this.#connectionListeners.notify(true);
+  }
+
+  async #reconnect(cause: unknown): Promise<void> {
+    const { signal } = this.#closed;
+    if (signal.aborted) return;
+    this.#link = null;
+    this.#connectionListeners.notify(false);
+    const failed = (thrown: unknown): void => surface(thrown, "onError of a PostgreSQL transport failed");
+    callUser(this.#onError, this.#connections.explain(cause), failed);
+    while (!signal.aborted && !this.connected) {
+      await this.#connect().catch(() => sleep(realClock, RECONNECT_MS * (1 + Math.random()), signal));
+    }
+  }
+}
