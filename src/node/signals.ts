@@ -1,8 +1,10 @@
 /** SIGTERM and the like: the service leaves in order instead of looking like a crash. */
 import { constants } from "node:os";
+import { withDeadline } from "../async/deadline.js";
 import { InvalidOptionError } from "../errors.js";
 import { callable, delay, known, list, record, withMethods } from "../option-checks.js";
 import { SharedListeners } from "../shared-listeners.js";
+import { realClock } from "../time/real-clock.js";
 import type { Node, StopOptions } from "./node.js";
 
 /** Such as SIGTERM; a type of our own, since `NodeJS.Signals` is there only with `@types/node`. */
@@ -13,9 +15,11 @@ export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
   readonly signals?: readonly SignalName[];
   /**
    * What is to end first, because it needs the node: a server that answers its last requests. The node stops when the returned
-   * promise is settled, however it is; how long that may take is up to you. @default nothing
+   * promise is settled, however it is. @default nothing
    */
   readonly before?: () => unknown;
+  /** How long `before` may take before the node stops all the same, in milliseconds. @default no limit; 10_000 for an application */
+  readonly beforeTimeoutMs?: number;
 }
 
 /** Of this process. */
@@ -24,7 +28,7 @@ const signalListeners = new SharedListeners<NodeJS.Signals>(new Map(), (signal, 
   return () => void process.removeListener(signal, listener);
 });
 
-const OPTIONS = ["signals", "before", "timeoutMs", "reason"] as const;
+const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] as const;
 
 /**
  * Stops the node or client at the first of these signals. The process then ends by itself once nothing else keeps it alive; close
@@ -33,7 +37,10 @@ const OPTIONS = ["signals", "before", "timeoutMs", "reason"] as const;
  * @returns a function that stops listening
  * @throws InvalidOptionError
  */
-export function stopOnSignals(node: Pick<Node, "stop" | "ended">, options: StopOnSignalsOptions = {}): () => void {
+export function stopOnSignals(
+  node: Pick<Node, "stop"> & { readonly ended: Promise<unknown> },
+  options: StopOnSignalsOptions = {},
+): () => void {
   withMethods("node", node, ["stop"]);
   const { signals, before, stop } = resolve(options);
   const off = (): void => forget.forEach((each) => each());
@@ -58,8 +65,11 @@ function resolve(options: StopOnSignalsOptions): {
   readonly stop: StopOptions;
 } {
   known("options", record("options", options), OPTIONS);
-  const { signals: names = ["SIGTERM", "SIGINT"], before = () => {}, ...stop } = options;
-  callable("before", before);
+  const { signals: names = ["SIGTERM", "SIGINT"], before: given = () => {}, beforeTimeoutMs, ...stop } = options;
+  callable("before", given);
+  const wait = beforeTimeoutMs === undefined ? {} : { timeoutMs: delay("beforeTimeoutMs", beforeTimeoutMs) };
+  const before = (): Promise<unknown> =>
+    withDeadline(wait, { clock: realClock, what: "the end of before, in stopOnSignals" }, async () => given());
   const signals = list("signals", names).map((name, place) => toSignal(`signals[${place}]`, name));
   if (stop.timeoutMs !== undefined) delay("timeoutMs", stop.timeoutMs);
   if (stop.reason !== undefined && typeof stop.reason !== "string") {
