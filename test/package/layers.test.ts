@@ -16,7 +16,10 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
-  entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "actors/cluster"],
+  entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app"],
+  app: ["workflows", "actors/cluster", "raft", "log/postgres", "transport/postgres"],
+  "log/postgres": ["log", "postgres"],
+  "transport/postgres": ["transport", "postgres"],
   testing: ["testing/simulation", "workflows", "actors/cluster"],
   "testing/simulation": ["testing/world"],
   "testing/world": ["services"],

@@ -1,5 +1,5 @@
-/** A candidate for the root: it stands by, leads, and stands by again when another process has taken over. */
-import { setTimeout as sleep } from "node:timers/promises";
+/** The root that `serve` runs: its node, its health and its log lines. */
+import { RootCandidate } from "../../app/root-candidate.js";
 import {
   createNode,
   type Log,
@@ -14,7 +14,6 @@ import {
 import { list } from "../../option-checks.js";
 import { assertToken } from "../../protocol/path.js";
 import { hosting, type HostingOptions } from "../../services.js";
-import { onAbort } from "../../shared-listeners.js";
 import { workflows, type WorkflowsOptions } from "../../workflows.js";
 import { resolveOptions } from "../../workflows/orchestration/options.js";
 import type { ServeConfig } from "./config.js";
@@ -26,9 +25,6 @@ interface NodeParts {
   readonly logger?: Logger;
   readonly telemetry?: Telemetry;
 }
-
-/** Between two candidacies, so that a rival which no log has elected is not fought at full speed, milliseconds. */
-const PAUSE_MS = 1_000;
 
 const UNSURE =
   "the log confirms no writes, so the services are paused; check that a majority of its servers or members is running";
@@ -50,55 +46,44 @@ function rootNode(
 }
 
 export class Root {
-  readonly #config: ServeConfig;
   readonly #parts: Required<NodeParts>;
-  readonly #onLead: (node: Node) => void;
-  #leading: Node | null = null;
-  #isSure = true;
+  readonly #candidate: RootCandidate;
+  #orchestration: WorkflowsOptions = {};
 
   constructor(config: ServeConfig, parts: Required<NodeParts>, onLead: (node: Node) => void) {
-    this.#config = config;
+    const { logger, path } = parts;
     this.#parts = parts;
-    this.#onLead = onLead;
+    this.#candidate = new RootCandidate({
+      create: (onSurety) => rootNode(config, parts, { onSurety }),
+      standing: () =>
+        logger.info({ event: "serve.standing", path }, `standing by until this process is elected leader of ${path}`),
+      leading: (node) => {
+        workflows(node, { ...config.workflows, ...this.#orchestration });
+        onLead(node);
+        logger.info({ event: "serve.leading", path, epoch: node.epoch }, `this process is the root ${path}`);
+      },
+      suretyChanged: (isSure) => this.#noteSurety(isSure),
+    });
   }
 
   /** A standby is ready: a rolling deploy would otherwise wait for ever for its new process. */
   get health(): Node["health"] & { readonly role: "leader" | "standby" } {
-    if (this.#leading !== null && !this.#isSure) return { live: true, ready: false, why: UNSURE, role: "leader" };
-    if (this.#leading !== null) return { ...this.#leading.health, live: true, role: "leader" };
+    const { root, isSure } = this.#candidate;
+    if (!isSure) return { live: true, ready: false, why: UNSURE, role: "leader" };
+    if (root !== null) return { ...root.health, live: true, role: "leader" };
     const { connected, rejection } = this.#parts.transport;
     const why = rejection?.message ?? (connected ? "" : "NATS cannot be reached");
     return { live: true, ready: why === "", why, role: "standby" };
   }
 
   /** Until the signal aborts. @throws NodeNotStartedError when the log cannot be used */
-  async run(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
-    while (!signal.aborted) {
-      await this.#stand(signal, { ...this.#config.workflows, ...orchestration });
-      await sleep(PAUSE_MS, null, { signal }).catch(() => {});
-    }
-  }
-
-  async #stand(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
-    const { logger, path } = this.#parts;
-    this.#isSure = true;
-    await using node = rootNode(this.#config, this.#parts, { onSurety: (isSure) => this.#noteSurety(isSure) });
-    using _ = { [Symbol.dispose]: onAbort(signal, () => void node.stop({ reason: "signal" })) };
-    logger.info({ event: "serve.standing", path }, `standing by until this process is elected leader of ${path}`);
-    await node.start();
-    if (node.epoch === "") return;
-    this.#leading = node;
-    workflows(node, orchestration);
-    this.#onLead(node);
-    logger.info({ event: "serve.leading", path, epoch: node.epoch }, `this process is the root ${path}`);
-    const reason = await node.ended;
-    this.#leading = null;
-    if (reason === "transportClosed") throw new Error("the connection to NATS was closed and will not reconnect");
+  run(signal: AbortSignal, orchestration: WorkflowsOptions): Promise<void> {
+    this.#orchestration = orchestration;
+    return this.#candidate.run(signal);
   }
 
   #noteSurety(isSure: boolean): void {
     const { logger, path } = this.#parts;
-    this.#isSure = isSure;
     if (isSure)
       logger.info({ event: "serve.sure", path }, "the log confirms writes again, and the services have resumed");
     else logger.warn({ event: "serve.unsure", path }, UNSURE);

@@ -1,0 +1,14 @@
+/** The public subpath `fractal-tree/app`: one call that starts a replica, and all that an application declares with. */
+export { actorKind } from "./actors/kind/actor-kind.js";
+export { attemptOf } from "./actors/kind/attempt.js";
+export { sendToActor } from "./actors/kind/send-to-actor.js";
+export { stopOnSignals } from "./app/signals.js";
+export { startApp } from "./app/start-app.js";
+export { healthHandler } from "./node/health.js";
+export { operation } from "./node/options/contract.js";
+export { HandlerError } from "./node/options/handler-error.js";
+export { task, taskFailureOf } from "./services/tasks/task-definition.js";
+export { payload, workflow } from "./workflows/declarations/builder.js";
+export { stepType } from "./workflows/declarations/step-type.js";
+export type { App } from "./app/api.js";
+export type { AppOptions } from "./app/options.js";

@@ -1,0 +1,55 @@
+/** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
+import { createNode } from "../node/create-node.js";
+import type { Node, NodeExtension } from "../node/node.js";
+import type { NodeOptions } from "../node/options/options.js";
+import { pool } from "../node/pool.js";
+import { memberPath } from "../node/pools/member-path.js";
+import { hosting } from "../services/host/hosting.js";
+import type { ResolvedAppOptions } from "./options.js";
+import { RootCandidate } from "./root-candidate.js";
+import type { AppStorage } from "./storage.js";
+import { timeoutsOf } from "./timeouts.js";
+
+type Parts = Pick<AppStorage, "transport" | "log">;
+
+const REPLICAS = "replicas";
+
+export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
+  const { name, shutdownTimeoutMs, parts } = options;
+  const path = memberPath(`${name}.${REPLICAS}`);
+  return createNode({ ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, path, transport });
+}
+
+export function createRoot(
+  options: ResolvedAppOptions,
+  { transport, log }: Parts,
+  onSurety?: (isSure: boolean) => void,
+): Node {
+  const { root = {}, services = {} } = options.parts;
+  const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
+  const { leaseMs } = timeoutsOf(options);
+  const notify = (isSure: boolean): void => {
+    onSurety?.(isSure);
+    services.onSurety?.(isSure);
+  };
+  const hosted = hosting(log, { leaseMs, ...services, onSurety: notify });
+  return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
+}
+
+export function createCandidate(options: ResolvedAppOptions, parts: Parts): RootCandidate {
+  const { name: app, logger } = options;
+  return new RootCandidate({
+    create: (onSurety) => createRoot(options, parts, onSurety),
+    leading: ({ epoch }) => logger.info({ event: "app.leading", app, epoch }, `this replica is the root of ${app}`),
+    suretyChanged: (isSure) => {
+      if (isSure) logger.info({ event: "app.resumed", app }, "the storage confirms writes again");
+      else
+        logger.warn({ event: "app.paused", app }, "the storage confirms no writes, so tasks, locks and the store wait");
+    },
+  });
+}
+
+function sharedOptions(options: ResolvedAppOptions): Partial<NodeOptions> & NodeExtension {
+  const { logger, clock, telemetry } = options;
+  return { ...timeoutsOf(options).node, logger, clock, ...(telemetry !== undefined && { telemetry }) };
+}

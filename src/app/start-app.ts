@@ -1,0 +1,60 @@
+/** `startApp`: assembles a replica from the public parts. It has no scheduler, lease or protocol of its own. */
+import { deadlineOf } from "../async/deadline.js";
+import { memoryLog } from "../log/memory-log.js";
+import { textOf, toError } from "../mishaps.js";
+import { memoryTransport } from "../transport/memory.js";
+import type { App } from "./api.js";
+import { Closers } from "./closers.js";
+import { createMember, createRoot } from "./nodes.js";
+import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
+import { Replica } from "./replica.js";
+import { openStorage } from "./storage.js";
+
+/** A replica whose start has failed has no work to finish. */
+const ABANDON_MS = 2_000;
+
+/**
+ * Starts one replica of an application, and resolves when it can serve. Every replica runs the same code and hosts
+ * actors, task handlers and workflows. One of them is also the root. A start that fails closes all that it opened.
+ *
+ * @throws InvalidOptionError; StateManagerError, RaftMemberError or TransportUnavailableError if the storage or NATS
+ * cannot be used; WaitTimeoutError after `startTimeoutMs`
+ * @example
+ * ```ts
+ * await using app = await startApp({ name: "shop", storage: "file:./data" });
+ * await app.store.put("greeting", "hello");
+ * ```
+ */
+export async function startApp(options: AppOptions): Promise<App> {
+  const resolved = resolveAppOptions(options);
+  checkNodes(resolved);
+  const { name, logger, clock, startTimeoutMs: timeoutMs, signal } = resolved;
+  const closers = new Closers((error) =>
+    logger.warn({ event: "app.closeFailed", app: name, err: toError(error) }, textOf(error)),
+  );
+  let replica: Replica | undefined;
+  const why = (): string => whyNotStarted(resolved, replica);
+  using deadline = deadlineOf({ timeoutMs, ...(signal && { signal }) }, { clock, what: `the start of ${name}`, why });
+  try {
+    replica = new Replica(resolved, await openStorage(resolved, closers, deadline.signal), closers);
+    await replica.start(deadline.signal);
+    return replica;
+  } catch (error) {
+    await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll());
+    throw error;
+  }
+}
+
+/** Finds a wrong option of the nodes before anything is written, and not when a standby takes over. */
+function checkNodes(options: ResolvedAppOptions): void {
+  const unmeasured = { ...options, telemetry: undefined };
+  const parts = { transport: memoryTransport(), log: memoryLog() };
+  createRoot(unmeasured, parts);
+  createMember(unmeasured, parts);
+}
+
+function whyNotStarted({ canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {
+  if (replica === undefined) return "its storage does not answer";
+  if (replica.node.state === "SYNCHRONIZED") return "its actors, workflows or task handlers were not admitted";
+  return canBeRoot ? `it reaches no root: ${replica.health.why}` : "no replica that can be the root is running";
+}

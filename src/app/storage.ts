@@ -1,0 +1,55 @@
+/** Opens the transport and the storage of an application, for each of the five set-ups. */
+import { logActors } from "../actors/state/log/log-actors.js";
+import type { ActorState } from "../actors/state/state.js";
+import type { Log } from "../log/log.js";
+import { memoryLog } from "../log/memory-log.js";
+import { memoryTransport } from "../transport/memory.js";
+import type { Transport } from "../transport/transport.js";
+import type { StateManager } from "../workflows/state/state-manager.js";
+import type { Closers } from "./closers.js";
+import { openNats } from "./nats.js";
+import type { ResolvedAppOptions } from "./options.js";
+import { timeoutsOf } from "./timeouts.js";
+
+export interface AppStorage {
+  readonly transport: Transport;
+  /** The root's log: tasks, schedules, locks and the store. */
+  readonly log: Log;
+  /** Undefined for the memory of the host. */
+  readonly actors: ActorState | undefined;
+  /** Undefined for the root's store. */
+  readonly workflows: StateManager | undefined;
+}
+
+/** No other process can take a folder over, so a stall is no reason to give up its log. */
+const FOLDER_SILENCE_MS = 3_600_000;
+
+/** Each set-up's modules are loaded only when it is used. All that was opened is in `closers`, also after a failure. */
+export async function openStorage(
+  options: ResolvedAppOptions,
+  closers: Closers,
+  signal: AbortSignal,
+): Promise<AppStorage> {
+  const { address, name, clock } = options;
+  if (address.kind === "postgres") {
+    const { openPostgres } = await import("./postgres-storage.js");
+    return openPostgres(address.database, options, closers, signal);
+  }
+  if (address.kind === "jetstream") {
+    const { jetStreamLog } = await import("../log/jet-stream-log.js");
+    const transport = closers.add(await openNats(options, signal));
+    const { silenceMs, leaseMs } = timeoutsOf(options);
+    return onLog(transport, jetStreamLog(transport, { silenceMs, leaseMs }), closers);
+  }
+  const transport = closers.add(memoryTransport({ tree: name, clock }));
+  if (address.kind === "memory")
+    return { transport, log: memoryLog({ clock }), actors: undefined, workflows: undefined };
+  const { raftLog } = await import("../raft/raft-log.js");
+  const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS }));
+  await log.ready({ signal });
+  return onLog(transport, log, closers);
+}
+
+function onLog(transport: Transport, log: Log, closers: Closers): AppStorage {
+  return { transport, log, actors: closers.add(logActors(log)), workflows: undefined };
+}
