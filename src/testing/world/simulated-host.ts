@@ -51,6 +51,7 @@ export class SimulatedHost {
   #heldInput: (() => void)[] = [];
   #traps: Trap[] = [];
   #deaths: (() => void)[] = [];
+  #jumpedMs = 0;
   #isAlive = true;
   #isPaused = false;
   #isConnected = true;
@@ -104,6 +105,11 @@ export class SimulatedHost {
     const { clock } = this.#options;
     for (const act of this.#heldTimers.splice(0)) clock.defer(() => this.#act(this.#heldTimers, act));
     for (const act of this.#heldInput.splice(0)) clock.defer(() => this.#act(this.#heldInput, act));
+  }
+
+  /** Sets this process's wall clock forward, or back if `byMs` is negative. Its timers are not affected. */
+  jumpClock(byMs: number): void {
+    this.#jumpedMs += byMs;
   }
 
   /** Loses the connection to the network; the transport notices at once. */
@@ -195,7 +201,7 @@ export class SimulatedHost {
     };
     return {
       now,
-      wallNow: () => clock.wallNow() + wallSkewMs + now() - clock.now(),
+      wallNow: () => clock.wallNow() + wallSkewMs + this.#jumpedMs + now() - clock.now(),
       setTimeout: setTimer,
       clearTimeout: (timer) => {
         this.#timers.delete(timer);
