@@ -179,6 +179,12 @@ export function tickId(name: string, atMs: number): string {
   return `${name}@${isoTime(atMs).replace(".000Z", "Z")}`;
 }
 
+/** The time in the id of a tick that is not manual. */
+export function timeOfTick(id: string): number {
+  // oxlint-disable-next-line no-restricted-globals -- parses the given time, and reads no clock
+  return Date.parse(id.slice(id.lastIndexOf("@") + 1));
+}
+
 export function isoTime(atMs: number): string {
   // oxlint-disable-next-line no-restricted-globals -- formats the given time, and reads no clock
   return new Date(atMs).toISOString();

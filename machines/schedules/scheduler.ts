@@ -1,14 +1,18 @@
 /**
  * Moves one schedule forward: applies the policies for missed and overlapping ticks, and fires the tick that is due.
  *
- * `nextMs` is a cursor. It passes a tick in the decision that fires or drops that tick, and never returns to it.
+ * `nextMs` is a cursor. It passes a tick in the decision that fires or drops that tick, and never returns to a tick that
+ * has fired.
  */
 import { exponentialDelayMs } from "../state/exponential-delay.js";
 import type { LinkedFacts } from "../state/linked-machine.js";
 import type { Refusal, Tables } from "../state/log-machine.js";
+import { CLOCK_TOLERANCE_MS } from "../state/wall-clock.js";
 import type { TaskWish } from "../tasks/requests.js";
 import { assign, DELIVERY_MS, leave, release, waitingTable } from "./dispatchers.js";
+import { firstUnfired, withFired } from "./fired-ticks.js";
 import { type DeliveryOutcome, type Tick, tickId, type TickRecord, type Timetable } from "./requests.js";
+import { followClock } from "./rewinding.js";
 import { type DeliveryRow, ScheduleTables, type SpecRow } from "./tables.js";
 import { TaskTicks } from "./task-ticks.js";
 
@@ -37,6 +41,7 @@ export class Scheduler {
   advance(name: string, lease?: string): void {
     const { tables } = this;
     if (tables.isTooNew(name)) return tables.wakeSchedule(name, tables.nowMs + TOO_NEW_MS);
+    this.#limitWaits(name);
     const delivery = tables.delivery(name);
     if (delivery !== undefined) {
       if (tables.nowMs < delivery.deadlineMs) return tables.wakeSchedule(name, delivery.deadlineMs);
@@ -58,6 +63,7 @@ export class Scheduler {
       this.#fail(name, null, problem);
       return this.#sleep(name);
     }
+    followClock(tables, this.timetable, name, spec);
     const tick = manual[0] ?? this.#dueTick(name, spec);
     if (tick !== null) return this.#fire(name, spec, tick);
     if (retry !== null) tables.update(name, { retry: null });
@@ -100,8 +106,22 @@ export class Scheduler {
 
   /** Records that the tick has its task or run. */
   started(name: string, spec: SpecRow, tick: Tick): void {
+    const { tables, timetable } = this;
     this.#pass(name, spec, { ...tick, outcome: "started" });
-    this.tables.update(name, tick.isManual ? { lastManualId: tick.id } : { lastId: tick.id });
+    if (tick.isManual) return tables.update(name, { lastManualId: tick.id });
+    tables.update(name, { lastId: tick.id, fired: withFired(tables.state(name), timetable, spec.timing, tick.atMs) });
+  }
+
+  /** A wait that began before the clock was set back would last as much longer. */
+  #limitWaits(name: string): void {
+    const { tables } = this;
+    const { nowMs } = tables;
+    const { retry } = tables.state(name);
+    const delivery = tables.delivery(name);
+    if (retry !== null && retry.atMs > nowMs + RETRY_MAX_MS + CLOCK_TOLERANCE_MS)
+      tables.update(name, { retry: { ...retry, atMs: nowMs } });
+    if (delivery !== undefined && delivery.deadlineMs > nowMs + DELIVERY_MS + CLOCK_TOLERANCE_MS)
+      tables.set("deliveries", name, { ...delivery, deadlineMs: nowMs + DELIVERY_MS });
   }
 
   #dueTick(name: string, { timing, missed, graceMs }: SpecRow): Tick | null {
@@ -109,10 +129,11 @@ export class Scheduler {
     const { nextMs } = tables.state(name);
     if (nextMs === null || nextMs > tables.nowMs) return null;
     if (missed === "all" || tables.nowMs - nextMs <= graceMs) return scheduled(name, nextMs);
-    const keptMs =
+    const firstMs =
       missed === "latest"
         ? Math.max(nextMs, timetable.latest(timing, tables.nowMs) ?? nextMs)
         : timetable.next(timing, tables.nowMs - graceMs - 1);
+    const keptMs = firstUnfired(tables.state(name), timetable, timing, firstMs);
     if (keptMs !== nextMs) {
       tables.record(name, { ...scheduled(name, nextMs), outcome: "missed" });
       tables.update(name, { nextMs: keptMs });
@@ -179,20 +200,22 @@ export class Scheduler {
   }
 
   #pass(name: string, { timing }: SpecRow, record: TickRecord): void {
-    const { tables } = this;
-    const { manual, nextMs } = tables.state(name);
+    const { tables, timetable } = this;
+    const state = tables.state(name);
+    const { manual, nextMs } = state;
     tables.record(name, record);
     if (record.isManual) tables.update(name, { retry: null, manual: manual.filter(({ id }) => id !== record.id) });
     else
       tables.update(name, {
         retry: null,
-        nextMs: nextMs === record.atMs ? this.timetable.next(timing, nextMs) : nextMs,
+        nextMs:
+          nextMs === record.atMs ? firstUnfired(state, timetable, timing, timetable.next(timing, nextMs)) : nextMs,
       });
   }
 
   #sleep(name: string): void {
     const { retry, manual, nextMs } = this.tables.state(name);
-    this.tables.wakeSchedule(name, retry?.atMs ?? manual[0]?.atMs ?? nextMs);
+    this.tables.wakeSchedule(name, retry?.atMs ?? (manual.length > 0 ? this.tables.nowMs : nextMs));
   }
 }
 

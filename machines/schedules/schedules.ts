@@ -11,6 +11,7 @@ import type { LinkedMachine } from "../state/linked-machine.js";
 import type { Proposal, Refusal } from "../state/log-machine.js";
 import { isSameData } from "../state/plain-data.js";
 import { freeDispatchers, hasDispatcher, join, leave, noDispatcher } from "./dispatchers.js";
+import { hasFired } from "./fired-ticks.js";
 import { healthOf } from "./health.js";
 import {
   type ScheduleAnswer,
@@ -24,6 +25,7 @@ import {
   tickId,
   type Timetable,
 } from "./requests.js";
+import { freshCursor } from "./rewinding.js";
 import { Scheduler } from "./scheduler.js";
 import { listSchedules, summaryOf } from "./summaries.js";
 import { FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
@@ -35,6 +37,11 @@ type Outcome = ScheduleAnswer | { readonly refusal: Refusal };
 const BATCH_MAX = 32;
 const MANUAL_MAX = 4;
 
+/** The alarm that rings when the root's clock is behind the log. */
+const CLOCK_BEHIND = "clock behind";
+/** The table of the schedules that have yet to follow that clock. Their alarm has the same name. */
+const REWINDING = "clock rewinding";
+
 export function createSchedules(
   timetable: Timetable,
   { schedulesMax = 100_000 }: SchedulesOptions = {},
@@ -44,6 +51,7 @@ export function createSchedules(
     version: 1,
     isLinked: true,
     maySpanRecords: true,
+    clockBehindAlarm: CLOCK_BEHIND,
     decide: (tables, proposal, facts) => {
       const scheduler = new Scheduler(tables, facts, timetable);
       const outcome = answer(scheduler, proposal, schedulesMax);
@@ -58,6 +66,8 @@ export function createSchedules(
       const scheduler = new Scheduler(tables, facts, timetable);
       const about = key.slice(key.indexOf(" ") + 1);
       if (key.startsWith("due ")) advanceDue(scheduler, key, Number(about));
+      else if (key === CLOCK_BEHIND) rewindAll(scheduler.tables);
+      else if (key === REWINDING) advanceRewinding(scheduler);
       else advanceWaiting(scheduler, key, about);
       return scheduler.tables.effects;
     },
@@ -68,6 +78,21 @@ function advanceDue(scheduler: Scheduler, table: string, atMs: number): void {
   const { tables } = scheduler;
   if (atMs <= tables.nowMs) for (const name of tables.keys(table, BATCH_MAX)) scheduler.advance(name);
   if (tables.size(table) > 0) tables.setAlarm(table, atMs);
+}
+
+/** A schedule without a timer is paused or waits for a dispatcher, and follows the clock when that ends. */
+function rewindAll(tables: ScheduleTables): void {
+  for (const name of tables.keys("wakes")) tables.set(REWINDING, name, true);
+  if (tables.size(REWINDING) > 0) tables.wake(REWINDING, 0);
+}
+
+function advanceRewinding(scheduler: Scheduler): void {
+  const { tables } = scheduler;
+  for (const name of tables.keys(REWINDING, BATCH_MAX)) {
+    tables.delete(REWINDING, name);
+    scheduler.advance(name);
+  }
+  if (tables.size(REWINDING) > 0) tables.wake(REWINDING, 0);
 }
 
 function advanceWaiting(scheduler: Scheduler, table: string, group: string): void {
@@ -132,10 +157,10 @@ function declare(scheduler: Scheduler, request: Of<"schedule.declare">, caller: 
   const isPaused = before === undefined ? request.isPaused : state.isPaused;
   // A tick that is already due stays due, whatever the new timing is.
   const isDue = state.nextMs !== null && state.nextMs <= tables.nowMs;
-  const nextMs = isDue ? state.nextMs : scheduler.timetable.next(spec.timing, tables.nowMs);
+  const cursor = isDue ? {} : freshCursor(tables, scheduler.timetable, spec.timing);
   scheduler.interrupt(name);
   tables.set("specs", name, row);
-  tables.update(name, { isPaused, nextMs: isPaused ? null : nextMs });
+  tables.update(name, { isPaused, ...(isPaused ? { nextMs: null } : cursor) });
   scheduler.advance(name);
   return described(tables, name);
 }
@@ -162,7 +187,10 @@ function setPaused(scheduler: Scheduler, name: string, { timing }: SpecRow, isPa
   const { tables } = scheduler;
   if (tables.state(name).isPaused !== isPaused) {
     scheduler.interrupt(name);
-    tables.update(name, { isPaused, nextMs: isPaused ? null : scheduler.timetable.next(timing, tables.nowMs) });
+    tables.update(name, {
+      isPaused,
+      ...(isPaused ? { nextMs: null } : freshCursor(tables, scheduler.timetable, timing)),
+    });
     scheduler.advance(name);
   }
   return described(tables, name);
@@ -197,8 +225,11 @@ function report(scheduler: Scheduler, { name, token, tick, outcome }: Of<"delive
     scheduler.settle(name, delivery, outcome);
     return { type: "delivery.noted", isObsolete: false };
   }
-  const { starting, manual, nextMs } = scheduler.tables.state(name);
-  const isAhead = tick.isManual ? manual.some(({ id }) => id === tick.id) : nextMs !== null && tick.atMs >= nextMs;
+  const state = scheduler.tables.state(name);
+  const { starting, manual, nextMs } = state;
+  const isAhead = tick.isManual
+    ? manual.some(({ id }) => id === tick.id)
+    : nextMs !== null && tick.atMs >= nextMs && !hasFired(state, tick.atMs);
   return { type: "delivery.noted", isObsolete: !isAhead && starting?.tick.id !== tick.id };
 }
 

@@ -6,6 +6,7 @@
  */
 import { Draft } from "../state/draft.js";
 import type { Facts, Tables } from "../state/log-machine.js";
+import { clockOf, lagOf } from "../state/wall-clock.js";
 import { STORE_HOST } from "../store/requests.js";
 import type { DeliveryWork, ScheduleNotice, ScheduleReport, ScheduleSpec, Tick, TickRecord } from "./requests.js";
 
@@ -16,6 +17,9 @@ export interface SpecRow extends ScheduleSpec {
   /** The path of the node that declared it, shown as the creator of its tasks. */
   readonly declaredBy: string | null;
 }
+
+/** Every tick from the first time to the second has fired. */
+export type FiredSpan = readonly [fromMs: number, toMs: number];
 
 export interface StateRow {
   readonly format: number;
@@ -34,6 +38,10 @@ export interface StateRow {
   /** Set while a due tick is held up. */
   readonly retry: { readonly atMs: number; readonly failures: number; readonly problem: string } | null;
   readonly recent: readonly TickRecord[];
+  /** In order of time; see `fired-ticks.ts`. */
+  readonly fired?: readonly FiredSpan[];
+  /** Where `nextMs` was before it went back with the clock; see `rewinding.ts`. */
+  readonly rewoundFromMs?: number | null;
 }
 
 /** Work that a dispatcher has been given and has not reported on. */
@@ -65,13 +73,20 @@ const RECENT_MAX = 5;
 const ALARM_MAX_MS = 86_400_000;
 
 export class ScheduleTables extends Draft<ScheduleNotice | ScheduleReport> {
+  /** The root's clock, which can go back. */
   readonly nowMs: number;
+  /** The latest time that any root's clock has shown. */
+  readonly logMs: number;
+  /** Whether the two differ by more than ordinary skew. */
+  readonly isBehindLog: boolean;
   readonly token: () => number;
 
-  constructor(tables: Tables, { nowMs, token }: Facts) {
+  constructor(tables: Tables, facts: Facts) {
     super(tables);
-    this.nowMs = nowMs;
-    this.token = token;
+    this.nowMs = clockOf(facts);
+    this.logMs = facts.nowMs;
+    this.isBehindLog = lagOf(facts) > 0;
+    this.token = facts.token;
   }
 
   spec(name: string): SpecRow | undefined {
@@ -128,7 +143,7 @@ export class ScheduleTables extends Draft<ScheduleNotice | ScheduleReport> {
 
   setAlarm(key: string, atMs: number): void {
     const afterMs = Math.min(Math.max(0, atMs - this.nowMs), ALARM_MAX_MS);
-    this.wake(key, afterMs, this.nowMs + afterMs);
+    this.wakeOnDate(key, this.nowMs + afterMs, this.nowMs);
   }
 }
 

@@ -50,6 +50,11 @@ export class Draft<Told> implements Tables {
     (this.#alarms ??= new Map()).set(key, atMs === undefined ? { key, afterMs } : { key, afterMs, atMs });
   }
 
+  /** Sets an alarm for when the host's clock shows `atMs`. It shows `clockMs` now. */
+  wakeOnDate(key: string, atMs: number, clockMs: number): void {
+    (this.#alarms ??= new Map()).set(key, { key, afterMs: Math.max(0, atMs - clockMs), atMs, isDate: true });
+  }
+
   get effects(): Required<Omit<Effects<Told>, "version">> {
     const alarms = this.#alarms === null ? [] : [...this.#alarms.values()];
     return { changes: this.#changes(), notices: this.#notices, alarms };

@@ -16,6 +16,7 @@ export interface LinkedMachine<Request, Answer, Told> {
   readonly version: number;
   readonly isLinked: true;
   readonly maySpanRecords: true;
+  readonly clockBehindAlarm?: string;
   decide(tables: Tables, proposal: Proposal<Request>, facts: LinkedFacts): Decision<Answer, Told>;
   left(tables: Tables, lease: string, facts: Facts): Effects<Told>;
   rang(tables: Tables, key: string, facts: LinkedFacts): Effects<Told>;

@@ -47,8 +47,15 @@ export interface Proposal<Request> {
 
 /** What the host knows and a machine must not find out by itself. */
 export interface Facts {
-  /** The host's clock, milliseconds since 1970; it never goes back, also not from one host to the next. */
+  /**
+   * The latest time that any host's clock has shown, in milliseconds since 1970. It never goes back, so it stands still
+   * after a clock that was ahead has been corrected.
+   */
   readonly nowMs: number;
+  /** The host's clock as it is now, in milliseconds since 1970. It can go back. Compare dates with it. @default `nowMs` */
+  readonly clockMs?: number;
+  /** What `clockMs` showed when this host began or its clock last went back. @default `clockMs` */
+  readonly clockSinceMs?: number;
   /** The next fencing token: above all that were given out before, by whichever host. */
   readonly token: () => number;
   /** How long a lease is kept without a word, milliseconds. Told only where the host is asked without a lease. */
@@ -64,8 +71,10 @@ export interface Notice<Content> {
 export interface AlarmChange {
   readonly key: string;
   readonly afterMs: number | null;
-  /** The same moment by `Facts.nowMs`, for an appointment: a new host then waits only for what is left. */
+  /** The same moment by `Facts.nowMs`, for a long delay: a new host then waits only for what is left. */
   readonly atMs?: number;
+  /** `atMs` is a date by `Facts.clockMs`: the alarm rings when the clock shows it, also after a jump. @default false */
+  readonly isDate?: boolean;
 }
 
 /** What changes, besides the answer. All of it counts, or nothing. */
@@ -104,6 +113,8 @@ export interface LogMachine<Request, Answer, Told = never> {
   readonly latestVersion?: number;
   /** A small request may change more than fits into a record of the log; without this such a request fails. @default false */
   readonly maySpanRecords?: boolean;
+  /** The key of an alarm that rings when a host begins, or its clock jumps, with `clockMs` well behind `nowMs`. @default none */
+  readonly clockBehindAlarm?: string;
   /** Whether it understands the tables that an earlier version has left; if not, its host does not start. @default it does */
   canRead?(tables: Tables, earlierVersion: number): boolean;
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decision<Answer, Told>;

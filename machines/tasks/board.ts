@@ -11,6 +11,7 @@ import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
 import type { Facts, Proposal, Tables } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
+import { clockOf, pastOf } from "../state/wall-clock.js";
 import { Counters } from "./counters.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
@@ -82,7 +83,10 @@ export function weigh(value: unknown): number {
 }
 
 export class Board extends Draft<TaskNotice> {
+  /** The root's clock, which can go back: read a stored time through `past`. */
   readonly nowMs: number;
+  /** The latest time that any root's clock has shown. No task was created or moved later. */
+  readonly logMs: number;
   readonly limits: TasksLimits;
   readonly asker: BoardContext["asker"];
   /** Above all that were given out before. */
@@ -104,6 +108,7 @@ export class Board extends Draft<TaskNotice> {
   readonly paused = this.table("paused");
   readonly starting = this.table("starting");
   readonly #stands = this.table("stands");
+  readonly #facts: Facts;
   #bytes = 0;
   /** Fast because: one request reads the same stand many times, and a name that was just put together must be hashed anew. */
   #standId = "";
@@ -117,7 +122,9 @@ export class Board extends Draft<TaskNotice> {
 
   constructor(tables: Tables, { facts, limits, asker }: BoardContext) {
     super(tables);
-    this.nowMs = facts.nowMs;
+    this.#facts = facts;
+    this.nowMs = clockOf(facts);
+    this.logMs = facts.nowMs;
     this.token = facts.token;
     this.limits = limits;
     this.asker = asker;
@@ -285,14 +292,20 @@ export class Board extends Draft<TaskNotice> {
     return `${what} ${round}.${token ?? 0} ${id}`;
   }
 
-  /** At this time, whichever host there is then. */
+  /** When something with this stored time happened: never later than now, even if the clock was set back since. */
+  past(stampMs: number): number {
+    return pastOf(this.#facts, stampMs);
+  }
+
+  /** After the time that is left until `atMs`, whichever host there is then. For a date, use `wakeOnDate`. */
   wakeAt(key: string, atMs: number): void {
-    this.wake(key, Math.max(0, atMs - this.nowMs), atMs);
+    const afterMs = Math.max(0, atMs - this.nowMs);
+    this.wake(key, afterMs, this.logMs + afterMs);
   }
 
   /** After this time. A new host restarts a short timer, and keeps the deadline of a long one. */
   wakeAfter(key: string, afterMs: number): void {
-    this.wake(key, afterMs, afterMs > RESTARTED_MAX_MS ? this.nowMs + afterMs : undefined);
+    this.wake(key, afterMs, afterMs > RESTARTED_MAX_MS ? this.logMs + afterMs : undefined);
   }
 
   notify(lease: string, notice: TaskNotice): void {

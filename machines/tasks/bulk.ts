@@ -9,7 +9,7 @@ import type { RequestOf, TaskOutcome } from "./requests.js";
 
 export function sweep(board: Board, request: RequestOf<"task.sweep">): TaskOutcome {
   const { action, filter, rest, limit } = request;
-  const untilMs = rest?.untilMs ?? board.nowMs;
+  const untilMs = rest?.untilMs ?? board.logMs;
   const isOpen = (id: string): boolean =>
     action === "cancel"
       ? board.row(id)[4] <= untilMs && board.end(id) === undefined

@@ -100,7 +100,7 @@ function aloneMsOf({ limits }: Board, interruptions: number): number | undefined
 
 function queuedMs({ state, dueMs, sinceMs, attempts, interruptions }: Stand, nowMs: number): number {
   if (attempts + interruptions === 0) return Math.max(0, nowMs - dueMs);
-  return state === "waiting" || state === "limited" ? nowMs - sinceMs : 0;
+  return state === "waiting" || state === "limited" ? Math.max(0, nowMs - sinceMs) : 0;
 }
 
 /** A worker has more room than before. It joins the idle only if there is nothing for it: mostly it has its next task at once. */

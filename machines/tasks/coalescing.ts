@@ -33,7 +33,7 @@ export function debounceInto(board: Board, id: string, input: unknown, { delayMs
   board.count(weigh(terms));
   board.note("task.debounced", id, null);
   if (stand.state !== "delayed") return;
-  const dueMs = Math.min(board.nowMs + delayMs, createdMs + (maxDelayMs ?? Infinity));
+  const dueMs = Math.min(board.nowMs + delayMs, board.past(createdMs) + (maxDelayMs ?? Infinity));
   if (dueMs === stand.dueMs) return;
   board.setStand(id, { ...stand, dueMs });
   board.wakeAt(board.alarmOf("due", id), dueMs);

@@ -48,7 +48,7 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
   if (avoids !== null) board.setStand(id, { ...board.stand(id), avoids });
   board.note("task.created", id, task.worker);
-  begin(board, task, queueId);
+  begin(board, task, queueId, wish.runAtMs !== undefined && task.debounce === null);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
 }
 
@@ -81,8 +81,10 @@ function queueToJoin(board: Board, task: Task): string | null {
   return findQueue(board, queueFor(task, { avoids: null, token: null })) ?? null;
 }
 
-function begin(board: Board, task: Task, queueId: string | null): void {
-  if (task.delayMs > 0) return board.wakeAt(board.alarmOf("due", task.id), board.nowMs + task.delayMs);
+function begin(board: Board, task: Task, queueId: string | null, hasDate: boolean): void {
+  const dueMs = board.nowMs + task.delayMs;
+  if (task.delayMs > 0 && hasDate) return board.wakeOnDate(board.alarmOf("due", task.id), dueMs, board.nowMs);
+  if (task.delayMs > 0) return board.wakeAt(board.alarmOf("due", task.id), dueMs);
   if (queueId === null) return admit(board, task);
   board.tableOf("queue", queueId).set(task.id, true);
   limitWait(board, task);

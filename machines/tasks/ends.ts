@@ -70,7 +70,7 @@ function stopWaiting(board: Board, task: Task, stand: Stand): void {
 
 /** An attempt is over; whatever blocked it is nobody's concern any more. Call it right after the note of that. */
 function stopRunning(board: Board, { id, runMs }: Task, { sinceMs }: Stand): void {
-  board.notes.took(board.nowMs - sinceMs);
+  board.notes.took(board.nowMs - board.past(sinceMs));
   if (runMs !== null) {
     board.wake(board.alarmOf("run", id), null);
     board.drop("overdue", id);

@@ -36,7 +36,7 @@ function dueMsOf(board: Board, task: Task, stand: Stand): number {
 
 export function explain(board: Board, id: string): string {
   const [task, stand] = [board.task(id), board.stand(id)];
-  const forMs = board.nowMs - stand.sinceMs;
+  const forMs = board.nowMs - board.past(stand.sinceMs);
   switch (stand.state) {
     case "delayed":
       return stand.attempts === 0
@@ -106,7 +106,7 @@ export function describeWorker(board: Board, id: string): WorkerDescription | nu
   if (worker === undefined) return null;
   const { path, types, capabilities, metadata, slots, sinceMs } = worker;
   const { used, completed, failed, failedInRow } = board.load(id);
-  const uptimeMs = board.nowMs - sinceMs;
+  const uptimeMs = board.nowMs - board.past(sinceMs);
   const working = failedInRow >= FAILING_MIN ? "failing" : used >= slots ? "full" : "ready";
   const health = worker.isDoubted === true ? "unreachable" : working;
   const known = { id, path, types, capabilities, slots, used, sinceMs, uptimeMs, completed, failed, health } as const;

@@ -87,7 +87,7 @@ export function nextTask(board: Board, worker: Worker, room: number): string | n
       if (task === null) continue;
       const queue = board.queues.get(queueId) as Queue;
       // Both age alike: what is older by `ageingMs` is as urgent as what has a priority greater by 1.
-      const rank = board.stand(task).dueMs - queue.priority * board.limits.ageingMs;
+      const rank = board.past(board.stand(task).dueMs) - queue.priority * board.limits.ageingMs;
       if (rank < nextRank) [next, nextRank] = [task, rank];
     }
   }

@@ -27,7 +27,9 @@ export function keepEnd(board: Board, end: TaskEnd): void {
 /** Its creator may still have to fetch the result, or moving it would overfill the record. */
 function isToStay(board: Board, id: string): boolean {
   const [[state, sinceMs], , , result] = board.ends.get(id) as EndRow;
-  return state === "dead" ? board.isFull : weigh(result) > INLINE_BYTES_MAX && board.nowMs - sinceMs < FETCH_MS;
+  return state === "dead"
+    ? board.isFull
+    : weigh(result) > INLINE_BYTES_MAX && board.nowMs - board.past(sinceMs) < FETCH_MS;
 }
 
 /** One alarm is set as long as there are ended tasks. */
@@ -35,7 +37,7 @@ export function forgetInTime(board: Board): void {
   // An older root may have dropped the alarm for the dead.
   forgetDead(board);
   for (let id = board.ends.first(); id !== undefined; id = board.ends.first()) {
-    const untilMs = board.stand(id).sinceMs + board.limits.endedMs;
+    const untilMs = board.past(board.stand(id).sinceMs) + board.limits.endedMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("forget", untilMs);
     evict(board, id);
   }
@@ -68,7 +70,7 @@ export function forgetDead(board: Board): void {
   const { deadMs, deadMax } = board.limits;
   for (let id = board.dead.first(); id !== undefined; id = board.dead.first()) {
     const diedMs = toStand((board.dead.get(id) as DeadRow)[1][0]).sinceMs;
-    const untilMs = board.dead.size > deadMax ? board.nowMs : diedMs + deadMs;
+    const untilMs = board.dead.size > deadMax ? board.nowMs : board.past(diedMs) + deadMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("dead", untilMs);
     dropDead(board, id);
   }

@@ -40,7 +40,7 @@ export function keepTrail(board: Board): void {
 /** One alarm is set as long as there are entries. */
 export function shortenInTime(board: Board): void {
   const oldest = shorten(board, spanOf(board) ?? firstSpan(board));
-  if (oldest !== undefined) board.wakeAt("trail", oldest[0] + board.limits.trailMs);
+  if (oldest !== undefined) board.wakeAt("trail", board.past(oldest[0]) + board.limits.trailMs);
 }
 
 function spanOf(board: Board): Span | undefined {
@@ -64,7 +64,7 @@ function shorten(board: Board, [from, next]: Span): Stretch | undefined {
   let oldest = stretchAt(board, first);
   for (let rest = SHORTENED_MAX + board.notes.length; oldest !== undefined && rest > 0; rest -= 1) {
     const [atMs, , { length }] = oldest;
-    if (next - first - length < trailMax && board.nowMs - atMs < trailMs) break;
+    if (next - first - length < trailMax && board.nowMs - board.past(atMs) < trailMs) break;
     board.delete("trail", String(first));
     oldest = stretchAt(board, (first += length));
   }

@@ -63,6 +63,9 @@ export class Decisions {
   /** The latest token when the turn began. */
   #takenToken: number;
   #wallMs: number;
+  /** The clock's latest reading, and its first since it last went back. */
+  #clockMs = Infinity;
+  #clockSinceMs = 0;
   readonly #nextToken = (): number => ++this.#token;
 
   /** `token` and `wallMs` are the latest of the log. */
@@ -117,11 +120,15 @@ export class Decisions {
   }
 
   #now(): number {
-    return (this.#wallMs = Math.max(this.#wallMs, Math.floor(this.#port.clock.wallNow())));
+    const clockMs = Math.floor(this.#port.clock.wallNow());
+    if (clockMs < this.#clockMs) this.#clockSinceMs = clockMs;
+    this.#clockMs = clockMs;
+    return (this.#wallMs = Math.max(this.#wallMs, clockMs));
   }
 
   #facts(): Facts {
-    return { nowMs: this.#now(), token: this.#nextToken };
+    const nowMs = this.#now();
+    return { nowMs, clockMs: this.#clockMs, clockSinceMs: this.#clockSinceMs, token: this.#nextToken };
   }
 
   #change(changes: readonly Change[], decided: Decided<unknown>): void {

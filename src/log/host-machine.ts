@@ -86,6 +86,7 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
       term,
       nameOf: ({ key }) => key,
       ring: ({ key }) => this.#decide((tables, facts) => steps.rang(tables, key, facts)),
+      review: (change) => (tables, facts) => steps.review(tables, change, facts),
     });
     this.#begin();
   }
@@ -111,7 +112,7 @@ class Host<Request, Answer, Told> implements HostedMachine<Request, Answer> {
         throw error;
       }
     };
-    this.#alarms.decide(begin, (alarms) => alarms).catch(() => {});
+    this.#alarms.begin(begin, (alarms) => alarms).catch(() => {});
     if (failure !== null) throw failure;
     void this.#term.ended.then(() => this.#alarms.close());
   }

@@ -4,6 +4,14 @@
  */
 import { RESTORING } from "../../machines/log/restored-state.js";
 import {
+  afterCatchUp,
+  afterClockChange,
+  type Deadline,
+  remainingMs,
+  type StoredAlarm,
+  toStoredAlarm,
+} from "../../machines/log/stored-alarms.js";
+import {
   type AlarmChange,
   type Change,
   type Effects,
@@ -15,6 +23,7 @@ import {
   type Tables,
   viewOf,
 } from "../../machines/state/log-machine.js";
+import { lagOf } from "../../machines/state/wall-clock.js";
 import { LogTooNewError, LogUnavailableError } from "../errors.js";
 import type { Decided } from "./decisions.js";
 
@@ -26,6 +35,9 @@ export interface Step<Answer, Told> {
   readonly notices: readonly Notice<Told>[];
   readonly alarms: readonly AlarmChange[];
 }
+
+/** Why the stored alarms are looked at again during a term. */
+export type ClockChange = "jumped" | "caughtUp";
 
 /** Tables that no machine can have: machines' names are words. */
 const VERSIONS = "$versions";
@@ -40,6 +52,8 @@ const NONE: readonly never[] = [];
 export class MachineSteps<Request, Answer, Told> {
   readonly #machine: LogMachine<Request, Answer, Told>;
   readonly #names = new Map<string, string>();
+  /** The rows that earlier hosts wrote. A delay that this host has set runs on its monotonic clock instead. */
+  readonly #inherited = new WeakSet<Deadline>();
   #latestView: { readonly of: Tables; readonly view: Tables } | null = null;
 
   constructor(machine: LogMachine<Request, Answer, Told>) {
@@ -52,7 +66,7 @@ export class MachineSteps<Request, Answer, Told> {
    * @throws LogTooNewError when a newer version has written them
    * @throws LogUnavailableError when an earlier one has, and the machine cannot read them
    */
-  begin(log: string, tables: Tables, { nowMs }: Facts): Decided<readonly AlarmChange[]> {
+  begin(log: string, tables: Tables, facts: Facts): Decided<readonly AlarmChange[]> {
     if (tables.size(RESTORING) > 0)
       throw new LogUnavailableError(log, "a restore into it has not finished", 'run "fractal-tree restore" again');
     const { name, version, latestVersion = version } = this.#machine;
@@ -63,45 +77,78 @@ export class MachineSteps<Request, Answer, Told> {
       throw new LogUnavailableError(log, reason, "finish its work with the earlier version, then begin a new log");
     }
     const changes = present >= version ? NONE : [{ table: VERSIONS, key: name, value: version }];
-    const alarms = Array.from(tables.entries(this.#nameOf(ALARMS)), ([key, when]) => ({
-      key,
-      afterMs: typeof when === "number" ? when : Math.max(0, (when as { readonly atMs: number }).atMs - nowMs),
-    }));
-    return { changes, result: alarms };
+    const countdowns: AlarmChange[] = [];
+    for (const [key, alarm] of this.#storedAlarms(tables)) {
+      if (typeof alarm === "number") countdowns.push({ key, afterMs: alarm });
+      else this.#inherited.add(alarm);
+    }
+    const { changes: revised = NONE, result: deadlines } = this.review(tables, "jumped", facts);
+    return { changes: [...changes, ...revised], maySpanRecords: true, result: [...countdowns, ...deadlines] };
+  }
+
+  /** Adapts the stored alarms to a change of the clock. Returns those whose timers must be set again. */
+  review(tables: Tables, change: ClockChange, facts: Facts): Decided<readonly AlarmChange[]> {
+    const table = this.#nameOf(ALARMS);
+    const changes: Change[] = [];
+    const alarms: AlarmChange[] = [];
+    for (const [key, before] of this.#storedAlarms(tables)) {
+      if (typeof before === "number") continue;
+      const value = change === "jumped" ? afterClockChange(before, facts) : afterCatchUp(before);
+      const isInherited = this.#inherited.has(before);
+      if (isInherited) this.#inherited.add(value);
+      if (value !== before) changes.push({ table, key, value });
+      if (change === "jumped" && (isInherited || value.isDate === true))
+        alarms.push({ key, afterMs: remainingMs(value, facts) });
+    }
+    const key = this.#machine.clockBehindAlarm;
+    if (key !== undefined && lagOf(facts) > 0) {
+      changes.push({ table, key, value: 0 });
+      alarms.push({ key, afterMs: 0 });
+    }
+    return { changes, maySpanRecords: true, result: alarms };
+  }
+
+  #storedAlarms(tables: Tables): Iterable<readonly [string, StoredAlarm]> {
+    return tables.entries(this.#nameOf(ALARMS)) as Iterable<readonly [string, StoredAlarm]>;
   }
 
   /** Decides what a client asks for. */
   decide(tables: Tables, proposal: Proposal<Request>, facts: Facts): Decided<Step<Answer, Told>> {
     const decision = this.#machine.decide(this.#own(tables), proposal, facts);
     if ("refusal" in decision) return { result: { refusal: decision.refusal, notices: NONE, alarms: NONE } };
-    return this.#carryOut(tables, decision, decision.answer);
+    return this.#carryOut(tables, facts, decision, decision.answer);
   }
 
   /** A lease has ended. */
   left(tables: Tables, lease: string, facts: Facts): Decided<Step<Answer, Told>> {
-    return this.#carryOut(tables, this.#machine.left(this.#own(tables), lease, facts));
+    return this.#carryOut(tables, facts, this.#machine.left(this.#own(tables), lease, facts));
   }
 
   /** The tree takes the client of a lease for dead. */
   doubted(tables: Tables, lease: string, facts: Facts): Decided<Step<Answer, Told>> {
-    return this.#carryOut(tables, this.#machine.doubted?.(this.#own(tables), lease, facts) ?? {});
+    return this.#carryOut(tables, facts, this.#machine.doubted?.(this.#own(tables), lease, facts) ?? {});
   }
 
   /** An alarm's time has come; nothing happens if it was taken back meanwhile. */
   rang(tables: Tables, key: string, facts: Facts): Decided<Step<Answer, Told>> {
     const table = this.#nameOf(ALARMS);
-    if (tables.get(table, key) === undefined) return this.#carryOut(tables, {});
-    const decided = this.#carryOut(tables, this.#machine.rang(this.#own(tables), key, facts));
+    const alarm = tables.get(table, key) as StoredAlarm | undefined;
+    if (alarm === undefined) return this.#carryOut(tables, facts, {});
+    // Timers run on the monotonic clock, so the date may not have come.
+    const afterMs = typeof alarm !== "number" && alarm.isDate === true ? remainingMs(alarm, facts) : 0;
+    if (afterMs > 0) return { result: { notices: NONE, alarms: [{ key, afterMs }] } };
+    const decided = this.#carryOut(tables, facts, this.#machine.rang(this.#own(tables), key, facts));
     return { ...decided, changes: [{ table, key }, ...(decided.changes ?? NONE)] };
   }
 
   #carryOut(
     tables: Tables,
+    facts: Facts,
     { changes = NONE, notices = NONE, alarms = NONE, version }: Effects<Told>,
     answer?: Answer,
   ): Decided<Step<Answer, Told>> {
     const all = changes.map((change) => this.#inLog(change));
-    for (const alarm of alarms) all.push(this.#alarmInLog(alarm));
+    for (const alarm of alarms) all.push(this.#alarmInLog(alarm, facts));
     if (version !== undefined && version > Number(tables.get(VERSIONS, this.#machine.name) ?? 0))
       all.push({ table: VERSIONS, key: this.#machine.name, value: version });
     return { changes: all, maySpanRecords: this.#machine.maySpanRecords === true, result: { answer, notices, alarms } };
@@ -111,8 +158,8 @@ export class MachineSteps<Request, Answer, Told> {
     return { table: this.#nameOf(table), key, value };
   }
 
-  #alarmInLog({ key, afterMs, atMs }: AlarmChange): Change {
-    return { table: this.#nameOf(ALARMS), key, value: atMs === undefined ? (afterMs ?? undefined) : { atMs } };
+  #alarmInLog(alarm: AlarmChange, facts: Facts): Change {
+    return { table: this.#nameOf(ALARMS), key: alarm.key, value: toStoredAlarm(alarm, facts) };
   }
 
   /** The machine's own tables, by the names that it gave them. */

@@ -23,7 +23,7 @@ import type { AlarmChange, Change, Facts, LogMachine, Notice, Tables } from "../
 import { STORE_HOST, type StoreAnswer, type StoreWatch } from "../../../machines/store/requests.js";
 import type { Decide, Decided } from "../../log/decisions.js";
 import { ownerOf, stepsByName } from "../../log/linked-steps.js";
-import type { MachineSteps, Step } from "../../log/machine-steps.js";
+import type { ClockChange, MachineSteps, Step } from "../../log/machine-steps.js";
 import { decodePayload } from "../../protocol/payload.js";
 import type { Asked, Gone, Opened, Outcome, Proposal, Proposed, Push, Renewal } from "./host-contract.js";
 import { firstNotices } from "./messenger.js";
@@ -102,6 +102,18 @@ export class HostDecisions {
     };
   }
 
+  /** The wall clock has changed. Returns the alarms whose timers must be set again. */
+  review(change: ClockChange): Decide<readonly ServiceAlarm[]> {
+    return (tables, facts) => {
+      const all = Array.from(this.#services, ([service, steps]) => ({
+        service,
+        ...steps.review(tables, change, facts),
+      }));
+      const alarms = all.flatMap(({ service, result }) => result.map((alarm) => ({ ...alarm, service })));
+      return { changes: all.flatMap((each) => each.changes ?? []), maySpanRecords: true, result: alarms };
+    };
+  }
+
   #watches(tables: Tables, facts: Facts): readonly StoreWatch[] {
     const asked = { request: { type: "store.watches" }, lease: STORE_HOST, caller: null };
     const answer = this.#stepsOf("store").decide(tables, asked, facts).result.answer as StoreAnswer;
@@ -167,8 +179,7 @@ export class HostDecisions {
   ask({ service, request }: Asked, caller: string | null): Decide<Outcome> {
     return (tables, facts) => {
       const known = {
-        nowMs: facts.nowMs,
-        token: facts.token,
+        ...facts,
         leaseMsOf: (lease: string) => leaseOf(tables, lease)?.leaseMs ?? 0,
       };
       const { changes = [], result } = this.#stepsOf(service).decide(tables, { request, lease: "", caller }, known);

@@ -16,6 +16,7 @@ import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { Alarm } from "../../time/alarm.js";
+import { clockReports } from "./clock-reports.js";
 import {
   type Gone,
   type hostContract,
@@ -100,6 +101,8 @@ export class Host {
       term: port.term,
       nameOf: ({ service, key }) => `${service} ${key}`,
       ring: (alarm) => this.#decide(this.#decisions.ring(alarm)),
+      review: (change) => this.#decisions.review(change),
+      reports: clockReports(node),
     });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
   }
@@ -107,7 +110,7 @@ export class Host {
   /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
   async begin(): Promise<void> {
     const { node, term } = this.#port;
-    const estate = await this.#alarms.decide(this.#decisions.begin(term.log, term), alarmsOf);
+    const estate = await this.#alarms.begin(this.#decisions.begin(term.log, term), alarmsOf);
     const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
     this.#leases.inherit(lengths, estate.silence, node.clock.now());
     for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
