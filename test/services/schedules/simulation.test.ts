@@ -1,5 +1,5 @@
 /**
- * Schedules under faults, in virtual time: roots and dispatchers are killed and paused, clocks disagree, calls to the
+ * Schedules under faults, in virtual time: roots and dispatchers are killed and paused, clocks disagree and jump, calls to the
  * workflow state stall or fail, and retention forgets tasks and runs as soon as it can.
  *
  * `SCHEDULE_SEEDS=1000 npx vitest run test/services/schedules/simulation` runs more seeds.
@@ -12,6 +12,7 @@ import { seededRandom, SimulatedClock, type SimulatedHost, SimulatedNetwork } fr
 import { workflows, type Workflows } from "../../../src/workflows.js";
 import { simulatedLog } from "../../log/simulation/simulated-log.js";
 import { SimulatedServer } from "../../log/simulation/simulated-server.js";
+import { ClockJumps } from "../simulation/clock-jumps.js";
 
 const SEEDS = Number(process.env["SCHEDULE_SEEDS"] ?? 3);
 const EVERY_MS = 10_000;
@@ -24,6 +25,7 @@ class ScheduleSimulation {
   readonly #random;
   readonly #network;
   readonly #server;
+  readonly #jumps;
   readonly #hosts = new Map<string, SimulatedHost>();
   #count = 0;
   #isCalm = false;
@@ -35,6 +37,7 @@ class ScheduleSimulation {
     this.#network = new SimulatedNetwork({ clock, random });
     this.#server = new SimulatedServer(clock, random, { added: () => {}, cut: () => {} });
     this.#server.isCalm = true;
+    this.#jumps = new ClockJumps(clock, seed, 10 * EVERY_MS);
   }
 
   /** Returns the ids of the tasks that were created, and the schedules before and after the faults. */
@@ -45,6 +48,7 @@ class ScheduleSimulation {
     const first = await this.#settle(schedules(observer).list());
     for (let fault = 0; fault < FAULTS; fault++) {
       this.#harm();
+      this.#jumps.maybeJump([...this.#hosts.values()].filter(({ name }) => name.startsWith("root")));
       await this.clock.advance(this.#random() * 2 * EVERY_MS);
     }
     this.#isCalm = true;

@@ -44,6 +44,11 @@ export class Harm {
     this.#canLose = port.stage.random() < 0.2 && port.isLogSafe !== true;
   }
 
+  /** Wall clocks may jump only where the log keeps its records: docs/concepts/guarantees.md names this assumption. */
+  get hostsWithFreeClocks(): readonly SimulatedHost[] {
+    return this.#canLose ? [] : this.#places.map(({ host }) => host);
+  }
+
   get isStopping(): boolean {
     return [...this.#stopping].some(({ host }) => host.isAlive);
   }

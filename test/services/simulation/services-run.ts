@@ -11,6 +11,7 @@ import { SimulatedServer } from "../../log/simulation/simulated-server.js";
 import { Truth } from "../../log/simulation/truth.js";
 import { BarrierUsers } from "./barrier-users.js";
 import { Candidates } from "./candidates.js";
+import { ClockJumps } from "./clock-jumps.js";
 import { CounterUsers } from "./counter-users.js";
 import { ElectionUsers } from "./election-users.js";
 import { extentOf } from "./extent.js";
@@ -50,6 +51,7 @@ export class ServicesRun implements Stage {
   readonly #server: SimulatedServer;
   readonly #candidates: Candidates;
   readonly #harm: Harm;
+  readonly #jumps: ClockJumps;
   readonly #users: readonly Users[];
   readonly #served = new Map<Users, number>();
   readonly #leaves = new Map<string, Leaf>();
@@ -73,6 +75,7 @@ export class ServicesRun implements Stage {
     const world = { clock: this.#clock, network: this.#network, server: this.#server, truth: this.#truth };
     const stop = async (host: SimulatedHost): Promise<void> => this.#nodes.get(host)?.stop({ timeoutMs: 2_000 });
     this.#harm = new Harm({ ...world, stage: this, paths: places, start: (path) => this.#start(path), stop });
+    this.#jumps = new ClockJumps(this.#clock, seed, 86_400_000);
     const services = [
       [new LockUsers(this)],
       [new ElectionUsers(this)],
@@ -109,6 +112,8 @@ export class ServicesRun implements Stage {
     while (this.nowMs < this.#faultsMs && this.#broken === null) {
       await this.#watch(200 + this.random() * 3_000);
       this.#harm.do();
+      const jump = this.#jumps.maybeJump(this.#harm.hostsWithFreeClocks);
+      if (jump !== null) this.note(jump);
     }
     const healedMs = this.nowMs;
     this.#harm.end();

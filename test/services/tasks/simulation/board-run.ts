@@ -13,6 +13,7 @@ import { Harm, type Place } from "../../simulation/harm.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 import { BoardUsers } from "./board-users.js";
 import { ENDED_MAX } from "./flow-users.js";
+import { wrongClock } from "./wrong-clock.js";
 
 interface Size {
   readonly roots: readonly string[];
@@ -95,6 +96,8 @@ export class BoardRun implements Stage {
     harm.end();
     this.#users.isClosing = true;
     await this.#conclude(harm);
+    const clockFault = this.#seed % 4 === 0 ? await wrongClock(this.#seed) : null;
+    if (clockFault !== null) this.breaks(clockFault);
     const counts = {
       steps: this.#clock.steps,
       nodes: this.#processes,
