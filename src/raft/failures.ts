@@ -48,6 +48,13 @@ export const failures = {
       "wrongFolder",
       `${dir} holds no data, and this member may not create a cluster; check that its disk is mounted, restore a backup, or run "fractal-tree raft init" for a first start`,
     ),
+  /** `winner` is null at a later start. */
+  superseded: ({ member, dir }: Whose, winner: string | null) =>
+    new RaftMemberError(
+      member,
+      "wrongFolder",
+      `${dir} was superseded: ${winner === null ? "another member" : `member ${winner}`} runs on the data of another "restore", "raft recover" or "raft init", and only one of them may continue; keep this folder, which may hold writes that the other lacks, and start this member with a new, empty folder and the options of the cluster that "fractal-tree raft status" shows; to continue with this folder's data instead, stop all members and run "fractal-tree raft recover" on this folder alone`,
+    ),
   notAlone: ({ member }: Whose, others: readonly string[]) =>
     new RaftMemberError(member, "wrongMembers", `${others.join(", ")} are members, too; give it a transport`),
   lostDisk: ({ member, dir }: Whose) =>

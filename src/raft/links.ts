@@ -3,8 +3,11 @@
  *
  * RA17. Every frame says with which founders and folders its sender knows the members. Nothing is taken from one that differs in
  *       the founders or in either's folder: whoever has lost its disk could vote twice, or forget what was committed.
+ * RA22. No message is taken from a member of another history. Only a current answer to a probe, which only a member with a working
+ *       majority gives, makes a member stop in favour of a history, or an empty member of a cluster with an id join one.
  */
 import { areSame } from "../../machines/raft/configuration.js";
+import { type Contender, type History, prevails } from "../../machines/raft/history.js";
 import type { Body, Message } from "../../machines/raft/messages.js";
 import type { RaftMemberError } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
@@ -14,24 +17,43 @@ import { Writer } from "../protocol/writer.js";
 import type { Subscription } from "../transport/transport.js";
 import { BODY, FLAG, NAME, wordOf } from "./codec.js";
 import { failures } from "./failures.js";
-import { clusterOf, describeCluster, diskOf, foundersOf, type Identity, IDENTITY } from "./identity.js";
+import {
+  clusterOf,
+  contenderOf,
+  describeCluster,
+  diskOf,
+  foundersOf,
+  historyOf,
+  type Identity,
+  IDENTITY,
+  withHistory,
+} from "./identity.js";
 import type { ResolvedRaftOptions } from "./options.js";
+import { Probes } from "./probes.js";
 
 export interface LinksPort {
   readonly options: ResolvedRaftOptions;
   /** Whether it has ever agreed on anything: of two that differ, the other one gives up. */
   readonly isEstablished: boolean;
+  /** Whether it has stored no entry yet. */
+  readonly isEmpty: boolean;
+  /** Whether a majority has confirmed its presence lately. */
+  readonly isConfirmed: boolean;
+  /** Whether it is a majority by itself. */
+  readonly isOnlyVoter: boolean;
   isRemoved(member: string): boolean;
   receive(group: string, message: Message): void;
   /** It knows of more folders. */
   met(identity: Identity): void;
   /** Something is to be done at the end of this turn. */
   stir(): void;
+  /** Ends it, because the history of this other member prevails. */
+  supersede(winner: string): void;
   fail(error: RaftMemberError): void;
 }
 
-/** `pong` and `removed` are never answered. */
-const KINDS = ["messages", "ping", "pong", "removed"] as const;
+/** `alive` answers a `probe`. `pong` and `removed` are answers, too. */
+const KINDS = ["messages", "ping", "pong", "removed", "probe", "alive"] as const;
 type Kind = (typeof KINDS)[number];
 
 interface Frame {
@@ -39,6 +61,8 @@ interface Frame {
   readonly isEstablished: boolean;
   /** The sender's identity. */
   readonly card: Uint8Array;
+  /** Null unless it is a `probe` or `alive`. */
+  readonly nonce: number | null;
   readonly messages: readonly { readonly group: string; readonly term: number; readonly body: Body }[];
 }
 
@@ -58,6 +82,11 @@ export class Links {
   readonly #cards = new Map<string, Buffer>();
   readonly #heardMs = new Map<string, number>();
   readonly #complaints = new Set<string>();
+  /** When the latest frame of another history came under each name. */
+  readonly #rivalMs = new Map<string, number>();
+  readonly #probes: Probes;
+  /** When it next looks for another process of its own name. */
+  #searchAtMs = -Infinity;
   #identity: Identity;
   #card: Uint8Array;
 
@@ -66,6 +95,7 @@ export class Links {
     this.#port = port;
     this.#identity = identity;
     this.#card = cardOf(identity);
+    this.#probes = new Probes(port.options);
     this.#subscription = transport?.subscribe(raftSubject(transport, { to: member, from: "*" }), (bytes, subject) =>
       this.#receive(senderId(subject), bytes),
     );
@@ -78,6 +108,11 @@ export class Links {
   /** When the latest good frame of this member came, milliseconds. */
   heardMs(member: string): number {
     return this.#heardMs.get(member) ?? -Infinity;
+  }
+
+  /** Whether this member's latest frame was of another history. */
+  isRival(member: string): boolean {
+    return member !== this.#identity.member && (this.#rivalMs.get(member) ?? -Infinity) > this.heardMs(member);
   }
 
   send(group: string, { to, term, body }: Message): void {
@@ -98,6 +133,7 @@ export class Links {
   flush(): void {
     for (const [to, { parts }] of this.#outgoing) this.#publish(to, "messages", parts);
     this.#outgoing.clear();
+    if (this.#subscription !== undefined) this.#searchOwnName();
   }
 
   ping(member: string): void {
@@ -106,6 +142,19 @@ export class Links {
 
   close(): void {
     this.#subscription?.unsubscribe();
+  }
+
+  /** Two only voters of one name, each with a folder of its own, would send each other nothing else. */
+  #searchOwnName(): void {
+    const { clock, member, silenceMs } = this.#port.options;
+    if (clock.now() < this.#searchAtMs) return;
+    this.#searchAtMs = clock.now() + silenceMs;
+    if (this.#port.isOnlyVoter) this.#probe(member);
+  }
+
+  #probe(member: string): void {
+    const nonce = this.#probes.next(member);
+    if (nonce !== null) this.#publish(member, "probe", [bytesOf(nonce)]);
   }
 
   #publish(to: string, kind: Kind, parts: readonly Uint8Array[] = []): void {
@@ -126,13 +175,20 @@ export class Links {
 
   #receive(from: string, bytes: Uint8Array): void {
     const { options } = this.#port;
-    const frame = from === options.member ? null : decode(bytes, readFrame);
-    if (frame === null) return this.#complain(`cannot read what ${from} sends; is it of a newer version?`);
-    const isAnswer = frame.kind === "pong" || frame.kind === "removed";
-    const isRemoved = this.#port.isRemoved(from);
-    if (isRemoved || !this.#admits(from, frame)) {
-      return isAnswer ? undefined : this.#publish(from, isRemoved ? "removed" : "pong"); // RA17
-    }
+    const frame = decode(bytes, readFrame);
+    if (frame === null || (from === options.member && frame.nonce === null))
+      return this.#complain(`cannot read what ${from} sends; is it of a newer version?`);
+    const isKnown = this.#cards.get(from)?.equals(frame.card) === true;
+    const other = isKnown ? null : decode(frame.card, () => IDENTITY.read(reader));
+    if (other?.member === from && historyOf(other)?.id !== historyOf(this.#identity)?.id)
+      return this.#receiveForeign(other, frame); // RA22
+    if (other?.member === options.member && !knows(this.#identity, other))
+      this.#complain(
+        `also runs with another folder, as a separate cluster; stop one, and give a new member a new name`,
+      );
+    if (frame.nonce !== null) return;
+    if (this.#port.isRemoved(from)) return this.#reject(from, frame, "removed");
+    if (!isKnown && !(other?.member === from && this.#admits(other, frame))) return this.#reject(from, frame); // RA17
     if (frame.kind === "removed") return this.#port.fail(failures.removed(options));
     if (frame.kind === "ping") this.#publish(from, "pong");
     this.#heardMs.set(from, options.clock.now());
@@ -141,12 +197,64 @@ export class Links {
     this.#port.stir();
   }
 
-  #admits(from: string, frame: Frame): boolean {
-    if (this.#cards.get(from)?.equals(frame.card) === true) return true;
-    const other = decode(frame.card, () => IDENTITY.read(reader));
-    if (other?.member !== from || !this.#hasSameCluster(other)) return false;
-    if (!this.#hasSameFounders(other, frame) || !this.#hasSameDisks(other)) return false;
-    this.#cards.set(from, Buffer.from(frame.card));
+  /** The answer shows the sender this member's identity. */
+  #reject(from: string, { kind }: Frame, answer: "pong" | "removed" = "pong"): void {
+    if (kind === "messages" || kind === "ping") this.#publish(from, answer);
+  }
+
+  #receiveForeign(other: Identity, frame: Frame): void {
+    const [own, theirs] = [contenderOf(this.#identity), contenderOf(other)];
+    if (theirs === null) this.#receiveWithoutHistory(other, frame);
+    else if (own !== null) this.#contend(other.member, frame, { own, theirs });
+    else if (!this.#hasSameCluster(other) || !this.#hasSameFounders(other, frame)) this.#reject(other.member, frame);
+    else if (this.#port.isEmpty) this.#join(other.member, frame, theirs.history);
+    else if (this.#hasSameDisks(other)) this.#noteRival(other.member);
+  }
+
+  /** The sender is empty and wants to join, or belongs to a cluster that formed from empty folders. */
+  #receiveWithoutHistory(other: Identity, frame: Frame): void {
+    const isSameCluster = this.#hasSameCluster(other);
+    if (isSameCluster && frame.isEstablished) this.#noteRival(other.member);
+    if (isSameCluster && this.#port.isConfirmed) this.#answerProbe(other.member, frame);
+    this.#reject(other.member, frame);
+  }
+
+  #join(from: string, frame: Frame, history: History): void {
+    // Releases without cluster ids answer no probe. They ping a member that they add, after a majority has answered them.
+    const isInvited = frame.kind === "ping" && clusterOf(this.#identity) === null;
+    if (!isInvited && !this.#isAlive(frame)) return this.#probe(from);
+    // The disks that it has met so far were not of this history.
+    const disks = this.#identity.disks.filter(({ member }) => member === this.#identity.member);
+    this.#cards.clear();
+    this.#become(withHistory({ ...this.#identity, disks }, history));
+  }
+
+  #contend(from: string, frame: Frame, { own, theirs }: { readonly own: Contender; readonly theirs: Contender }): void {
+    if (this.#isAlive(frame) && prevails(theirs, own)) return this.#port.supersede(from);
+    this.#noteRival(from);
+    if (this.#port.isConfirmed || this.#port.isOnlyVoter) this.#answerProbe(from, frame);
+    if (frame.kind !== "alive") this.#probe(from);
+  }
+
+  #answerProbe(from: string, { kind, nonce }: Frame): void {
+    if (kind === "probe" && nonce !== null) this.#publish(from, "alive", [bytesOf(nonce)]);
+  }
+
+  #isAlive({ kind, nonce }: Frame): boolean {
+    return kind === "alive" && nonce !== null && this.#probes.isCurrent(nonce); // RA22
+  }
+
+  #noteRival(member: string): void {
+    this.#rivalMs.set(member, this.#port.options.clock.now());
+    this.#complain(
+      `rejects ${member}, whose data comes from another "restore", "raft recover" or "raft init"; "fractal-tree raft status" shows which cluster continues; start the members of the other one with new, empty folders, and keep their old ones`,
+    );
+  }
+
+  #admits(other: Identity, frame: Frame): boolean {
+    if (!this.#hasSameCluster(other) || !this.#hasSameFounders(other, frame) || !this.#hasSameDisks(other))
+      return false;
+    this.#cards.set(other.member, Buffer.from(frame.card));
     this.#learn(other);
     return true;
   }
@@ -181,9 +289,13 @@ export class Links {
     const isCurrent = ({ member }: { readonly member: string }): boolean => !this.#port.isRemoved(member);
     const news = other.disks.filter(({ member }) => diskOf(this.#identity, member) === undefined).filter(isCurrent);
     if (news.length === 0) return;
-    this.#identity = { ...this.#identity, disks: [...this.#identity.disks.filter(isCurrent), ...news] };
-    this.#card = cardOf(this.#identity);
-    this.#port.met(this.#identity);
+    this.#become({ ...this.#identity, disks: [...this.#identity.disks.filter(isCurrent), ...news] });
+  }
+
+  #become(identity: Identity): void {
+    this.#identity = identity;
+    this.#card = cardOf(identity);
+    this.#port.met(identity);
   }
 
   #complain(what: string): void {
@@ -204,6 +316,11 @@ function cardOf(identity: Identity): Uint8Array {
   return writer.take().slice();
 }
 
+function bytesOf(nonce: number): Uint8Array {
+  writer.int(nonce);
+  return writer.take().slice();
+}
+
 /** Null for what cannot be read. */
 function decode<Value>(bytes: Uint8Array, read: () => Value): Value | null {
   reader.open(bytes);
@@ -220,7 +337,8 @@ function decode<Value>(bytes: Uint8Array, read: () => Value): Value | null {
 function readFrame(): Frame | null {
   if (reader.uint() !== FORMAT) return null;
   const [kind, isEstablished, card] = [KIND.read(reader), FLAG.read(reader), reader.bin()];
+  const nonce = kind === "probe" || kind === "alive" ? reader.uint() : null;
   const messages: Frame["messages"][number][] = [];
   while (!reader.isAtEnd) messages.push({ group: NAME.read(reader), term: reader.uint(), body: BODY.read(reader) });
-  return { kind, isEstablished, card, messages };
+  return { kind, isEstablished, card, nonce, messages };
 }

@@ -40,6 +40,7 @@ export interface BackupChunk {
 interface Address {
   readonly to: string;
   readonly cluster?: string | undefined;
+  readonly history?: number | undefined;
 }
 
 type Question =
@@ -94,9 +95,18 @@ async function sendOrder(transport: Transport, order: Order, ended: readonly str
   const views = await gather(transport, { ...wait, timeoutMs: Math.min(timeoutMs, ROUND_TRIP_MS) }, (some) =>
     some.some(isFit),
   );
-  const { member: to = "", cluster } =
-    views.find(isFit) ?? views.find(({ leader }) => leader !== null) ?? views[0] ?? {};
-  const question = { type: "order", to, cluster, order: { ...order, options: { ...options, timeoutMs } } } as const;
+  const {
+    member: to = "",
+    cluster,
+    history,
+  } = views.find(isFit) ?? views.find(({ leader }) => leader !== null) ?? views[0] ?? {};
+  const question = {
+    type: "order",
+    to,
+    cluster,
+    history,
+    order: { ...order, options: { ...options, timeoutMs } },
+  } as const;
   const [answer] = await ask(transport, question, {
     ...wait,
     timeoutMs: timeoutMs + ROUND_TRIP_MS,
@@ -114,10 +124,10 @@ async function sendOrder(transport: Transport, order: Order, ended: readonly str
 /** Returns null while the member is still taking the backup. @throws RequestRefusedError, WaitTimeoutError */
 export async function askForBackup(
   transport: Transport,
-  { member, cluster }: RaftStatus,
+  { member, cluster, history }: RaftStatus,
   { request, signal }: { readonly request: BackupRequest; readonly signal: AbortSignal },
 ): Promise<BackupChunk | null> {
-  const question = { type: "backup", of: { to: member, cluster }, request } as const;
+  const question = { type: "backup", of: { to: member, cluster, history }, request } as const;
   for (let attempt = 0; attempt < BACKUP_ATTEMPTS; attempt++) {
     const [answer] = await ask(transport, question, { signal, timeoutMs: BACKUP_ANSWER_MS, isEnough: () => true });
     if (answer?.refusal !== undefined) throw new RequestRefusedError(answer.refusal);
@@ -178,6 +188,7 @@ async function ask(
 export interface Operated {
   readonly member: string;
   readonly cluster: string | null;
+  history?(): number | undefined;
   status(): Promise<RaftStatus>;
   readBackup(request: BackupRequest): Promise<BackupChunk | null>;
   carryOut(order: Order): Promise<void>;
@@ -196,8 +207,9 @@ export function answerOperators(transport: Transport, operated: Operated): Subsc
   return transport.subscribe(subject, (bytes, asked) => void answer(bytes, lastToken(asked)).catch(() => {}));
 }
 
-function isFor({ member, cluster }: Operated, address: Address): boolean {
-  return address.to === member && (address.cluster === undefined || address.cluster === cluster);
+function isFor(operated: Operated, { to, cluster, history }: Address): boolean {
+  const isOtherHistory = history !== undefined && history !== operated.history?.();
+  return to === operated.member && (cluster === undefined || cluster === operated.cluster) && !isOtherHistory;
 }
 
 async function outcomeOf(

@@ -5,6 +5,7 @@ import { known, record } from "../option-checks.js";
 import { assertPath } from "../protocol/path.js";
 import { Errand, type RaftWaitOptions } from "./errand.js";
 import { failures } from "./failures.js";
+import { historyOf } from "./identity.js";
 import { changeMembers, takeLeave, transferLeadership } from "./membership.js";
 import { operationsBy, type Order, type RaftOperations } from "./operations.js";
 import { answerOperators } from "./operator.js";
@@ -106,6 +107,7 @@ function attend(member: RaftMember, log: Log): void {
   const subscription = answerOperators(transport, {
     member: name,
     cluster,
+    history: () => historyOf(member.links.identity)?.id,
     status: () => status(member),
     carryOut: (order) => carryOut(member, order),
     readBackup: (request) => backups.read(request),

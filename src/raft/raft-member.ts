@@ -1,5 +1,5 @@
 /** One member from its start to its end: wires its groups to one write-ahead log, one link to each peer and one timer. */
-import { areSame, configurationOf, hasVotersOf, membersOf } from "../../machines/raft/configuration.js";
+import { areSame, configurationOf, hasVotersOf, isMajority, membersOf } from "../../machines/raft/configuration.js";
 import { founded, type Message, type Ready, type Saved } from "../../machines/raft/messages.js";
 import { type Presence, Roster, type RosterFact } from "../../machines/raft/roster.js";
 import type { RaftMemberError } from "../errors.js";
@@ -7,7 +7,7 @@ import type { LogReader } from "../log/log.js";
 import { codeOf } from "../mishaps.js";
 import { failures } from "./failures.js";
 import type { Group } from "./group.js";
-import { type Identity, newIdentity } from "./identity.js";
+import { asSuperseded, historyOf, type Identity, isSuperseded, newIdentity } from "./identity.js";
 import { Links, type LinksPort } from "./links.js";
 import { LogGroup, type LogGroupPort } from "./log-group.js";
 import { OpenRaftLog, type OpenRaftLogPort } from "./open-raft-log.js";
@@ -103,7 +103,26 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
 
   /** True while a member that may not create a cluster has received nothing. It asks for no votes, so it never leads. */
   get isWaitingForData(): boolean {
-    return !this.options.bootstrap && this.rosterGroup.raft.log.lastIndex === 0;
+    return !this.options.bootstrap && this.isEmpty;
+  }
+
+  get isEmpty(): boolean {
+    return this.rosterGroup.raft.log.lastIndex === 0;
+  }
+
+  get isConfirmed(): boolean {
+    return this.rosterGroup.surePresence !== 0;
+  }
+
+  get isOnlyVoter(): boolean {
+    return isMajority(this.rosterGroup.raft.log.configuration, (member) => member === this.options.member);
+  }
+
+  /** An only voter would confirm itself at once. It first listens for other histories, so that a loser accepts no write. */
+  get isListeningForRivals(): boolean {
+    const { clock, settings, transport } = this.options;
+    if (transport === null || clock.now() >= this.#bootMs + settings.electionMaxMs) return false;
+    return this.isOnlyVoter && historyOf(this.links.identity) !== null;
   }
 
   get areLogsInShape(): boolean {
@@ -123,6 +142,12 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
 
   met(identity: Identity): void {
     this.wal.writeIdentity(identity);
+  }
+
+  /** An only voter stays stopped: after a restart while the winner is down, nothing else would keep it from leading. */
+  supersede(winner: string): void {
+    if (this.isOnlyVoter) this.wal.closeWith(asSuperseded(this.links.identity));
+    this.fail(failures.superseded(this.options, winner));
   }
 
   stir(): void {
@@ -180,6 +205,7 @@ export class RaftMember implements LinksPort, LogGroupPort, OpenRaftLogPort, Ros
   async #start(): Promise<void> {
     const { identity, groups } = await this.wal.open(freshContents(this.options));
     if (this.#error !== null) return;
+    if (isSuperseded(identity)) throw failures.superseded(this.options, null);
     this.#bootMs = this.options.clock.now();
     this.rosterGroup = new RosterGroup(this, { saved: groups.get(ROSTER) as Saved, bootMs: this.#bootMs });
     const others = membersOf(this.rosterGroup.raft.log.configuration).filter((each) => each !== identity.member);

@@ -24,6 +24,8 @@ const RENEWALS_MAX = 32;
 export interface RosterPort extends GroupPort {
   /** Whether every log has the voters that are wanted. */
   readonly areLogsInShape: boolean;
+  /** While it is true, this process begins no presence, and so writes to no log. */
+  readonly isListeningForRivals: boolean;
   learn(fact: RosterFact): void;
   /** Other members are wanted, or the roster has others. */
   reshape(): void;
@@ -149,7 +151,7 @@ export class RosterGroup extends Group {
   }
 
   #arrive(): void {
-    if (this.presence !== 0 || this.#isLeaving || this.raft.leader === null) return;
+    if (this.presence !== 0 || this.#isLeaving || this.raft.leader === null || this.#port.isListeningForRivals) return;
     const { member, silenceMs } = this.#port.options;
     const over = this.roster.presences.get(member)?.number ?? 0;
     if (over === this.#arrivingOver) return;

@@ -2,6 +2,7 @@
 import { membersOf, union } from "../../machines/raft/configuration.js";
 import type { RaftRole } from "../../machines/raft/roles.js";
 import type { Group } from "./group.js";
+import { historyOf } from "./identity.js";
 import type { RaftMember } from "./raft-member.js";
 
 /** One group as one member sees it. */
@@ -25,6 +26,10 @@ export interface RaftStatus extends RaftGroupStatus {
   readonly member: string;
   /** The id of its cluster, if that has one. */
   readonly cluster?: string;
+  /** Identifies the `restore`, `raft recover` or `raft init` that its data comes from, if there was one. */
+  readonly history?: number;
+  /** Members that last ran on the data of another history, if there are any. Each needs a new, empty folder. */
+  readonly rivals?: readonly string[];
   /** Members whose process runs, as a majority agreed last. */
   readonly present: readonly string[];
   /** A change of members is under way. */
@@ -33,16 +38,27 @@ export interface RaftStatus extends RaftGroupStatus {
   readonly logs: Readonly<Record<string, RaftGroupStatus>>;
 }
 
-export function statusOf({ rosterGroup, options, wal, logs }: RaftMember): RaftStatus {
+export function statusOf(member: RaftMember): RaftStatus {
+  const { rosterGroup, options, wal, logs, links } = member;
+  const [history, rivals] = [historyOf(links.identity), rivalsOf(member)];
   return {
     member: options.member,
     ...(options.cluster !== null && { cluster: options.cluster }),
+    ...(history !== null && { history: history.id }),
+    ...(rivals.length > 0 && { rivals }),
     ...groupStatusOf(rosterGroup),
     present: membersOf(rosterGroup.raft.log.configuration).filter((each) => rosterGroup.roster.isPresent(each)),
     isChanging: !rosterGroup.isInShape,
     walBytes: wal.length,
     logs: Object.fromEntries(Array.from(logs, ([name, group]) => [name, groupStatusOf(group)])),
   };
+}
+
+function rivalsOf({ rosterGroup, links }: RaftMember): readonly string[] {
+  const { raft, roster } = rosterGroup;
+  return membersOf(raft.log.configuration).filter(
+    (each) => links.isRival(each) && (raft.leader === null || !roster.isPresent(each)),
+  );
 }
 
 function groupStatusOf({ raft: { role, leader, term, log, wakeAtMs } }: Group): RaftGroupStatus {
@@ -59,6 +75,9 @@ export function obstacleOf(member: RaftMember): string {
   const { id, leader, log } = rosterGroup.raft;
   if (leader !== null) return "";
   if (options.transport?.connected === false) return "its transport is not connected";
+  const rivals = rivalsOf(member).join(", ");
+  if (rivals !== "")
+    return `the data of ${rivals} comes from another "restore", "raft recover" or "raft init"; if "fractal-tree raft status" shows that their cluster continues, keep ${options.dir} and start this member with a new, empty folder`;
   if (!membersOf(log.configuration).includes(id)) return `it is not a member yet; run "fractal-tree raft add ${id}"`;
   if (member.isWaitingForData)
     return `${options.dir} holds no data, and no member with data has made contact; start one, or run "fractal-tree raft init" for a first start, or "fractal-tree raft recover" if the majority is lost`;

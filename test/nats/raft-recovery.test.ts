@@ -1,5 +1,5 @@
 /** Creating, restoring and recovering clusters, on real folders. */
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { elect, type Log, memoryTransport, type Term } from "../../src/index.js";
@@ -14,7 +14,7 @@ import {
   recoverRaftCluster,
   restoreRaftFolder,
 } from "../../src/raft.js";
-import { loadRelease } from "../compat/releases.js";
+import { loadRelease, PREVIOUS } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { scratchFolder } from "../raft/folders.js";
 import { get, put } from "../raft/kit.js";
@@ -141,6 +141,62 @@ it("recovers a folder of release fb408a5, which then stands back from it", async
   await using outdated = previous.raftLog({ dir: path("main"), onWarning: () => {} });
   expect(await outdated.ended).toMatchObject({ reason: "wrongMembers" });
   expect(await lead(start("main", { members: ["main"], cluster }), get)).toBe("old");
+});
+
+it("keeps one of three folders that were all recovered, and the others join it with new folders", async () => {
+  const stage = setUp();
+  const { start, path } = stage;
+  await usedCluster(stage);
+  for (const member of members) await recoverRaftCluster(path(member), { cluster: "two" });
+  const logs = members.map((member) => start(member, { cluster: "two" }));
+  const outcomes = await Promise.allSettled(logs.map((log) => log.ready()));
+  const losers = members.filter((_, place) => outcomes[place]?.status === "rejected");
+  expect(losers).toHaveLength(2);
+  await Promise.all(losers.map((member) => logs[members.indexOf(member)]?.ended));
+  for (const member of losers) expect((await inspectRaftFolder(path(member))).logs).toHaveLength(2);
+  const [joined] = losers.map((member) => start(member, { cluster: "two", dir: path(`new-${member}`) })) as [RaftLog];
+  await allVote(joined);
+  expect(await lead(joined, get)).toBe(50);
+});
+
+it("repeats a recovery that was interrupted after it had copied the old data", async () => {
+  const { start, path } = setUp();
+  const old = start("main", { members: ["main"] });
+  await lead(old, (term) => put(term, "kept")).finally(() => old.close());
+  cpSync(path("main/wal"), path("main/wal.before-two"));
+  const { keptFile } = await recoverRaftCluster(path("main"), { cluster: "two" });
+  await expect(initRaftCluster({ dir: path("main") })).rejects.toThrow("member main of the cluster two");
+  renameSync(keptFile, path("main/wal"));
+  expect(await lead(start("main", { members: ["main"] }), get)).toBe("kept");
+});
+
+it("shares a restored log without a cluster id with members of the previous release", async () => {
+  const { path, start, transport, warnings } = setUp();
+  const previous = await loadRelease(PREVIOUS);
+  const options = { members: ["main"], transport, silenceMs: 3_000, onWarning: () => {} };
+  const old = (member: string, dir = member) => previous.raftLog({ ...options, member, dir: path(dir) });
+  const replaced = [old("main", "old-main"), old("b", "old-b")] as const;
+  await replaced[0].add("b");
+  await lead(replaced[0], (term) => put(term, "saved"));
+  await backupRaftLog("x", { dir: path("old-main"), file: path("x") });
+  for (const log of replaced) await log.close();
+
+  // The replaced member knows main by its old disk, which must not end the restored one.
+  await restoreRaftFolder(path("x"), { dir: path("main") });
+  await using stale = old("b", "old-b");
+  const main = start("main", { members: ["main"] });
+  await eventually(() => expect(warnings.join()).toContain("rejects b, whose data"));
+  await using c = old("c");
+  await main.add("c");
+  expect(await stale.status()).toMatchObject({ leader: null });
+
+  // The previous release knows no histories, and would take the replaced member's word that main has lost its disk.
+  await Promise.all([stale.close(), main.close()]);
+  await using rolledBack = old("main");
+  await rolledBack.ready();
+  const d = start("d", { members: ["main"] });
+  await c.add("d");
+  expect(await lead(d, get)).toBe("saved");
 });
 
 it("rejects the recovery of a folder without data", async () => {

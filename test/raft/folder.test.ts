@@ -79,7 +79,7 @@ it.each([1, 150])("refuses a folder that is in use, with a name of %i characters
 it("refuses the folder of another member, of other founders, and a file", async () => {
   using folder = scratchFolder();
   const dir = folder.path;
-  await raftLog({ dir, member: "a" }).close();
+  await during({ dir, member: "a" }, get);
   await expect(during({ dir, member: "b" }, get)).rejects.toMatchObject({ reason: "wrongFolder" });
   const more = { dir, member: "a", members: ["a", "b"], transport: memoryTransport() };
   await expect(during(more, get)).rejects.toMatchObject({ reason: "wrongMembers" });

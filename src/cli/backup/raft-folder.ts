@@ -53,7 +53,8 @@ export function recover(args: readonly string[]): Promise<number> {
     const survivor = await inspectRaftFolder(dir, { timeoutMs, signal });
     (flags.json === true ? console.error : console.log)(`${describeRisk(survivor, dir)}\n`);
     if (flags.yes !== true) {
-      const advice = "Nothing was changed. Stop every member, then run this command again with --yes.";
+      const advice =
+        "Nothing was changed. Stop every member, then run this command again with --yes, on one folder only.";
       console.log(flags.json === true ? JSON.stringify({ ok: false, survivor }) : advice);
       return 1;
     }

@@ -14,8 +14,9 @@ import { restoreRecords } from "../../log/backup/restore-records.js";
 import { list } from "../../option-checks.js";
 import { assertToken } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
+import { realClock } from "../../time/real-clock.js";
 import { toJson } from "../codec.js";
-import { newIdentity } from "../identity.js";
+import { newIdentity, randomNumber, withHistory } from "../identity.js";
 import { MEMBERS_MAX } from "../options.js";
 import { proposalOf } from "../proposals.js";
 import { ROSTER } from "../roster-group.js";
@@ -56,6 +57,15 @@ export function firstWal(
   images: readonly LogImage[],
   clockSkewMs: number,
 ): Uint8Array[] {
+  return blocksOf(firstContents(settings, images, clockSkewMs));
+}
+
+/** Returns what the new member's folder holds. Each call begins another history. */
+export function firstContents(
+  settings: RaftClusterSettings,
+  images: readonly LogImage[],
+  clockSkewMs: number,
+): Contents {
   const { member, members } = settings;
   const first: Membership = { voters: [member], learners: [], version: 0 }; // RA21
   const facts: readonly RosterFact[] = [
@@ -64,12 +74,20 @@ export function firstWal(
   ];
   const state = facts.map((fact): Entry => ({ index: 0, term: 0, type: "snapshot", data: toJson(fact) }));
   const groups = new Map([[ROSTER, committed(first, 1, state)]]);
+  const history = {
+    id: randomNumber(Math.random),
+    term: 0,
+    lastWriteMs: 0,
+    createdMs: Math.floor(realClock.wallNow()),
+  };
   for (const image of images) {
-    const { records } = restoreRecords(image, { place: BEGINNING, recordBytesMax: Infinity, clockSkewMs });
+    const { records, term } = restoreRecords(image, { place: BEGINNING, recordBytesMax: Infinity, clockSkewMs });
     const commands = records.map((record, at) => ({ index: at + 1, term: 1, ...proposalOf("command", 0, record) }));
     groups.set(image.name, committed(first, commands.length, commands));
+    history.term = Math.max(history.term, term);
+    history.lastWriteMs = Math.max(history.lastWriteMs, Math.floor(image.position.wallMs));
   }
-  return blocksOf({ identity: newIdentity({ ...settings, random: Math.random }), groups });
+  return { identity: withHistory(newIdentity({ ...settings, random: Math.random }), history), groups };
 }
 
 function committed(membership: Membership, index: number, entries: readonly Entry[]): Saved {
@@ -77,7 +95,7 @@ function committed(membership: Membership, index: number, entries: readonly Entr
   return { hardState: { term: 1, vote: "", commit: index }, snapshot, entries: [] };
 }
 
-function blocksOf(contents: Contents): Uint8Array[] {
+export function blocksOf(contents: Contents): Uint8Array[] {
   let offset = 0;
   return Array.from(checkpointOf(contents), (records) => {
     const block = blockOf(records, offset);

@@ -1,5 +1,5 @@
 /** Rebuilds a cluster from the folder of one surviving member, after its majority is lost for good. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
 import { union, without } from "../../../machines/raft/configuration.js";
@@ -86,7 +86,10 @@ export async function recoverRaftCluster(
       cluster,
     });
     const keptFile = join(dir, `wal.before-${cluster}`);
-    if (cluster === survivor.cluster || existsSync(keptFile))
+    if (cluster === survivor.cluster)
+      throw new InvalidOptionError("cluster", cluster, "a new id: this folder already belongs to that cluster");
+    // An interrupted recovery leaves a copy of the present file.
+    if (existsSync(keptFile) && !readFileSync(keptFile).equals(wal))
       throw new InvalidOptionError("cluster", cluster, "an id that this folder has not had before");
     const blocks = firstWal({ member, members, cluster }, images, clockSkewOf(options));
     operation.deadline.signal.throwIfAborted();

@@ -8,6 +8,7 @@ import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-rec
 import { assertWholeSets, type PartialSetOptions } from "../../log/backup/sets.js";
 import { list } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
+import { clusterOf, describeCluster } from "../identity.js";
 import { Folder } from "../storage/folder.js";
 import { isBlank } from "../storage/wal-format.js";
 import { checkSettings, firstWal, newClusterId, type RaftClusterSettings } from "./new-cluster.js";
@@ -80,8 +81,10 @@ export async function restoreRaftFolder(
   const folder = new Folder({ member: settings.member, dir });
   try {
     const wal = await folder.open();
-    if (wal !== null && !isBlank(contentsOf(wal, dir))) {
-      const message = `${dir} holds a member's data, and was left as it is; use a new folder`;
+    const found = wal === null ? null : contentsOf(wal, dir);
+    if (found !== null && !isBlank(found)) {
+      const owner = `member ${found.identity.member} of ${describeCluster(clusterOf(found.identity))}`;
+      const message = `${dir} holds a member's data, and was left as it is; start it as ${owner}, or use a new folder`;
       throw new RequestRefusedError({ code: "LOG_NOT_EMPTY", message });
     }
     operation.report({ phase: "writing", bytes: 0, totalBytes });

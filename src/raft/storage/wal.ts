@@ -30,6 +30,7 @@ export class Wal {
   #checkpointBytes = 0;
   #isSound = false;
   #isClosed = false;
+  #lastIdentity: Identity | null = null;
 
   constructor(port: WalPort) {
     this.#port = port;
@@ -57,6 +58,11 @@ export class Wal {
     this.#records.push(encodeWalRecord({ type: "identity", identity }));
   }
 
+  /** Has `close` write this identity, although it drops all other records that wait. */
+  closeWith(identity: Identity): void {
+    this.#lastIdentity = identity;
+  }
+
   /** Calls back when all writes so far are durable. */
   whenDurable(callback: () => void): void {
     const waiting = this.#records.length > 0 ? this.#waiting : this.#syncing;
@@ -74,6 +80,9 @@ export class Wal {
     this.#isClosed = true;
     await this.#sync;
     try {
+      const identity = this.#lastIdentity;
+      if (this.#isSound && identity !== null)
+        await this.#port.disk.append(this.#block([encodeWalRecord({ type: "identity", identity })]));
       if (this.#isSound) await this.#port.disk.append(this.#block([]));
     } finally {
       await this.#port.disk.close();
@@ -85,12 +94,14 @@ export class Wal {
     const recovered = recover(file, options);
     const [found, expected] = [recovered.identity, fresh.identity];
     if (found.member !== expected.member) throw failures.otherMember(options, found.member);
-    if (clusterOf(found) !== clusterOf(expected)) {
-      if (!isBlank(recovered)) throw failures.otherCluster(options, clusterOf(found), clusterOf(expected));
-      // The member only waited, with an id that has since been corrected.
-      await this.#checkpoint(fresh);
-      return fresh;
+    if (!areSame(found.founders, expected.founders) && isBlank(recovered)) {
+      // The member only waited, with an id or founders that have since been corrected. Others may know its disk.
+      const corrected = { ...fresh, identity: { ...expected, disks: found.disks } };
+      await this.#checkpoint(corrected);
+      return corrected;
     }
+    if (clusterOf(found) !== clusterOf(expected))
+      throw failures.otherCluster(options, clusterOf(found), clusterOf(expected));
     if (!areSame(found.founders, expected.founders))
       throw failures.otherFounders(options, options.dir, foundersOf(found));
     // What a killed process wrote last may have been read from the system's cache.

@@ -37,11 +37,11 @@ export class Cluster {
     return this.network.host(name, { clockRate: 1 + this.random() * 0.019, wallSkewMs: this.random() * 2_000 });
   }
 
-  /** With the disk that it had; its former process is killed. */
-  start(name: string, options: Partial<RaftLogOptions> = {}): Started {
+  /** With the disk that it had, unless it gets another one; its former process is killed. */
+  start(name: string, options: Partial<RaftLogOptions> = {}, newDisk?: SimulatedDisk): Started {
     const former = this.started.get(name);
     former?.host.kill();
-    const [host, disk] = [this.host(name), former?.disk ?? new SimulatedDisk(this.random)];
+    const [host, disk] = [this.host(name), newDisk ?? former?.disk ?? new SimulatedDisk(this.random)];
     const { clock, random, transport } = host;
     const onWarning = ({ message }: Error): void => void this.warnings.push(message);
     const own = { member: name, dir: `/${name}`, clock, random, transport, onWarning };

@@ -219,7 +219,25 @@ const ENGINE: readonly Row[] = [
   },
 ];
 
+const RESTORES: readonly Row[] = [
+  {
+    name: "histories-mixed",
+    bug: "members of different restores take each other's messages",
+    file: "src/raft/links.ts",
+    find: "historyOf(other)?.id !== historyOf(this.#identity)?.id",
+    replace: "false",
+  },
+  {
+    name: "both-stop",
+    bug: "a member stops for any other history that is alive",
+    file: "src/raft/links.ts",
+    find: " && prevails(theirs, own)",
+    replace: "",
+  },
+];
+
 export const RAFT_MUTATIONS: readonly Mutation[] = [
   ...CORE.map(({ name, bug, ...edit }) => ({ name: `raft-${name}`, bug, edits: [edit], withinSeeds: 3_000 })),
   ...ENGINE.map(({ name, bug, ...edit }) => ({ name: `raft-engine-${name}`, bug, edits: [edit], withinSeeds: 150 })),
+  ...RESTORES.map(({ name, bug, ...edit }) => ({ name: `raft-restores-${name}`, bug, edits: [edit], withinSeeds: 50 })),
 ];

@@ -5,13 +5,16 @@ import { applyEdit } from "../../simulation/mutations/mutation.js";
 import { RAFT_MUTATIONS } from "./mutations.js";
 import { runSeed } from "./seeds.js";
 
-it.each([...Array.from({ length: 10 }, (_, place) => place + 1), 100])("seed %i breaks nothing", async (seed) => {
-  const { broken, operations } = await runSeed(seed);
-  expect(broken).toBeNull();
-  expect(operations).toBeGreaterThan(0);
-});
+it.each([...Array.from({ length: 10 }, (_, place) => place + 1), 25, 75, 100])(
+  "seed %i breaks nothing",
+  async (seed) => {
+    const { broken, operations } = await runSeed(seed);
+    expect(broken).toBeNull();
+    expect(operations).toBeGreaterThan(0);
+  },
+);
 
-it.each([11, 20])("seed %i does the same each time", async (seed) => {
+it.each([11, 20, 25])("seed %i does the same each time", async (seed) => {
   expect(await runSeed(seed)).toEqual(await runSeed(seed));
 });
 

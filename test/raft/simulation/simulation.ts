@@ -11,7 +11,7 @@ export const RAFT: Simulation = {
   compiled: "test/raft/simulation/seed-worker.js",
   mutations: RAFT_MUTATIONS,
   runMutation: (mutation, options) => {
-    const part = mutation.name.startsWith("raft-engine") ? "engine" : "core";
+    const part = (["engine", "restores"] as const).find((each) => mutation.name.startsWith(`raft-${each}`)) ?? "core";
     const copied = ["test/raft/simulation", "test/linearizability", "test/services/simulation"];
     const isGood = async (seed: number): Promise<boolean> => (await runSeed(seed, part)).broken === null;
     return hunt({ copied, program: "test/raft/simulation/seed-worker.ts", isGood }, huntedIn(part, mutation), options);

@@ -76,14 +76,28 @@ function change(operator: RaftOperator, { verb, names, wait, learner = false, lo
 
 function show(members: readonly RaftStatus[], { json }: Arguments): number {
   const leader = members.find(({ role }) => role === "leader");
-  const ok = leader !== undefined;
+  const ok = leader !== undefined && !haveSeveralLeaders(members);
   console.log(json === true ? JSON.stringify({ ok, members }) : toText(members, leader ?? (members[0] as RaftStatus)));
   return ok ? 0 : 1;
 }
 
-function toText(all: readonly RaftStatus[], { voters, learners, logs, role, isChanging, cluster }: RaftStatus): string {
-  const views = all.filter((view) => view.cluster === cluster);
-  const foreign = all.filter((view) => view.cluster !== cluster).map(({ member }) => member);
+/** Two leaders of one cluster do not count: one of them is about to learn that it was deposed. */
+function haveSeveralLeaders(members: readonly RaftStatus[]): boolean {
+  const leaders = members.filter(({ role }) => role === "leader");
+  return leaders.some((one) => leaders.some((other) => !areOfOneCluster(one, other)));
+}
+
+/** A member that has received nothing has no history yet. */
+function areOfOneCluster(one: RaftStatus, other: RaftStatus): boolean {
+  return (
+    one.cluster === other.cluster && (one.history === other.history || one.lastIndex === 0 || other.lastIndex === 0)
+  );
+}
+
+function toText(all: readonly RaftStatus[], shown: RaftStatus): string {
+  const { voters, learners, logs, role, isChanging, cluster, rivals = [] } = shown;
+  const views = all.filter((view) => areOfOneCluster(view, shown));
+  const foreign = all.filter((view) => !areOfOneCluster(view, shown)).map(({ member }) => member);
   const members = Array.from(new Set([...voters, ...learners, ...views.map(({ member }) => member)]), (name) => {
     const view = views.find(({ member }) => member === name);
     const kind = voters.includes(name) ? "voter" : learners.includes(name) ? "learner" : "not added";
@@ -102,5 +116,10 @@ function toText(all: readonly RaftStatus[], { voters, learners, logs, role, isCh
     ...(isChanging ? ["A change of members is in progress."] : []),
     ...(cluster === undefined ? [] : [`The cluster's id is ${cluster}.`]),
     ...(foreign.length === 0 ? [] : [`Members of another cluster run in this tree: ${foreign.join(", ")}.`]),
+    ...(haveSeveralLeaders(all) ? ["More than one cluster has a leader. Stop the members of all but one."] : []),
+    ...rivals.map(
+      (name) =>
+        `${name} has the data of another restore, recovery or init. Keep its folder, and start it with a new, empty one.`,
+    ),
   ].join("\n\n");
 }
