@@ -175,7 +175,7 @@ export class Scheduler {
     if (spec.overlap === "skip") return this.#pass(name, spec, { ...tick, outcome: "overlapped" });
     const { nowMs } = this.tables;
     const delayMs = Math.min(Math.max(RETRY_MIN_MS, Math.ceil((nowMs - tick.atMs) / 10)), QUEUE_CHECK_MAX_MS);
-    const problem = `${tick.id} waits for the task or run of an earlier tick to end (overlap: "queue")`;
+    const problem = `${tick.id} waits for the task or run of an earlier tick to end (overlap: "${spec.overlap}")`;
     this.tables.update(name, { retry: { atMs: nowMs + delayMs, failures: 0, problem } });
   }
 
