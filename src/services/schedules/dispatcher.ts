@@ -18,6 +18,8 @@ export class Dispatcher {
   workflows: WorkflowStarter;
   readonly #client: ServiceClient;
   readonly #stopped = new AbortController();
+  /** By schedule, the runs that this dispatcher has cancelled for a tick that still waits for their end. */
+  readonly #replaced = new Map<string, Set<string>>();
   #joined: Promise<unknown> = Promise.resolve();
   #rejoin = (): void => {};
   #lastWarning = "";
@@ -98,7 +100,12 @@ export class Dispatcher {
   async #attempt({ name, token, work }: Assigned): Promise<DeliveryOutcome | null> {
     if (work.phase === "start") return startRun(this.workflows, name, work);
     const { run } = await ask<"delivery.run">(this.#client, { type: "delivery.read", name, token });
-    return run === null ? null : createRun(this.workflows, name, work, JSON.parse(run) as ScheduledRun);
+    if (run === null) return null;
+    const replaced = this.#replaced.get(name) ?? new Set<string>();
+    this.#replaced.delete(name);
+    const outcome = await createRun(this.workflows, name, work, JSON.parse(run) as ScheduledRun, replaced);
+    if (outcome.type === "busy" && replaced.size > 0) this.#replaced.set(name, replaced);
+    return outcome;
   }
 
   /** A failure that repeats is reported once. */

@@ -39,23 +39,34 @@ export function runOptionsOf(name: string, options: ScheduledRunOptions, atMs: n
   return { ...options, context, tags: [...(options.tags ?? []), `schedule:${name}`] };
 }
 
-/** Applies the overlap policy, then creates the run without starting it. */
+/**
+ * Applies the overlap policy, then creates the run without starting it. A replaced run must end first, with its clean-up
+ * and undo steps. `replaced` holds the runs that were cancelled already, so that a long wait does not grow their history.
+ */
 export async function createRun(
   workflows: WorkflowStarter,
   name: string,
   { tick, overlap, previous, abandoned }: Work<"create">,
   { workflow, options }: ScheduledRun,
+  replaced: Set<string>,
 ): Promise<DeliveryOutcome> {
   if (abandoned !== null) await discardRun(workflows, abandoned);
-  const earlier = previous.length === 0 ? [] : await workflows.list({ ids: previous });
-  const unfinished = earlier.filter((run) => !hasEnded(run));
+  const unfinished = await unfinishedAmong(workflows, previous);
   if (unfinished.length > 0 && overlap !== "replace") return { type: "busy" };
-  for (const { id } of unfinished)
+  for (const { id, status } of unfinished) {
+    if (status === "cancelling" && replaced.has(id)) continue;
     await workflows.cancel(id, { mode: "immediate", reason: `replaced by ${tick.id}`, by: `schedule ${name}` });
+    replaced.add(id);
+  }
+  if (unfinished.length > 0 && (await unfinishedAmong(workflows, previous)).length > 0) return { type: "busy" };
   await workflows.create(workflow, { ...runOptionsOf(name, options, tick.atMs), id: tick.id });
   const [run] = await workflows.list({ ids: [tick.id] });
   if (run === undefined) throw new Error(`run ${tick.id} was deleted before it could start`);
   return { type: "created", createdMs: run.createdMs };
+}
+
+async function unfinishedAmong(workflows: WorkflowStarter, ids: readonly string[]): Promise<readonly RunSummary[]> {
+  return ids.length === 0 ? [] : (await workflows.list({ ids })).filter((run) => !hasEnded(run));
 }
 
 /**
