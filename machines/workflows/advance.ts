@@ -8,7 +8,7 @@ import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { namesOf } from "./steps.js";
 import type { Verdict } from "./trigger-rules.js";
-import { UNDO_SUFFIX } from "./undo-steps.js";
+import { childUndoError, UNDO_SUFFIX } from "./undo-steps.js";
 import { beginUndo } from "./undo.js";
 import { beginWait, reviewWait, unmetCondition } from "./waits.js";
 
@@ -22,7 +22,7 @@ export function advance(run: Run): void {
   const { unreviewed } = run.steps;
   for (const step of unreviewed) review(run, step);
   unreviewed.length = 0;
-  if (run.steps.open > 0) return;
+  if (run.steps.open > 0 || run.awaited.size > 0) return;
   const hasFailed = failuresOf(run, "error").length > 0;
   if ((hasFailed || run.status === "cancelling") && beginUndo(run)) return advance(run);
   run.turn(hasFailed ? "run.failed" : "run.completed");
@@ -44,10 +44,12 @@ export function dueAfter(run: Run, delayMs: number | undefined): number | undefi
 }
 
 function review(run: Run, step: Step): void {
-  const { status } = step.record;
+  const { status, failedChild, error: cause } = step.record;
   if (status === "running" && step.mapping?.open === 0) gather(run, step, step.mapping.members);
   if (step.isPaused) return;
-  if (status === "pending") trigger(run, step);
+  if (failedChild !== undefined && status !== "running" && !hasEnded(step.record))
+    run.move(step, "step.failed", { error: { ...childUndoError(failedChild), ...(cause && { cause }) } });
+  else if (status === "pending") trigger(run, step);
   else if (status === "waiting") reviewWait(run, step);
 }
 

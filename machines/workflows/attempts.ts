@@ -12,7 +12,12 @@ import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { expireWait } from "./waits.js";
 
-export type AttemptOutcome =
+export type AttemptOutcome = AttemptEnd & {
+  /** The id of the attempt's child workflow, if that has ended with a failed undo. */
+  readonly failedChildId?: string;
+};
+
+type AttemptEnd =
   /** `isUndoable`: it ran a child workflow that has steps to undo. */
   | { readonly status: "completed"; readonly result?: unknown; readonly isUndoable?: boolean }
   | { readonly status: "failed"; readonly error: StepError }
@@ -68,6 +73,10 @@ export function reviveSteps(run: Run, { canRun }: AttemptRules): void {
 }
 
 export function endAttempt(run: Run, step: Step, outcome: AttemptOutcome, rules: AttemptRules): void {
+  if (outcome.failedChildId !== undefined) {
+    run.requireFormat();
+    run.amend(step, { failedChild: { id: outcome.failedChildId, token: step.child.token } });
+  }
   switch (outcome.status) {
     case "completed":
       return complete(run, step, outcome.result, outcome.isUndoable === true);
@@ -135,7 +144,8 @@ function timeOut(run: Run, step: Step, limit: "timeoutMs" | "totalTimeoutMs", ru
 function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules): void {
   const failures = (step.record.failures ?? 0) + 1;
   const dueMs = run.nowMs + (retryDelayMs(step.definition.retry, { error, failures, random: random() }) ?? Infinity);
-  if (dueMs >= step.deadlineMs) run.move(step, "step.failed", { error, failures });
+  const isBlocked = step.record.failedChild !== undefined && step.record.isCancelling !== true;
+  if (dueMs >= step.deadlineMs || isBlocked) run.move(step, "step.failed", { error, failures });
   else tryLater(run, step, "step.delayed", { error, failures, dueMs, childToken: undefined });
 }
 

@@ -3,16 +3,17 @@
  * re-run, or has a completed child undo its steps.
  *
  * The orchestrator takes `childOrderOf` from the parent's step, applies `directChild` to the run that `step.child`
- * names, and then waits for that run to end.
+ * names, and then waits for that run to end. For an awaited recall it applies `cancelChild`, waits likewise, and reports
+ * the end to the parent with `settleRecalls`.
  */
 import type { AttemptOutcome } from "./attempts.js";
 import { cancel, type CancelOptions } from "./control.js";
 import { hasEnded } from "./lifecycles.js";
-import type { RunSummary } from "./records.js";
-import { stepError } from "./retry.js";
+import type { Recall, RunSummary, StepRecord } from "./records.js";
 import { rerun } from "./rewind.js";
 import type { Run } from "./run.js";
 import type { Step } from "./step.js";
+import { childUndoError } from "./undo-steps.js";
 import { retryUndo } from "./undo.js";
 
 export interface ChildOrder {
@@ -21,6 +22,9 @@ export interface ChildOrder {
   /** The token of the parent's attempt. */
   readonly token: number;
 }
+
+/** What a parent needs to know of a child that has ended. */
+export type ChildEnd = Pick<RunSummary, "id" | "undo" | "isUndoable">;
 
 export function childOrderOf({ undone, record: { childToken, token = 0 } }: Step): ChildOrder {
   if (undone !== null) return { action: "undo", token };
@@ -40,19 +44,49 @@ export function directChild(child: Run, { action, token }: ChildOrder, by: strin
   return true;
 }
 
-/** Cancels a child whose parent no longer wants its result. A child that has completed undoes its steps. */
+/**
+ * Cancels a child whose parent no longer wants its result. A child that has completed undoes its steps, unless the mode
+ * is `graceful`: then the parent's step completes, and is undone in its turn.
+ */
 export function cancelChild(child: Run, options: CancelOptions): boolean {
-  if (child.status === "completed" && child.steps.completions > 0) child.turn("run.undoing");
+  if (child.status === "completed" && child.steps.isUndoable && options.mode !== "graceful") child.turn("run.undoing");
   return !hasEnded(child) && cancel(child, options) === null;
 }
 
-/** Adds to the outcome of a `start` or `resume` order whether the completed child has steps to undo. */
-export function withChildUndo(outcome: AttemptOutcome, { isUndoable }: Pick<RunSummary, "isUndoable">): AttemptOutcome {
+/** Adds to the outcome of a `start` or `resume` order whether the child has steps to undo, or has failed to undo them. */
+export function withChildUndo(outcome: AttemptOutcome, { id, undo, isUndoable }: ChildEnd): AttemptOutcome {
+  if (undo === "failed") return { ...outcome, failedChildId: id };
   return outcome.status === "completed" && isUndoable === true ? { ...outcome, isUndoable } : outcome;
 }
 
 /** The outcome of an `undo` order, from the summary of the child once it has ended. */
-export function undoOutcome({ id, undo }: Pick<RunSummary, "id" | "undo">): AttemptOutcome {
+export function undoOutcome({ id, undo }: ChildEnd): AttemptOutcome {
   if (undo !== "failed") return { status: "completed" };
-  return { status: "failed", error: stepError("CHILD_UNDO_FAILED", `an undo step of the child run ${id} has failed`) };
+  return { status: "failed", error: childUndoError({ id }) };
+}
+
+export function recallKey({ step, token }: Recall): string {
+  return `${token} ${step}`;
+}
+
+/**
+ * Closes recalls, given by `recallKey` with the end of their child, or null if no end was awaited. A step whose child
+ * has failed to undo its steps keeps that child in its record. Returns false if none of the recalls is open.
+ */
+export function settleRecalls(run: Run, ends: ReadonlyMap<string, ChildEnd | null>): boolean {
+  const settled = run.recalls.filter((recall) => ends.has(recallKey(recall)));
+  const rewritten: StepRecord[] = [];
+  for (const recall of settled) {
+    const child = ends.get(recallKey(recall));
+    if (child?.undo !== "failed") continue;
+    const failedChild = { id: child.id, token: recall.token };
+    const step = run.steps.byId.get(recall.step);
+    const record = step?.record ?? run.steps.strays.get(recall.step);
+    run.requireFormat();
+    if (step !== undefined && !hasEnded(step.record)) run.amend(step, { failedChild });
+    else if (record !== undefined) rewritten.push({ ...record, failedChild });
+  }
+  if (rewritten.length > 0) run.rewrite(run.plan, rewritten);
+  if (settled.length > 0) run.closeRecalls((recall) => ends.has(recallKey(recall)));
+  return settled.length > 0;
 }

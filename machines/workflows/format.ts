@@ -5,6 +5,9 @@
  * `undo`. A format 2 definition is therefore stored with an extra first step that depends on itself. A format 1 reader
  * cannot build its graph, fails to load the run, and writes nothing. Call `seal` before storing and `unseal` after
  * loading; `Run` does both for plans.
+ *
+ * Format 3 differs only in runs: it has an undo step for a failed child that a format 2 reader would take for the undo
+ * of the parent's step, or would direct at another child.
  */
 import type { StepDefinition, Workflow, WorkflowDefinition } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
@@ -12,10 +15,10 @@ import type { Plan } from "./records.js";
 import { countsElements } from "./trigger-rules.js";
 
 export const FORMAT = 2;
+export const CHILD_UNDO_FORMAT = 3;
 
 const MARKER_PREFIX = "[format ";
-const MARKER_ID = `${MARKER_PREFIX}${FORMAT}]`;
-const MARKER: StepDefinition = { id: MARKER_ID, dependencies: [MARKER_ID] };
+const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
 
 /** The oldest format that can express a definition and its inline children. */
 export function formatOf(definition: WorkflowDefinition): 1 | 2 {
@@ -24,19 +27,21 @@ export function formatOf(definition: WorkflowDefinition): 1 | 2 {
 
 /** Returns the form in which a definition is stored. A definition that format 1 can express is unchanged. */
 export function seal<Definition extends WorkflowDefinition>(definition: Definition): Definition {
-  return hasNewFields(definition) ? marked(definition) : definition;
+  return hasNewFields(definition) ? marked(definition, FORMAT) : definition;
 }
 
 /** Reverses `seal`. @throws Error if a later release stored the definition in a format that this one cannot read */
 export function unseal<Definition extends WorkflowDefinition>(stored: Definition): Definition {
   const id = stored.steps[0]?.id ?? "";
   if (!id.startsWith(MARKER_PREFIX)) return stored;
-  if (id === MARKER_ID) return { ...stored, steps: stored.steps.slice(1) };
-  throw new Error(`the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${FORMAT}; upgrade it`);
+  if (id === markerId(FORMAT) || id === markerId(CHILD_UNDO_FORMAT)) return { ...stored, steps: stored.steps.slice(1) };
+  throw new Error(
+    `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${CHILD_UNDO_FORMAT}; upgrade it`,
+  );
 }
 
 export function sealPlan(plan: Plan): Plan {
-  return plan.format === undefined ? plan : { ...plan, definition: marked(plan.definition) };
+  return plan.format === undefined ? plan : { ...plan, definition: marked(plan.definition, plan.format) };
 }
 
 export function unsealPlan(stored: Plan): Plan {
@@ -54,8 +59,9 @@ export function withFormat(plan: Plan, before?: Plan): Plan {
   return plan.format === undefined && hasNewFields(plan.definition) ? { ...plan, format: FORMAT } : plan;
 }
 
-function marked<Definition extends WorkflowDefinition>(definition: Definition): Definition {
-  return { ...definition, steps: [MARKER, ...definition.steps] };
+function marked<Definition extends WorkflowDefinition>(definition: Definition, format: number): Definition {
+  const marker: StepDefinition = { id: markerId(format), dependencies: [markerId(format)] };
+  return { ...definition, steps: [marker, ...definition.steps] };
 }
 
 function hasNewFields({ steps, output }: WorkflowDefinition): boolean {

@@ -108,6 +108,14 @@ export interface StepRecord {
   readonly undoToken?: number | undefined;
   /** The token of the earlier attempt whose child workflow this step resumes. */
   readonly childToken?: number | undefined;
+  /** A child workflow of this step that ended with a failed undo. The step does not start while it has one. */
+  readonly failedChild?: FailedChild | undefined;
+}
+
+/** A child run whose undo has failed, and the token of the attempt that created it. */
+export interface FailedChild {
+  readonly id: string;
+  readonly token: number;
 }
 
 /** A task or a child workflow that nobody waits for any more, and that is still to be told. */
@@ -115,6 +123,8 @@ export interface Recall {
   readonly kind: "task" | "workflow";
   readonly step: string;
   readonly token: number;
+  /** The child workflow may have steps to undo, so the recall stays open until the child has ended. */
+  readonly isAwaited?: true;
 }
 
 /** Goes into the run's history. */

@@ -14,13 +14,15 @@ import { namesIn } from "./references.js";
 import type { Run, StepFields } from "./run.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
-import { unfinishedUndo, withUndoTokens } from "./undo.js";
+import { unfinishedChildUndo, unfinishedUndo, withUndoTokens } from "./undo.js";
 
 export interface Rerun {
   readonly plan: Plan;
   /** Null for those that failed the run. */
   readonly from: readonly string[] | null;
   readonly downstream: boolean;
+  /** The ids of those `unsettledChildren` whose undo has been completed in the child itself. */
+  readonly settledChildren?: readonly string[];
 }
 
 /** What a re-run does, by the ids of the steps. */
@@ -40,10 +42,12 @@ export interface RerunDifference {
 }
 
 /** Returns what it has done, or why it is refused. */
-export function rerun(run: Run, { plan: given, from, downstream }: Rerun): RerunDifference | string {
+export function rerun(run: Run, { plan: given, from, downstream, settledChildren }: Rerun): RerunDifference | string {
   const refusal = unfinishedUndo(run) ?? (isCalledOff(run) ? `it is ${run.status}, which is final` : null);
   if (refusal !== null) return refusal;
-  const { undos } = run.steps;
+  const blocker = unfinishedChildUndo(run, settledChildren);
+  if (blocker !== null) return blocker;
+  const { undos, withFailedChild } = run.steps;
   const plan = withFormat(undos.length === 0 ? given : { ...given, restartVersion: run.summary.version + 1 }, run.plan);
   const compared = compare(run.plan, plan);
   const cleared = undos.map(({ id }): StepRecord => ({ id, status: "pending" }));
@@ -57,9 +61,12 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
   const isSame = named.length === 0 && isSameData(run.plan, plan);
   if (isSame) return "no step has failed and nothing is changed: name the steps to repeat in `from`";
   const firsts = named.flatMap((id) => next.byId.get(id) ?? []);
-  const undone = undos.flatMap(
-    ({ record }) => (record.status === "completed" && next.byId.get(record.undoes ?? "")) || [],
-  );
+  // A failed child that has finished its undo itself is resumed, like one whose undo succeeded at once.
+  const undone = undos
+    .filter(
+      ({ record, undoneChild }) => record.status === "completed" && (undoneChild === null || record.by !== undefined),
+    )
+    .flatMap(({ record }) => next.byId.get(record.undoes ?? "") ?? []);
   // WW2: what followed an undone step relied on its effect, so it is repeated whatever `downstream` says.
   const affected = [...reach(firsts, () => downstream), ...reach(undone, () => true)];
   const records = [
@@ -73,7 +80,8 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
     .map(({ id }) => id);
   const dropped = [...next.strays.values()].filter((record) => record.status !== "cancelled" && hasBegun(record));
   run.rewrite(plan, [
-    ...withUndoTokens(run),
+    ...[...withFailedChild.values()].filter(({ status }) => status !== "running").map(withoutFailedChild),
+    ...withUndoTokens(run).map(withoutFailedChild),
     ...records,
     ...cleared,
     ...dropped.map(anew),
@@ -86,7 +94,11 @@ export function rerun(run: Run, { plan: given, from, downstream }: Rerun): Rerun
 /** A step that failed is open again, and so is what did not run for that. */
 export function reopenFailed(run: Run, step: Step): string | null {
   if (isCalledOff(run) || isCancelled(step)) return `step ${step.id} was cancelled, which is final`;
-  run.rewrite(run.plan, resetRecords(run.steps, reach([step], isRuledOut)));
+  const records = resetRecords(run.steps, reach([step], isRuledOut));
+  run.rewrite(
+    run.plan,
+    records.map((record) => Object.assign(record, { failedChild: run.steps.byId.get(record.id)?.record.failedChild })),
+  );
   run.turn("run.reopened");
   return null;
 }
@@ -95,6 +107,8 @@ export function reopenFailed(run: Run, step: Step): string | null {
 export function rollBack(run: Run, { plan, steps, version }: Run, { by, reason }: Attribution): string | null {
   if (run.steps.undos.length > 0 || version < (run.plan.restartVersion ?? 0))
     return `steps were undone since version ${version}, which a rollback cannot take back; call rerun()`; // WW2
+  const blocker = unfinishedChildUndo(run);
+  if (blocker !== null) return blocker;
   if (!run.turn("run.rolledBack")) return `it is ${run.status}, which is final`; // WW1
   const earlier = new Map(steps.records.map((record) => [record.id, record]));
   const records = run.steps.records.flatMap((record): readonly StepRecord[] => {
@@ -185,6 +199,10 @@ function anew(record: StepRecord): StepRecord {
   const { id, isPaused, isCancelling } = record;
   if (isCancelling === true) return { id, status: "cancelled" };
   return { id, status: "pending", isPaused: hasEnded(record) ? undefined : isPaused };
+}
+
+function withoutFailedChild(record: StepRecord): StepRecord {
+  return { ...record, failedChild: undefined };
 }
 
 function reopen(record: StepRecord): StepRecord {

@@ -3,6 +3,8 @@
  *
  * WR1. A status changes as its machine allows; only `rewrite` takes back that a step has ended.
  * WR2. A task or a child workflow that is given up is noted as a recall in the same change.
+ * WR3. While a child that was given up may still be undoing its steps, its step does not start again, and the run neither
+ *      begins its own undo nor ends.
  */
 import { FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
@@ -10,6 +12,7 @@ import type { Plan, Recall, RunChange, RunSummary, Snapshot, StepRecord, Workflo
 import { fillIn } from "./references.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
+import { mayUndo } from "./undo-steps.js";
 
 export type StepFields = Omit<StepRecord, "id" | "status">;
 export type RunIdentity = Pick<RunSummary, "id" | "tags" | "parent" | "depth" | "createdMs">;
@@ -24,6 +27,8 @@ export class Run {
   status: RunStatus;
   owner: string | null;
   recalls: Recall[];
+  /** The ids of the steps that have an awaited recall. */
+  readonly awaited = new Set<string>();
   /** The time of what is decided next. */
   nowMs: number;
   #changed = new Map<string, StepRecord>();
@@ -34,10 +39,11 @@ export class Run {
     const plan = unsealPlan(stored);
     this.summary = summary;
     this.plan = plan;
-    this.steps = new Steps(plan, steps);
+    this.steps = new Steps(plan, steps, this.awaited);
     this.status = summary.status;
     this.owner = summary.owner;
-    this.recalls = [...recalls];
+    this.recalls = [];
+    for (const recall of recalls) this.#addRecall(recall);
     this.nowMs = summary.updatedMs;
     this.#writtenPlan = summary.version === 0 ? null : plan;
   }
@@ -84,9 +90,9 @@ export class Run {
     return nextAlarmed === undefined ? null : Math.ceil(nextAlarmed.alarmMs);
   }
 
-  /** Stores the run in the current format from the next change on, so that older releases stand back from it. */
-  requireFormat(): void {
-    if (this.plan.format === undefined) this.plan = { ...this.plan, format: FORMAT };
+  /** Stores the run in at least this format from the next change on, so that older releases stand back from it. */
+  requireFormat(format: number = FORMAT): void {
+    if ((this.plan.format ?? 1) < format) this.plan = { ...this.plan, format };
   }
 
   note(event: WorkflowEvent): void {
@@ -115,9 +121,25 @@ export class Run {
   }
 
   /** Nobody waits for its present attempt any more, if it has one. */
-  giveUp({ isAtWork, isDetached, vertex, child }: Step): void {
-    if (isAtWork && isDetached)
-      this.recalls.push({ kind: vertex.kind as Recall["kind"], step: child.stepId, token: child.token }); // WR2
+  giveUp({ isAtWork, isDetached, vertex, child, undone }: Step): void {
+    if (!isAtWork || !isDetached) return;
+    const recall = { kind: vertex.kind as Recall["kind"], step: child.stepId, token: child.token };
+    // An undo step is given up only when an operator settles it, who then no longer wants to wait.
+    const isAwaited = undone === null && mayUndo(vertex.definition.workflow ?? []);
+    this.#addRecall(isAwaited ? { ...recall, isAwaited } : recall); // WR2
+  }
+
+  /** Removes the recalls that are done, and lets their steps start again. */
+  closeRecalls(isDone: (recall: Recall) => boolean): void {
+    const open = this.recalls.filter((recall) => !isDone(recall));
+    for (const id of this.awaited) {
+      const step = this.steps.byId.get(id);
+      if (step !== undefined) this.steps.unreviewed.push(step);
+    }
+    this.recalls = [];
+    this.awaited.clear();
+    for (const recall of open) this.#addRecall(recall);
+    this.note({ type: "attempts.recalled" });
   }
 
   /** Goes on by this plan, with these records in the place of those of their steps. */
@@ -130,7 +152,7 @@ export class Run {
     const needsFormat = this.plan.format !== undefined || records.some(({ childToken }) => childToken !== undefined);
     this.plan = plan;
     if (needsFormat) this.requireFormat();
-    this.steps = new Steps(this.plan, [...this.steps.records, ...records]);
+    this.steps = new Steps(this.plan, [...this.steps.records, ...records], this.awaited);
   }
 
   /** A value of a step's definition with its references filled in. */
@@ -182,7 +204,7 @@ export class Run {
       ...(startedMs !== null && { startedMs }),
       ...(definition.version !== undefined && { definitionVersion: definition.version }),
       ...(undo !== undefined && { undo }),
-      ...(status === "completed" && this.steps.completions > 0 && { isUndoable: true }),
+      ...(status === "completed" && this.steps.isUndoable && { isUndoable: true }),
       ...(format !== undefined && { format }),
     };
   }
@@ -192,6 +214,11 @@ export class Run {
     const { status, startedMs, createdMs } = this.summary;
     if (this.status === "pending") return null;
     return startedMs ?? (status === "pending" ? this.nowMs : createdMs);
+  }
+
+  #addRecall(recall: Recall): void {
+    this.recalls.push(recall);
+    if (recall.isAwaited === true) this.awaited.add(recall.step); // WR3
   }
 
   #put(step: Step, record: StepRecord): void {

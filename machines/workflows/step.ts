@@ -3,7 +3,7 @@ import { failurePolicyOf, signalsOf, type StepDefinition } from "./definition.js
 import type { Vertex } from "./graph.js";
 import type { Heap } from "./heap.js";
 import { hasEnded } from "./lifecycles.js";
-import type { StepRecord } from "./records.js";
+import type { FailedChild, StepRecord } from "./records.js";
 import { emptyTally, type Tally, type Verdict, verdictOf } from "./trigger-rules.js";
 
 /** What a mapped step has once its list is known. */
@@ -40,6 +40,8 @@ export class Step {
   countedGroups: readonly Step[] = NONE;
   /** In an undo step: the step that it undoes. */
   undone: Step | null = null;
+  /** In an undo step that continues the failed undo of a child workflow: that child. */
+  undoneChild: FailedChild | null = null;
 
   constructor(vertex: Vertex, record: StepRecord, place: number, group: Step | null) {
     this.vertex = vertex;
@@ -118,6 +120,8 @@ export class Step {
 
   /** Names the attempt that created its task or child workflow, which is an earlier one if it resumes or undoes a child. */
   get child(): { readonly stepId: string; readonly token: number } {
+    if (this.undone !== null && this.undoneChild !== null)
+      return { stepId: this.undone.id, token: this.undoneChild.token };
     if (this.undone !== null && this.vertex.kind === "workflow") return this.undone.child;
     return { stepId: this.id, token: this.record.childToken ?? this.record.token ?? 0 };
   }

@@ -9,7 +9,7 @@ import { hasEnded } from "./lifecycles.js";
 import type { Plan, StepRecord, UndoStatus } from "./records.js";
 import { Step } from "./step.js";
 import { countsElements, emptyTally } from "./trigger-rules.js";
-import { undoVertexOf } from "./undo-steps.js";
+import { childUndoIdOf, undoVertexOf } from "./undo-steps.js";
 
 export class Steps {
   /** Each after its dependencies. */
@@ -24,6 +24,8 @@ export class Steps {
   readonly stranded = new Set<Step>();
   /** The undo steps, in the order in which they run. */
   readonly undos: Step[] = [];
+  /** The records that have a `failedChild`, by id, strays included. */
+  readonly withFailedChild = new Map<string, StepRecord>();
   open = 0;
   running = 0;
   /** Attempts that a graceful cancellation lets finish. Clean-up steps wait for them. */
@@ -31,12 +33,16 @@ export class Steps {
   /** The highest `completionOrder` so far. */
   completions = 0;
   #failedUndos = 0;
+  readonly #held: ReadonlySet<string>;
   readonly #cleanups: Step[] = [];
   readonly #ready = new Heap(isBefore);
   readonly #alarms = new Heap<{ readonly atMs: number; readonly step: Step }>((one, other) => one.atMs < other.atMs);
 
-  constructor(plan: Plan, records: readonly StepRecord[]) {
+  /** `held` is a live set of the ids of steps that must not start. A step that leaves it has to be reviewed. */
+  constructor(plan: Plan, records: readonly StepRecord[], held: ReadonlySet<string> = new Set()) {
+    this.#held = held;
     this.strays = new Map(records.map((record) => [record.id, record]));
+    for (const record of this.strays.values()) this.#noteFailedChild(record);
     for (const vertex of graphOf(plan.definition) as readonly Vertex[]) {
       const step = this.#add(vertex, vertex.definition.id, null); // WS1
       for (const id of vertex.dependencies) step.follow(this.byId.get(id) as Step);
@@ -52,6 +58,11 @@ export class Steps {
     if (this.undos.length === 0) return undefined;
     if (this.#failedUndos > 0) return "failed";
     return this.open > 0 ? "running" : "completed";
+  }
+
+  /** Whether an undo of the run would have something to do. */
+  get isUndoable(): boolean {
+    return this.completions + this.withFailedChild.size > 0;
   }
 
   get records(): readonly StepRecord[] {
@@ -84,6 +95,7 @@ export class Steps {
     const { alarmMs } = step;
     this.#count(step, -1);
     step.record = record;
+    this.#noteFailedChild(record);
     this.#count(step, 1);
     if (step.alarmMs !== alarmMs) this.#watch(step);
     if (hasEnded(record)) this.#tellSuccessors(step);
@@ -101,7 +113,7 @@ export class Steps {
   /** The most urgent one that can start; it stays that until its record changes. */
   get nextReady(): Step | undefined {
     for (let step = this.#ready.first; step !== undefined; step = this.#ready.first) {
-      const isReady = step.record.status === "pending" && !step.isPaused;
+      const isReady = step.record.status === "pending" && !step.isPaused && !this.#held.has(step.id);
       if (isReady && hasRoom(step.group)) return step;
       this.#ready.take();
       step.isQueued = isReady;
@@ -144,13 +156,31 @@ export class Steps {
   #addUndos(): void {
     const records = [...this.strays.values()].filter(({ undoes }) => undoes !== undefined);
     for (const { id, undoes = "" } of records.toSorted((one, other) => (one.undoOrder ?? 0) - (other.undoOrder ?? 0))) {
-      const undone = this.byId.get(undoes) as Step;
-      const step = this.#add(undoVertexOf(undone.definition, undoes), id, null);
-      step.undone = undone;
+      const parent = this.withFailedChild.get(undoes);
+      const step =
+        parent !== undefined && id === childUndoIdOf(parent)
+          ? this.#addChildUndo(id, parent)
+          : this.#addUndo(id, undoes);
       const previous = this.undos.at(-1);
       if (previous !== undefined) step.follow(previous);
       this.undos.push(step);
     }
+  }
+
+  #addUndo(id: string, undoes: string): Step {
+    const undone = this.byId.get(undoes) as Step;
+    return Object.assign(this.#add(undoVertexOf(undone.definition, undoes), id, null), { undone });
+  }
+
+  /** A re-run may have removed the step that started the child. */
+  #addChildUndo(id: string, parent: StepRecord): Step {
+    const vertex = { ...undoVertexOf({ id: parent.id }, parent.id), dependencies: [] };
+    const undone = this.byId.get(parent.id) ?? new Step(vertex, parent, -1, null);
+    return Object.assign(this.#add(vertex, id, null), { undone, undoneChild: parent.failedChild });
+  }
+
+  #noteFailedChild(record: StepRecord): void {
+    if (record.failedChild !== undefined) this.withFailedChild.set(record.id, record);
   }
 
   /** Called once for a step: only `Run.rewrite` reopens it, with new `Steps`. */

@@ -140,7 +140,15 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
   const named = new Set([causes[0] ?? shown[0], holder].filter((step) => step !== undefined));
   const first = Array.from(named, (step) => `; step ${step.id} ${explainStep(run, step)}`).join("");
   const stands = `run ${id} is ${run.status}, ${progress.ended} of ${progress.total} steps have ended`;
-  return { status: run.status, explanation: `${stands}${explainOwner(run, orchestrators)}${first}`, steps };
+  return {
+    status: run.status,
+    explanation: `${stands}${explainOwner(run, orchestrators)}${first}${explainAwaited(run)}`,
+    steps,
+  };
+}
+
+function explainAwaited({ awaited: [id] }: Run): string {
+  return id === undefined ? "" : `; the cancelled child workflow of step ${id} has not finished undoing its steps`;
 }
 
 /** A failure that does not fail the run, or that only sums up the failures of elements. */
@@ -170,6 +178,7 @@ function explainStep(run: Run, step: Step): string {
     return `was ${status}${by === undefined ? "" : ` by ${by}`}${reason === undefined ? "" : `: ${reason}`}`;
   }
   if (step.isPaused) return "is paused: resume it";
+  if (run.awaited.has(step.id)) return "waits until its previous child workflow has ended";
   if (status === "unrunnable") return `cannot run: ${reason}; it continues once its executor is available`;
   if (status === "waiting" && step.signal === undefined) return explainWait(step);
   if (status === "retrying")

@@ -245,7 +245,7 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #rerun(id: string, options: RerunOptions): Promise<RerunDifference> {
-    const decide = await replan(this.#orchestrator.options, options);
+    const decide = await replan(this.#orchestrator.options, id, options);
     let difference: RerunDifference | string = "";
     if (options.dryRun === true) difference = decide(await loadRun(this.#state, id));
     else {

@@ -39,11 +39,13 @@ export async function runAsChild(node: Endpoint, attempt: Attempt, children: Chi
 }
 
 function outcomeOf(attempt: Attempt, state: WorkflowState): AttemptOutcome {
-  if (attempt.order.action === "undo") return undoOutcome(state);
+  return attempt.order.action === "undo" ? undoOutcome(state) : withChildUndo(endOf(attempt, state), state);
+}
+
+function endOf(attempt: Attempt, state: WorkflowState): AttemptOutcome {
   if (state.status === "cancelled" && attempt.isCancelling)
     return { status: "unrunnable", reason: "its child workflow was cancelled with it" };
-  if (state.status === "completed")
-    return withChildUndo(completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax), state);
+  if (state.status === "completed") return completed(attempt.assignment.stepId, state.output, attempt.valueBytesMax);
   const message = shortText(new ExecutionError(state).message);
   const cause = state.steps[state.failed[0] ?? ""]?.error;
   return state.status === "cancelled"

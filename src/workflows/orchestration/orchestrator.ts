@@ -1,10 +1,11 @@
 /** What one process does for workflows: it has executors, drives the runs that it owns, and leaves them to others when it closes. */
 import type { AttemptOutcome, AttemptRules } from "../../../machines/workflows/attempts.js";
-import { cancelChild } from "../../../machines/workflows/children.js";
+import { cancelChild, type ChildEnd } from "../../../machines/workflows/children.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Recall } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
+import { mayUndo } from "../../../machines/workflows/undo-steps.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { WaitTimeoutError, WrongStateError } from "../../errors.js";
 import { callUser, codeOf, propertyOf, surface } from "../../mishaps.js";
@@ -235,19 +236,28 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     await this.write(attempt.id, await childCreation(this, attempt));
   }
 
-  cancelChild(id: string, mode: "graceful" | "immediate"): Promise<void> {
-    return this.write(id, { apply: (run) => cancelChild(run, { mode, by: this.node.path, reason: UNWANTED }) });
+  /** Resolves with whether the child may have steps to undo. */
+  async cancelChild(id: string, mode: "graceful" | "immediate"): Promise<boolean> {
+    let hasUndo = false;
+    const apply = (run: Run): boolean => {
+      hasUndo = mayUndo(run.plan.definition);
+      return cancelChild(run, { mode, by: this.node.path, reason: UNWANTED });
+    };
+    await this.write(id, { apply });
+    return hasUndo;
   }
 
-  async recall(kind: Recall["kind"], id: string): Promise<void> {
+  async recall({ kind, isAwaited }: Recall, id: string, signal: AbortSignal): Promise<ChildEnd | null> {
     try {
       if (kind === "task") await tasks(this.node).cancel(id, { reason: UNWANTED });
-      else await this.cancelChild(id, "immediate");
+      else if ((await this.cancelChild(id, "immediate")) && isAwaited === true)
+        return await this.childEnded(id, signal);
     } catch (error) {
       const isAbsent =
         ["WORKFLOW_NOT_FOUND", "NOT_HOSTED"].includes(codeOf(error)) || propertyOf(error, "reason") === "UNKNOWN_TASK";
       if (!isAbsent) throw error;
     }
+    return null;
   }
 
   runEnded(run: Run): void {

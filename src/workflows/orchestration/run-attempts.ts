@@ -4,26 +4,24 @@
  * WD1. They are those that the written run has, while this process is its owner; all others are aborted.
  */
 import { attemptOf, type AttemptOutcome, type AttemptRules, endAttempt } from "../../../machines/workflows/attempts.js";
-import type { Recall } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { sleep } from "../../async/sleep.js";
 import type { Endpoint } from "../../node/node.js";
 import { toStepError } from "../definition/step-error.js";
-import { attemptId } from "../execution/assignment.js";
 import { Attempt, type AttemptPort } from "../execution/attempt.js";
 import { WITHDRAWN } from "../execution/task-steps.js";
 import { pauseAfterMs, wallMs } from "../execution/waiting.js";
-import type { Operation, RunWriter, WriterPort } from "./run-writer.js";
+import { type RecallsPort, RunRecalls } from "./run-recalls.js";
+import type { Operation, RunWriter } from "./run-writer.js";
 
-export interface AttemptsPort extends WriterPort {
+export interface AttemptsPort extends RecallsPort {
   readonly node: Endpoint;
   readonly rules: AttemptRules;
   readonly valueBytesMax: number;
   perform(attempt: Attempt, step: Step): Promise<AttemptOutcome>;
   /** When the task or child workflow of an attempt ended; null if it has not. */
   endedMs(attempt: Attempt, step: Step): Promise<number | null>;
-  recall(kind: Recall["kind"], id: string): Promise<void>;
 }
 
 export interface AttemptsOwner {
@@ -36,18 +34,17 @@ export interface AttemptsOwner {
 export class RunAttempts {
   /** By step id. */
   readonly byStep = new Map<string, Attempt>();
+  readonly recalls: RunRecalls;
   readonly #port: AttemptsPort;
   readonly #owner: AttemptsOwner;
   readonly #attemptPort: AttemptPort;
   readonly #progress = new Map<Attempt, unknown>();
-  /** Of the tasks and child workflows that were given up, by their ids. */
-  readonly #creations = new Map<string, Promise<unknown>>();
-  #isRecalling = false;
 
   constructor(port: AttemptsPort, owner: AttemptsOwner) {
     const { node, state, valueBytesMax } = port;
     this.#port = port;
     this.#owner = owner;
+    this.recalls = new RunRecalls(port, owner.writer);
     const progressed = (attempt: Attempt, value: unknown): void => {
       this.#progress.set(attempt, value);
       owner.progressed();
@@ -69,6 +66,7 @@ export class RunAttempts {
   abortAll(run: Run | null): void {
     for (const attempt of this.byStep.values()) this.#dismiss(attempt, run);
     this.#progress.clear();
+    this.recalls.stop();
   }
 
   flushProgress(): void {
@@ -85,31 +83,11 @@ export class RunAttempts {
     }
   }
 
-  /** Cancels the tasks and child workflows that the run has given up. They stay in its record until that is done. */
-  async recall({ summary, recalls }: Run): Promise<void> {
-    if (this.#isRecalling) return;
-    const idOf = ({ step, token }: Recall): string => attemptId(summary, step, token);
-    const kinds = new Map(recalls.map((recall) => [idOf(recall), recall.kind]));
-    const { writer } = this.#owner;
-    this.#isRecalling = true;
-    const told = await Promise.all(Array.from(kinds, ([id, kind]) => this.#tell(kind, id)));
-    this.#isRecalling = false;
-    if (!this.#owner.isOwned) return;
-    if (told.includes(false)) return writer.wake();
-    writer.submit({
-      apply: (run) => {
-        run.recalls = run.recalls.filter((recall) => !kinds.has(idOf(recall)));
-        run.note({ type: "attempts.recalled" });
-        return true;
-      },
-    });
-  }
-
   #dismiss(attempt: Attempt, run: Run | null): void {
     const { stepId } = attempt.assignment;
     this.byStep.delete(stepId);
     if (attempt.isOver) return;
-    if (attempt.creation !== null) this.#creations.set(attempt.id, attempt.creation);
+    if (attempt.creation !== null) this.recalls.afterCreation(attempt.id, attempt.creation);
     const record = run?.steps.byId.get(stepId)?.record;
     attempt.abort(
       record === undefined || record.status === "running"
@@ -159,19 +137,6 @@ export class RunAttempts {
       }
     }
     return null;
-  }
-
-  async #tell(kind: Recall["kind"], id: string): Promise<boolean> {
-    await Promise.allSettled([this.#creations.get(id) ?? Promise.resolve()]);
-    this.#creations.delete(id);
-    try {
-      await this.#port.recall(kind, id);
-      return true;
-    } catch (error) {
-      this.#port.complain(error);
-      await sleep(this.#port.clock, pauseAfterMs(Infinity), this.#port.signal);
-      return false;
-    }
   }
 }
 

@@ -141,7 +141,7 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     this.isStranded = hasForeignStep || run.steps.stranded.size > 0;
     this.#port.isolation.release(this, (id) => blocked.includes(id) || this.#attempts.byStep.has(id));
     if (!this.#needsSlot(run)) this.#port.freeSlot(this);
-    if (run.recalls.length > 0) void this.#attempts.recall(run);
+    this.#attempts.recalls.match(run);
     if (this.#port.phase !== "leaving") this.#plan(run);
   }
 

@@ -30,7 +30,7 @@ export class SagaJudge {
       this.#seen.set(step.id, step.record);
       if (before?.status === step.record.status && before.token === step.record.token) continue;
       if (step.undone === null) this.#declaredStepChanged(run, step, before);
-      else this.#undoStepChanged(run, step, step.undone);
+      else if (step.undoneChild === null) this.#undoStepChanged(run, step, step.undone);
     }
     if (run.status === "completed") {
       assert.equal(run.steps.undos.length, 0, `${this.#id} completed with undo steps`);
@@ -83,7 +83,10 @@ export class SagaJudge {
     for (const other of run.steps.byId.values()) {
       if (other.undone === null) assert.ok(hasEnded(other.record), `${at} starts while ${other.id} is open`);
       else if (other !== step) assert.ok(!other.isAtWork, `${at} runs beside ${other.id}`);
-      if (other.undone !== null && this.#effectOf(other.undone).position > effect.position)
+      if (
+        other.undone !== null &&
+        (other.undoneChild !== null || this.#effectOf(other.undone).position > effect.position)
+      )
         assert.match(other.record.status, /^(completed|skipped)$/, `${at} starts before ${other.id}`);
     }
   }

@@ -14,8 +14,11 @@ import {
 } from "../../../machines/workflows/attempts.js";
 import {
   cancelChild,
+  type ChildEnd,
   childOrderOf,
   directChild,
+  recallKey,
+  settleRecalls,
   undoOutcome,
   withChildUndo,
 } from "../../../machines/workflows/children.js";
@@ -27,13 +30,14 @@ import { stepError } from "../../../machines/workflows/retry.js";
 import { rerun, rollBack } from "../../../machines/workflows/rewind.js";
 import { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
-import { retryUndo } from "../../../machines/workflows/undo.js";
+import { retryUndo, unsettledChildren } from "../../../machines/workflows/undo.js";
 import { explain, stateOf } from "../../../machines/workflows/views.js";
 import { seededRandom } from "../../../src/testing/world/prng.js";
 import type { Random } from "../../../src/time/clock.js";
 import { checkWorkflow } from "../../../src/workflows/definition/definition-checks.js";
 import { TRIGGER_RULES } from "../../../src/workflows.js";
 import { pick } from "../simulation/dags.js";
+import { FamilyJudge } from "./family-judge.js";
 import { SagaJudge } from "./saga-judge.js";
 
 const COMPLETED: AttemptOutcome = { status: "completed", result: 1 };
@@ -43,6 +47,22 @@ const OUTCOMES: readonly AttemptOutcome[] = [
   { status: "failed", error: { name: "Error", message: "never", isFinal: true } },
   { status: "lost", reason: "gone" },
   { status: "skipped", reason: "not needed" },
+];
+
+const UNDO_OUTCOMES: readonly AttemptOutcome[] = [
+  ...OUTCOMES,
+  ...Array.from(
+    { length: 3 },
+    () => ({ status: "failed", error: { name: "Error", message: "no", isFinal: true } }) as const,
+  ),
+];
+
+const CHILD_FIELDS: readonly Partial<StepDefinition>[] = [
+  { retry: { initialDelayMs: 0 } },
+  { retry: { initialDelayMs: 0 }, timeoutMs: 600 },
+  { timeoutMs: 600, allowFailure: true },
+  { map: { over: [0, 1] } },
+  { undo: "undo", timeoutMs: 900 },
 ];
 
 function randomSaga(random: Random, depth: number): readonly StepDefinition[] {
@@ -65,6 +85,7 @@ function randomSaga(random: Random, depth: number): readonly StepDefinition[] {
         { ...base, firstOf: [`${id}.yes`, `${id}.no`], timeoutMs: 900 },
         { ...base, runOnCancel: true, ...(random() < 0.3 && { map: { over: [0, 1] } }) },
         depth < 2 ? { ...base, workflow: randomSaga(random, depth + 1) } : undoable,
+        depth < 2 ? { ...base, workflow: randomSaga(random, depth + 1), ...pick(random, CHILD_FIELDS) } : undoable,
       ]),
     );
   }
@@ -75,6 +96,7 @@ interface Member {
   run: Run;
   readonly history: RunChange[];
   readonly judge: SagaJudge;
+  readonly family: FamilyJudge;
 }
 
 class SagaWorld {
@@ -93,7 +115,7 @@ class SagaWorld {
   start(id: string, steps: readonly StepDefinition[]): Member {
     const plan = { definition: { steps }, variables: {}, context: {}, maxParallel: pick(this.#random, [1, 10]) };
     const run = Run.create({ id, tags: [], parent: null, depth: 0, createdMs: this.nowMs }, plan);
-    const member = { run, history: [], judge: new SagaJudge(id) };
+    const member = { run, history: [], judge: new SagaJudge(id), family: new FamilyJudge() };
     this.members.set(id, member);
     this.commit(member, () => setPaused(run, "resumed", {}));
     return member;
@@ -101,13 +123,14 @@ class SagaWorld {
 
   /** Decides and stores one version. Sometimes the next one is decided on a copy that was loaded from the history. */
   commit(member: Member, decide: (run: Run) => unknown): void {
-    const { run, history, judge } = member;
+    const { run, history, judge, family } = member;
     run.nowMs = this.nowMs;
     for (const stage of [decide, () => ringAlarms(run, this.#rules), () => startSteps(run, this.#rules)]) {
       stage(run);
       judge.observe(run);
       advance(run);
       judge.observe(run);
+      family.observe(run);
     }
     const change = run.takeChange("writer");
     if (change === null) return;
@@ -124,7 +147,7 @@ class SagaWorld {
       this.#recall(member);
       const atWork = [...member.run.steps.byId.values()].filter((step) => step.isAtWork);
       const step = pick(this.#random, atWork) as Step | undefined;
-      const outcome = step === undefined ? null : this.#outcomeOf(member.run, step);
+      const outcome = step === undefined ? null : this.#outcomeOf(member, step);
       this.commit(
         member,
         (run) => step !== undefined && outcome !== null && endAttempt(run, step, outcome, this.#rules),
@@ -144,14 +167,24 @@ class SagaWorld {
       (run) => random() < 0.4 && cancel(run, random() < 0.5 ? { mode } : { mode, branch: step.id }),
       (run) => updateStep(run, step.id, { status: pick(random, ["completed", "failed", "skipped"] as const), by: "x" }),
       (run) => retryUndo(run, {}),
-      (run) => rerun(run, { plan: run.plan, from: pick(random, [null, null, [step.id]]), downstream: random() < 0.7 }),
+      (run) => this.#rerun(member, run, pick(random, [null, null, [step.id]])),
       (run) =>
         random() < 0.4 &&
         rollBack(run, new Run({ ...run.summary, version: earlier }, snapshotOf(member.history.slice(0, earlier))), {}),
       (run) => takeOver(run, "next", this.#rules),
       (run) => explain(run, []) && stateOf(run),
     ];
-    this.commit(member, pick(random, commands));
+    if (random() < 0.1) this.commit(pick(random, [...this.members.values()]), (run) => retryUndo(run, {}));
+    else this.commit(member, pick(random, commands));
+  }
+
+  #rerun({ family }: Member, run: Run, from: readonly string[] | null): void {
+    const settledChildren = unsettledChildren(run).flatMap(({ id }) => {
+      const child = (this.members.get(id) as Member).run;
+      return hasEnded(child) && child.summary.undo !== "failed" ? id : [];
+    });
+    const result = rerun(run, { plan: run.plan, from, downstream: this.#random() < 0.7, settledChildren });
+    if (typeof result !== "string") family.observeRerun(run);
   }
 
   /** Resumes whatever is paused and retries a failed undo. */
@@ -168,19 +201,19 @@ class SagaWorld {
   }
 
   #recall(member: Member): void {
-    for (const { step: stepId, token } of member.run.recalls) {
-      const child = this.childOf(member.run, { stepId, token });
+    const ends = new Map<string, ChildEnd | null>();
+    for (const recall of member.run.recalls) {
+      const child = this.childOf(member.run, { stepId: recall.step, token: recall.token });
       if (child !== undefined) this.commit(child, (run) => cancelChild(run, { mode: "immediate" }));
+      if (child === undefined || recall.isAwaited !== true) ends.set(recallKey(recall), null);
+      else if (hasEnded(child.run)) ends.set(recallKey(recall), child.run.summary);
     }
-    if (member.run.recalls.length === 0) return;
-    this.commit(member, (run) => {
-      run.recalls = [];
-      run.note({ type: "attempts.recalled" });
-    });
+    if (ends.size > 0) this.commit(member, (run) => settleRecalls(run, ends));
   }
 
-  #outcomeOf(parent: Run, step: Step): AttemptOutcome | null {
-    if (step.vertex.kind !== "workflow") return this.isCalm ? COMPLETED : pick(this.#random, OUTCOMES);
+  #outcomeOf({ run: parent, family }: Member, step: Step): AttemptOutcome | null {
+    if (step.vertex.kind !== "workflow")
+      return this.isCalm ? COMPLETED : pick(this.#random, step.undone === null ? OUTCOMES : UNDO_OUTCOMES);
     const order = childOrderOf(step);
     const found = this.childOf(parent, step.child);
     assert.ok(found !== undefined || order.action !== "undo", `${step.id} has no child to undo`);
@@ -190,13 +223,15 @@ class SagaWorld {
         `${parent.summary.id}/${step.child.stepId}.${step.child.token}`,
         step.definition.workflow as StepDefinition[],
       );
+    if (found === undefined) family.add(step.child, () => child.run);
     this.commit(child, (run) => directChild(run, order, "parent"));
     if (step.record.isCancelling === true) this.commit(child, (run) => cancelChild(run, { mode: "graceful" }));
     const { summary } = child.run;
     if (!hasEnded(summary)) return null;
     if (order.action === "undo") return undoOutcome(summary);
     if (summary.status === "completed") return withChildUndo(COMPLETED, summary);
-    return { status: "failed", error: stepError(summary.status === "failed" ? "CHILD_FAILED" : "CHILD_CANCELLED", "") };
+    const error = stepError(summary.status === "failed" ? "CHILD_FAILED" : "CHILD_CANCELLED", "");
+    return withChildUndo({ status: "failed", error }, summary);
   }
 }
 

@@ -11,6 +11,7 @@ import {
   workSteps,
 } from "../../../src/workflows.js";
 import { fail, type OpenBackend, openStage, statuses, untilSteps } from "../conformance/stage.js";
+import { testChildUndo } from "./child-undo.js";
 
 const YEAR_MS = 365 * 86_400_000;
 const QUICK = { maxAttempts: 2, initialDelayMs: 0 };
@@ -42,6 +43,9 @@ export function testFeatures(open: OpenBackend): void {
   });
   describe("compensation", () => {
     testCompensation(open);
+  });
+  describe("the undo of a child", () => {
+    testChildUndo(open);
   });
   describe("re-runs", () => {
     testReruns(open);
