@@ -2,6 +2,7 @@
 import type { Mutation } from "../../simulation/mutations/mutation.js";
 
 const ATTEMPTS = "machines/workflows/attempts.ts";
+const CHILDREN = "machines/workflows/children.ts";
 const WRITER = "src/workflows/orchestration/run-writer.ts";
 const ORCHESTRATION = "src/workflows/orchestration";
 const DRIVER = `${ORCHESTRATION}/run-driver.ts`;
@@ -121,6 +122,55 @@ const BUGS: readonly (readonly [name: string, bug: string, file: string, find: s
     "",
   ],
   ["slow-retention", "retention falls behind", `${ORCHESTRATION}/retention.ts`, "this.#ends += 1;", ""],
+  [
+    "child-undo-unseen",
+    "a parent ignores the failed undo of a child that failed",
+    CHILDREN,
+    'if (undo === "failed") return',
+    "if (false) return",
+  ],
+  [
+    "recall-undo-unseen",
+    "a parent ignores the failed undo of a child that it aborted",
+    CHILDREN,
+    'child?.undo !== "failed"',
+    "true",
+  ],
+  [
+    "undo-overtakes",
+    "a parent undoes its steps while a child still does",
+    "machines/workflows/advance.ts",
+    " || run.awaited.size > 0",
+    "",
+  ],
+  [
+    "retry-overtakes",
+    "a step is retried while its child is being undone",
+    "machines/workflows/steps.ts",
+    " && !this.#held.has(step.id)",
+    "",
+  ],
+  [
+    "retry-after-failed-undo",
+    "a step is retried although its child's undo has failed",
+    "machines/workflows/advance.ts",
+    "failedChild !== undefined && ",
+    "false && ",
+  ],
+  [
+    "rerun-after-failed-undo",
+    "a run is re-run although a child's undo has failed",
+    "machines/workflows/rewind.ts",
+    "unfinishedChildUndo(run, settledChildren)",
+    "null",
+  ],
+  [
+    "recall-unawaited",
+    "an orchestrator does not wait for the child that it aborted",
+    `${ORCHESTRATION}/orchestrator.ts`,
+    "isAwaited === true",
+    "false",
+  ],
 ];
 
 export const WORKFLOW_MUTATIONS: readonly Mutation[] = BUGS.map(([name, bug, file, find, replace]) => ({

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { applyEdit } from "../../simulation/mutations/mutation.js";
 import { runCore } from "./core-run.js";
+import { FamilyRun } from "./family-run.js";
 import { WORKFLOW_MUTATIONS } from "./mutations.js";
 import { SchedulingRun } from "./scheduling-run.js";
 import { WorkflowsRun } from "./workflows-run.js";
@@ -13,6 +14,11 @@ it.each([1, 2])("keeps every promise with seed %i", async (seed) => {
 
 it.each([10, 11, 12, 13, 14])("keeps the scheduling rules with seed %i", async (seed) => {
   await expect(new SchedulingRun(seed).run()).resolves.toBeUndefined();
+});
+
+it("undoes children before their parent through crashes, with 5 seeds", async () => {
+  for (let seed = 1; seed <= 5; seed += 1)
+    await expect(new FamilyRun(seed).run(), `seed ${seed}`).resolves.toBeUndefined();
 });
 
 it("keeps the core's promises with 100 seeds", () => {

@@ -21,6 +21,7 @@ import { World } from "../../node/kit.js";
 import { runSaga } from "../features/saga-simulation.js";
 import { runCore } from "./core-run.js";
 import { expectedEnds, pick, randomSteps, type Script } from "./dags.js";
+import { FamilyRun } from "./family-run.js";
 import { judge } from "./judge.js";
 import { SchedulingRun } from "./scheduling-run.js";
 
@@ -75,12 +76,17 @@ export class WorkflowsRun {
     const calmMs = world.nowMs;
     const broken = await world.settle(this.#finish(), 2 * CALM_MS).then(() => this.#complaints[0] ?? null, textOf);
     return {
-      broken: broken ?? (hasScene ? await new SchedulingRun(this.#seed).run().then(() => null, textOf) : null),
+      broken: broken ?? (hasScene ? await this.#scenes().then(() => null, textOf) : null),
       steps: world.clock.steps,
       calls: this.#begun.length,
       handovers: this.#replaced,
       recoveryMs: world.nowMs - calmMs,
     };
+  }
+
+  async #scenes(): Promise<void> {
+    await new SchedulingRun(this.#seed).run();
+    await new FamilyRun(this.#seed).run();
   }
 
   #boot(name: string): void {
