@@ -51,6 +51,7 @@ export type ErrorCode =
   | "STALE_TOKEN"
   | "TASK_FAILED"
   | "TASK_REVOKED"
+  | "ID_CONFLICT"
   | "ACTOR_TEST_FAILED"
   | ActorErrorCode
   | MachineErrorCode
@@ -652,6 +653,26 @@ export class TaskFailedError extends FractalTreeError {
     this.state = state;
     this.taskType = taskType;
     this.failure = failure;
+  }
+}
+
+/** An id belongs to a task of another type or a run of another workflow, whose result is not the one that was asked for. */
+export class IdConflictError extends FractalTreeError {
+  override readonly name = "IdConflictError";
+  readonly id: string;
+  /** The task type or workflow that the id belongs to. */
+  readonly existing: string;
+  /** The task type or workflow that the caller asked for. */
+  readonly requested: string;
+
+  constructor(kind: "task type" | "workflow", id: string, existing: string, requested: string) {
+    super(
+      "ID_CONFLICT",
+      `the id ${id} belongs to the ${kind} ${existing}, so ${requested} was not started; use another id`,
+    );
+    this.id = id;
+    this.existing = existing;
+    this.requested = requested;
   }
 }
 

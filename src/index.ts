@@ -11,6 +11,7 @@ export {
   DependencyDownError,
   DuplicatePathError,
   FractalTreeError,
+  IdConflictError,
   InvalidOptionError,
   InvalidPathError,
   InvalidTemplateError,

@@ -76,6 +76,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
       round: 0,
     }),
   TaskRevokedError: () => new errors.TaskRevokedError("t1", "shop.a cancelled it"),
+  IdConflictError: () => new errors.IdConflictError("task type", "order-7", "ship", "refund"),
   BarrierBrokenError: () => new errors.BarrierBrokenError(BROKEN),
   OrchestrationError: () => new errors.OrchestrationError("WORKFLOW_NOT_FOUND", "there is no run r1"),
   DependencyError: () => new errors.DependencyError({ reason: "cycle", path: ["a", "b", "a"] }),
