@@ -3,6 +3,7 @@
  * repeats the request with the answer's `rest`, which keeps out tasks that were created or died after the first request.
  */
 import type { Board } from "./board.js";
+import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
 import { matches, matching } from "./filters.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
@@ -13,7 +14,7 @@ export function sweep(board: Board, request: RequestOf<"task.sweep">): TaskOutco
   const isOpen = (id: string): boolean =>
     action === "cancel"
       ? board.row(id)[4] <= untilMs && board.end(id) === undefined
-      : board.stand(id).sinceMs <= untilMs;
+      : board.stand(id).sinceMs <= untilMs && successorOf(board, board.task(id)) === undefined;
   // Cancelling the newest first keeps a freed permit from starting a task that is about to be cancelled.
   const ids = Array.from(matching(board, filter, action === "cancel")).filter(isOpen);
   let [left, count] = [Math.min(ids.length, rest?.count ?? Infinity), 0];

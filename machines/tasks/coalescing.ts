@@ -1,7 +1,20 @@
-/** Debounce and replace: `latest` leads from a task type and a key to the newest unfinished task that has them. */
+/**
+ * Debounce and replace. Of the tasks with one type and key, only the newest may start an attempt (TK11).
+ *
+ * `latest` leads from a type and a key to the newest task while it is unfinished, and `latest ended` while it can be
+ * redriven. A task that gets a successor records that in its own row or its end, because it may outlive the successor.
+ */
 import { type Board, weigh } from "./board.js";
 import type { Debounce } from "./requests.js";
-import type { Task, TaskRow } from "./rows.js";
+import { type Task, type TaskRow, toTask } from "./rows.js";
+
+const LATEST_ENDED = "latest ended";
+/** Matches `replacedMessage`, and no message of a cancellation by a user. */
+const REPLACED = /^task (?![^]* cancelled it)([^]+) replaced it$/;
+
+export function replacedMessage(successor: string): string {
+  return `task ${successor} replaced it`;
+}
 
 function keyOf({ type, debounce, replace }: Task): string | null {
   if (debounce !== null) return `debounce\n${type}\n${debounce.key}`;
@@ -14,14 +27,54 @@ export function earlierOf(board: Board, task: Task): string | undefined {
   return key === null ? undefined : (board.get("latest", key) as string | undefined);
 }
 
-export function rememberLatest(board: Board, task: Task): void {
+/** Returns the newest other task with the same type and key, if it is unfinished or can be redriven. */
+export function predecessorOf(board: Board, task: Task): string | undefined {
   const key = keyOf(task);
-  if (key !== null) board.set("latest", key, task.id);
+  if (key === null) return undefined;
+  const id = (board.get("latest", key) ?? board.get(LATEST_ENDED, key)) as string | undefined;
+  // An older root does not maintain `latest ended`: it may have forgotten the task, or reused its id.
+  return id !== undefined && id !== task.id && board.has(id) && keyOf(board.task(id)) === key ? id : undefined;
 }
 
-export function forgetLatest(board: Board, task: Task): void {
+/** Returns the id of a newer task with the same type and key, if there has been one. */
+export function successorOf(board: Board, task: Task): string | undefined {
+  if (keyOf(task) === null) return undefined;
+  const recorded = board.row(task.id)[1]?.replacedBy ?? REPLACED.exec(board.end(task.id)?.message ?? "")?.[1];
+  if (recorded !== undefined) return recorded;
+  // An older root records only the successor that cancels a task.
+  const other = predecessorOf(board, task);
+  return other !== undefined && board.task(other).createdMs > task.createdMs ? other : undefined;
+}
+
+/** Records the successor of a task that is running or has ended. */
+export function markReplaced(board: Board, id: string, replacedBy: string): void {
+  const [type, terms, ...rest] = board.row(id);
+  const row: TaskRow = [type, { ...terms, replacedBy }, ...rest];
+  const archived = board.archived(id);
+  if (archived === undefined) board.add(id, row);
+  else board.dead.set(id, [row, ...archived.slice(1)]);
+  board.count(weigh(archived ?? row));
+}
+
+export function rememberLatest(board: Board, task: Task): void {
   const key = keyOf(task);
-  if (key !== null && board.get("latest", key) === task.id) board.delete("latest", key);
+  if (key === null) return;
+  board.set("latest", key, task.id);
+  board.drop(LATEST_ENDED, key);
+}
+
+/** Call it when a task has ended. */
+export function endLatest(board: Board, task: Task, isRedrivable: boolean): void {
+  const key = keyOf(task);
+  if (key === null || board.get("latest", key) !== task.id) return;
+  board.delete("latest", key);
+  if (isRedrivable) board.set(LATEST_ENDED, key, task.id);
+}
+
+/** Call it when an ended task is deleted. */
+export function forgetLatest(board: Board, id: string, row: TaskRow): void {
+  const key = row[1] === null ? null : keyOf(toTask(id, row));
+  if (key !== null && board.get(LATEST_ENDED, key) === id) board.delete(LATEST_ENDED, key);
 }
 
 /** Gives a task that no worker has had the newer input, and restarts its delay unless it is due already. */

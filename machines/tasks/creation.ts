@@ -2,11 +2,11 @@
 import { admit, isKeyed, limitWait } from "./admission.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
-import { debounceInto, earlierOf, rememberLatest } from "./coalescing.js";
+import { debounceInto, earlierOf, markReplaced, predecessorOf, rememberLatest, replacedMessage, successorOf } from "./coalescing.js";
 import { endEarly, shortEnd } from "./ends.js";
 import { findObstacle } from "./obstacles.js";
 import { dequeue, findQueue, queueFor } from "./queues.js";
-import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue } from "./refusals.js";
+import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { restore } from "./retention.js";
 import { type Task, termsOf, toTask, toTaskRow, usesFlowControl } from "./rows.js";
@@ -38,9 +38,9 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
-  if (earlier !== undefined) replaceTask(board, earlier, task);
   if (terms !== null && usesFlowControl(task)) {
     board.usesFlowControl = true;
+    replacePredecessor(board, task);
     rememberLatest(board, task);
   }
   const queueId = avoids === null ? queueToJoin(board, task) : null;
@@ -56,9 +56,13 @@ function idOfKey(board: Board, key: string): string | undefined {
   return (board.get("keys", key) ?? board.get("dead keys", key)) as string | undefined;
 }
 
-function replaceTask(board: Board, earlier: string, { id, replace }: Task): void {
-  if (replace === null || (board.stand(earlier).state === "running" && replace.cancelsRunning !== true)) return;
-  endEarly(board, earlier, { state: "cancelled", message: `task ${id} replaced it` });
+/** The predecessor starts no further attempt (TK11). A running one goes on, unless `cancelsRunning` is set. */
+function replacePredecessor(board: Board, task: Task): void {
+  const earlier = predecessorOf(board, task);
+  if (earlier === undefined) return;
+  const goesOn = board.stand(earlier).state === "running" && task.replace?.cancelsRunning !== true;
+  if (goesOn || board.end(earlier) !== undefined) markReplaced(board, earlier, task.id);
+  else endEarly(board, earlier, { state: "cancelled", message: replacedMessage(task.id) });
 }
 
 /** Stores `runAtMs` and the first delay of a debounce as `delayMs`. */
@@ -145,22 +149,28 @@ export function pinTask(board: Board, id: string, worker: string | null): TaskOu
   return { type: "task.pinned" };
 }
 
-/** As if it was created now. */
+/** Queues an ended task again with all its attempts. A due time in the future stays. */
 export function redriveTask(board: Board, id: string): TaskOutcome {
-  const { state, round } = board.stand(id);
+  const { state, round, dueMs } = board.stand(id);
   const refusal = board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board);
   if (refusal !== null) return { refusal };
+  const task = board.task(id);
+  const successor = successorOf(board, task);
+  if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
   restore(board, id);
   board.move(id, "task.redriven", {
     attempts: 0,
     interruptions: 0,
     avoids: null,
-    dueMs: board.nowMs,
+    dueMs: Math.max(dueMs, board.nowMs),
     round: round + 1,
   });
   board.ends.delete(id);
   board.delete("progress", id);
   board.note("task.redriven", id, null);
-  admit(board, board.task(id));
+  replacePredecessor(board, task);
+  rememberLatest(board, task);
+  if (dueMs > board.nowMs) board.wakeAt(board.alarmOf("due", id), dueMs);
+  else admit(board, task);
   return { type: "task.redriven" };
 }

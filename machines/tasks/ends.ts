@@ -3,7 +3,7 @@ import { admit, freePermit, isKeyed, limitWait, park, passRateLimit, withdraw } 
 import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
-import { forgetLatest } from "./coalescing.js";
+import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
@@ -31,7 +31,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   board.note(EVENTS[state], id, stand.worker, message === "" ? undefined : { message });
   if (stand.state === "running") stopRunning(board, task, stand);
   else stopWaiting(board, task, stand);
-  forgetLatest(board, task);
+  endLatest(board, task, state !== "completed");
   const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
   const end = shortEnd(board, whole);
   endBlocking(board, end);
@@ -111,10 +111,19 @@ export function failAttempt(board: Board, task: Task, { error, isFinal }: Failur
     return endTask(board, id, { state: "dead", message: `attempt ${attempts} failed: ${error.message}` });
   }
   board.note("task.failed", id, stand.worker, { message: error.message });
+  if (cancelIfReplaced(board, task)) return;
   takeBack(board, task, { avoids: null });
   const delayMs = backoffOf(task, board.stand(id), error);
   if (delayMs === 0) admit(board, task);
   else board.wakeAt(board.alarmOf("due", id), board.nowMs + delayMs);
+}
+
+/** Ends a running task instead of queueing it again, if it has a successor (TK11). Returns whether it did. */
+function cancelIfReplaced(board: Board, task: Task): boolean {
+  const successor = successorOf(board, task);
+  if (successor === undefined) return false;
+  endTask(board, task.id, { state: "cancelled", message: replacedMessage(successor) });
+  return true;
 }
 
 function keepFailure(board: Board, id: string, failure: TaskFailure): void {
@@ -133,6 +142,7 @@ function takeBack(board: Board, task: Task, change: Partial<Stand>): void {
 export function interruptClaim(board: Board, claim: Claim): void {
   if (claim.isVoid) return closeClaim(board, claim, "left");
   const task = board.task(claim.task);
+  if (cancelIfReplaced(board, task)) return closeClaim(board, claim, "left");
   const interruptions = board.stand(task.id).interruptions + Number(!claim.isOffer);
   if (interruptions > board.limits.interruptionsMax) return bury(board, claim, interruptions);
   board.deleteClaim(claim);
@@ -157,6 +167,7 @@ function bury(board: Board, claim: Claim, interruptions: number): void {
 /** Its worker does not want it now: that costs nothing. */
 export function releaseClaim(board: Board, claim: Claim, avoids: string | null): void {
   const task = board.task(claim.task);
+  if (cancelIfReplaced(board, task)) return closeClaim(board, claim, "left");
   board.note("task.released", task.id, claim.worker);
   takeBack(board, task, avoids === null ? {} : { avoids });
   closeClaim(board, claim, "left");

@@ -40,7 +40,7 @@ export function explain(board: Board, id: string): string {
   switch (stand.state) {
     case "delayed":
       return stand.attempts === 0
-        ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${forMs} ms ago`
+        ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${board.nowMs - task.createdMs} ms ago`
         : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
     case "limited":
       return explainPause(board, task) ?? explainLimit(board, task);

@@ -21,6 +21,7 @@ export type TaskRefusalCode =
   | "STALE_TOKEN"
   | "NOT_WAITING"
   | "ROOT_TOO_OLD"
+  | "REPLACED"
   | "NOT_ENDED";
 
 export interface TaskRefusal extends Refusal {
@@ -143,6 +144,11 @@ export const ROOT_TOO_OLD: TaskRefusal = {
 export function notWaiting(id: string, state: string): TaskRefusal {
   const message = `task ${id} is ${state}: only a task that is delayed, limited or waiting can be assigned to a worker`;
   return { code: "NOT_WAITING", message, details: { id, state } };
+}
+
+export function replaced(id: string, successor: string): TaskRefusal {
+  const message = `task ${id} cannot be retried, because task ${successor} with the same key is newer: create a new task to run its input again`;
+  return { code: "REPLACED", message, details: { id, successor } };
 }
 
 export function notEnded(id: string, state: string): TaskRefusal {

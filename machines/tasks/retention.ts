@@ -5,6 +5,7 @@
  * of its own, so successes cannot evict it. To a root that does not know these tables it is simply forgotten.
  */
 import { type Board, weigh } from "./board.js";
+import { forgetLatest } from "./coalescing.js";
 import { INLINE_BYTES_MAX, type TaskEnd } from "./requests.js";
 import { type DeadRow, type EndRow, toStand } from "./rows.js";
 
@@ -49,6 +50,7 @@ function evict(board: Board, id: string): void {
   // An older root may have reused the id.
   dropDead(board, id);
   if (end[0][0] === "dead") archive(board, id, end, key);
+  else forgetLatest(board, id, board.row(id));
   if (key !== null && board.get("keys", key) === id) board.delete("keys", key);
   board.tasks.delete(id);
   board.ends.delete(id);
@@ -81,6 +83,7 @@ function dropDead(board: Board, id: string): void {
   if (row === undefined) return;
   const key = row[0][1]?.idempotencyKey ?? null;
   if (key !== null && board.get("dead keys", key) === id) board.delete("dead keys", key);
+  forgetLatest(board, id, row[0]);
   board.dead.delete(id);
 }
 

@@ -25,7 +25,10 @@ export type TaskRow = readonly [
 ];
 
 /** What a wish says beside id, type and input: of most tasks, nothing. */
-type Terms = Partial<Omit<TaskTerms, "input">>;
+type Terms = Partial<Omit<TaskTerms, "input">> & {
+  /** The task that has succeeded this one: see `coalescing.ts`. */
+  readonly replacedBy?: string;
+};
 
 export const NO_NEEDS: Needs = Object.freeze({});
 const NO_TERMS: Terms = {};

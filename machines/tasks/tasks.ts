@@ -12,6 +12,7 @@
  * TK8. No more handlers with one rate limit key start within any window than the limit allows, however late assignments arrive.
  * TK9. No task of a paused type is assigned, and none that waits keeps a task of another type from its limits.
  * TK10. A task that was interrupted repeatedly takes all slots of its worker, so that a task that kills its process dies alone.
+ * TK11. A task starts no attempt once a newer task has its type and its debounce or replace key.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";

@@ -131,11 +131,17 @@ export interface Tasks {
    * @throws TaskFailedError, WaitTimeoutError, RequestRefusedError (`UNKNOWN_TASK`)
    */
   result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>;
-  /** Retries a task that is dead, cancelled or expired, with all its attempts. @throws RequestRefusedError (`NOT_ENDED`) */
+  /**
+   * Retries a task that is dead, cancelled or expired, with all its attempts. A due time in the future stays.
+   *
+   * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key)
+   */
   redrive(id: string, wait?: HostWaitOptions): Promise<void>;
   /**
    * Retries all tasks that match, and counts them. `state` is `dead` by default, or else `cancelled` or `expired`.
-   * Not atomic: if it throws, the tasks that it has reached stay redriven. @throws RequestRefusedError (`TOO_MANY_TASKS`)
+   * Skips tasks that a newer one has replaced. Not atomic: if it throws, the tasks that it has reached stay redriven.
+   *
+   * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */
   redriveMany(selection?: TaskSelection & HostWaitOptions, wait?: HostWaitOptions): Promise<{ readonly count: number }>;
   /** Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused. */

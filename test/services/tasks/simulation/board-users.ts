@@ -119,6 +119,6 @@ export class BoardUsers {
       if (isWrong || before?.what === "task.completed") return [`${task}: ${what} after ${before?.what}`];
       latest.set(task, entry);
     }
-    return claimsDuringPauses(entries);
+    return [...claimsDuringPauses(entries), ...this.#flow.claimsAfterSuccessors(entries)];
   }
 }

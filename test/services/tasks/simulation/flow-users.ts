@@ -11,12 +11,16 @@ export class FlowUsers {
   /** By debounce key, the latest input that the root has confirmed, and the latest that a handler got. */
   readonly #confirmed = new Map<string, number>();
   readonly #indexed = new Map<string, number>();
+  /** The ids of the tasks of the type `save`, which all have one key. */
+  readonly #saves = new Set<string>();
+  readonly #isDebouncing: boolean;
   #edits = 0;
   #isFlooding: boolean;
 
   constructor(stage: Stage) {
     this.#stage = stage;
     this.#isFlooding = stage.random() < 0.1;
+    this.#isDebouncing = stage.random() < 0.5;
   }
 
   work(leaf: Leaf): Promise<unknown> {
@@ -27,6 +31,10 @@ export class FlowUsers {
           this.#indexed.set(key, Math.max(edit, this.#indexed.get(key) ?? 0));
           return leaf.pause(300);
         },
+        save: async ({ attempt }) => {
+          await leaf.pause(this.#stage.random() * 300);
+          if (attempt === 1) throw new Error("conflict");
+        },
         watch: ({ signal }) => new Promise<void>((resolve) => whenAborted(signal, resolve)),
       },
       { capabilities: { process: leaf.name } },
@@ -34,8 +42,8 @@ export class FlowUsers {
   }
 
   act(leaf: Leaf): Promise<unknown> {
-    const acts = [this.#pause, this.#debounce, this.#replace, this.#retryAtOnce, this.#cancelAtOnce] as const;
-    return pick(this.#stage.random, ...acts)(leaf);
+    const acts = [this.#debounce, this.#replace, this.#retryBesideSuccessor, this.#retryAtOnce, this.#cancelAtOnce];
+    return pick(this.#stage.random, this.#pause, ...acts)(leaf);
   }
 
   readonly #pause = async (leaf: Leaf): Promise<void> => {
@@ -56,6 +64,19 @@ export class FlowUsers {
 
   readonly #replace = async (leaf: Leaf): Promise<void> => {
     await tasks(leaf.node).create({ type: "draft", replace: { key: "one" } });
+  };
+
+  /** A successor finds the task before it running, waiting for its retry, or dead. */
+  readonly #retryBesideSuccessor = async (leaf: Leaf): Promise<void> => {
+    const { random } = this.#stage;
+    const board = tasks(leaf.node);
+    const retry = { initialDelayMs: 600, maxAttempts: pick(random, 1, 2, 2) };
+    const terms = this.#isDebouncing ? { debounce: { key: "doc", delayMs: 20 } } : { replace: { key: "doc" } };
+    for (let round = 0; round < 2; round += 1) {
+      this.#saves.add((await board.create({ type: "save", retry, ...terms })).id);
+      await leaf.pause(random() * 500);
+    }
+    await board.redriveMany({ type: "save", state: pick(random, "dead", "cancelled") });
   };
 
   readonly #retryAtOnce = async (leaf: Leaf): Promise<void> => {
@@ -88,6 +109,16 @@ export class FlowUsers {
       ...lost.map(([key, edit]) => `edit ${edit} of ${key} was accepted, and never ran`),
       ...(drafts.length > 1 ? [`${drafts.length} tasks with one replace key wait`] : []),
     ];
+  }
+
+  /** By the root's own record, only the newest task with a key is claimed (TK11). */
+  claimsAfterSuccessors(trail: readonly TrailEntry[]): readonly string[] {
+    let newest = "";
+    return trail.flatMap(({ what, task = "" }) => {
+      if (!this.#saves.has(task)) return [];
+      if (what === "task.created") newest = task;
+      return what === "task.claimed" && task !== newest ? [`${task} was claimed after its successor ${newest}`] : [];
+    });
   }
 
   /** The last act of some runs: so many tasks end that all others are evicted, except the dead. */

@@ -191,7 +191,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     bug: "other ended tasks evict dead ones",
     file: "machines/tasks/retention.ts",
     find: 'if (end[0][0] === "dead") archive(board, id, end, key);',
-    replace: "",
+    replace: "if (false) archive(board, id, end, key);",
   },
   {
     name: "bulk-stops-early",
@@ -199,6 +199,27 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     file: "machines/tasks/bulk.ts",
     find: "rest: left === 0 ?",
     replace: "rest: true ?",
+  },
+  {
+    name: "retry-after-successor",
+    bug: "a task that fails while it has a successor is retried",
+    file: "machines/tasks/ends.ts",
+    find: "if (successor === undefined) return false;",
+    replace: "if (true) return false;",
+  },
+  {
+    name: "backoff-outlives-successor",
+    bug: "a debounced task that waits for its retry survives its successor",
+    file: "machines/tasks/creation.ts",
+    find: "if (earlier === undefined) return;",
+    replace: "if (earlier === undefined || task.debounce !== null) return;",
+  },
+  {
+    name: "bulk-revives-replaced",
+    bug: "a bulk retry runs tasks that have a successor",
+    file: "machines/tasks/coalescing.ts",
+    find: "if (keyOf(task) === null) return undefined;",
+    replace: "if (keyOf(task) === null || board.end(task.id) !== undefined) return undefined;",
   },
   {
     name: "retry-by-timer",
