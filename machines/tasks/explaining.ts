@@ -6,7 +6,8 @@ import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from
 import { findObstacle } from "./obstacles.js";
 import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
-import { throttledTable } from "./rate-limits.js";
+import { oldestWindowMs, throttledTable } from "./rate-limits.js";
+import type { RateLimit } from "./requests.js";
 import type { Stand, Task } from "./rows.js";
 
 export function summaryOf({ id, type }: Task, { state, sinceMs, worker }: Stand): TaskSummary {
@@ -78,12 +79,28 @@ function explainPause(board: Board, { type }: Task): string | null {
 }
 
 function explainLimit(board: Board, { id, limit, rateLimit }: Task): string {
-  if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined) {
-    const { key, max, perMs } = rateLimit;
-    return `the rate limit ${key} allows ${max} starts in ${perMs} ms: ${board.size(throttledTable(key))} tasks wait for it`;
-  }
+  if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined)
+    return explainRateLimit(board, id, rateLimit);
   if (limit === null) return "waits for others with its key";
-  return `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${limit.max} may: it waits until one of them ends`;
+  const first = board.task(board.table(`limited ${limit.key}`).first() ?? id);
+  const { max } = first.limit ?? limit;
+  const whose = max === limit.max ? "" : `; that is the limit of task ${first.id}, which is ahead of this one`;
+  return `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${max} may: it waits until one of them ends${whose}`;
+}
+
+/** Tasks pass in order, so the limit of the first one applies. An earlier start counts for the period that it had. */
+function explainRateLimit(board: Board, id: string, own: RateLimit): string {
+  const waiting = board.table(throttledTable(own.key));
+  const first = board.task(waiting.first() ?? id);
+  const { key, max, perMs } = first.rateLimit ?? own;
+  const windowMs = oldestWindowMs(board, key) ?? perMs;
+  return [
+    `the rate limit ${key} allows ${max} starts in ${perMs} ms: ${waiting.size} tasks wait for it`,
+    ...(max === own.max && perMs === own.perMs
+      ? []
+      : [`that is the limit of task ${first.id}, which is ahead of this one`]),
+    ...(windowMs > perMs ? [`starts under an earlier limit still count for ${windowMs} ms each`] : []),
+  ].join("; ");
 }
 
 function explainWait(board: Board, task: Task, stand: Stand): string {

@@ -63,3 +63,10 @@ export function endWindow(board: Board, window: string): Cooling {
   board.delete("cooling", window);
   return cooling;
 }
+
+/** Returns the `perMs` of the oldest start that still counts for this key. */
+export function oldestWindowMs(board: Board, key: string): number | undefined {
+  for (const [window, cooling] of board.entries("cooling"))
+    if ((cooling as Cooling)[0] === key) return Number(window.split(" ", 2)[1]);
+  return undefined;
+}
