@@ -12,6 +12,8 @@ import { restore } from "./retention.js";
 import { type Task, termsOf, toTask, toTaskRow, usesFlowControl } from "./rows.js";
 import { CREATED } from "./short-forms.js";
 
+const VERSION = /@\d+$/;
+
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null): TaskOutcome {
   const terms = termsOf(withPushTimeout(board, withDelay(board, wish)));
@@ -26,13 +28,13 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   ]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
-  if (known !== undefined) return knownTask(board, known);
+  if (known !== undefined) return knownTask(board, known, task.type);
   const earlier = earlierOf(board, task);
   if (earlier !== undefined && task.debounce !== null && board.stand(earlier).token === null) {
     const tooLarge = refuseValue(board, "input", task.input);
     if (tooLarge !== null) return { refusal: tooLarge };
     debounceInto(board, earlier, task.input, task.debounce);
-    return knownTask(board, earlier);
+    return knownTask(board, earlier, task.type);
   }
   const obstacle = findObstacle(board, task);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
@@ -73,7 +75,15 @@ function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish {
   return { ...rest, delayMs: Math.max(0, runAtMs - nowMs) };
 }
 
-function knownTask(board: Board, id: string): TaskOutcome {
+/** Returns the task's type if it differs from the requested one. `mail`, `mail@1` and `mail@2` count as the same. */
+function otherTypeOf(board: Board, id: string, requested: string): string | undefined {
+  const [type] = board.row(id);
+  return type.replace(VERSION, "") === requested.replace(VERSION, "") ? undefined : type;
+}
+
+function knownTask(board: Board, id: string, requestedType: string): TaskOutcome {
+  const otherType = otherTypeOf(board, id, requestedType);
+  if (otherType !== undefined) return { type: "task.known", id, otherType };
   const needsWorker = board.end(id) === undefined && board.stand(id).state !== "running";
   const obstacle = needsWorker ? findObstacle(board, board.task(id)) : null;
   return obstacle === null ? { type: "task.known", id } : { type: "task.known", id, obstacle: obstacle.message };
@@ -99,7 +109,9 @@ function withPushTimeout({ limits }: Board, wish: TaskWish): TaskWish {
 }
 
 /** Has the client told how it ends, or tells it now. */
-export function followTask(board: Board, id: string): TaskOutcome {
+export function followTask(board: Board, { id, taskType }: RequestOf<"task.follow">): TaskOutcome {
+  const otherType = taskType === undefined ? undefined : otherTypeOf(board, id, taskType);
+  if (otherType !== undefined) return { type: "task.followed", round: board.stand(id).round, end: null, otherType };
   const end = board.end(id);
   if (end !== undefined) return { type: "task.followed", round: end.round, end: shortEnd(board, end) };
   const { lease } = board.asker;

@@ -189,7 +189,7 @@ export type TaskRequest =
   /** A task that ran alone has done so for `aloneMs`: its worker takes others again. */
   | ({ readonly type: "task.share" } & ClaimName)
   /** Has the client told how it ends. */
-  | { readonly type: "task.follow"; readonly id: string }
+  | { readonly type: "task.follow"; readonly id: string; readonly taskType?: string }
   | { readonly type: "task.describe"; readonly id: string }
   | ({ readonly type: "task.list" } & TaskFilter & PageWish)
   | ({ readonly type: "queue.list" } & PageWish)
@@ -301,10 +301,10 @@ export type TaskAnswer =
   | { readonly type: "worker.described"; readonly worker: WorkerDescription | null }
   /** `obstacle`: why no worker in the tree can run it. */
   | { readonly type: "task.created"; readonly obstacle?: string }
-  /** There is one with this id or idempotency key. */
-  | { readonly type: "task.known"; readonly id: string; readonly obstacle?: string }
-  /** `end` is null as long as it has not ended. */
-  | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null }
+  /** There is one with this id or idempotency key. `otherType`: its type, if that is not the requested one. */
+  | { readonly type: "task.known"; readonly id: string; readonly obstacle?: string; readonly otherType?: string }
+  /** `end` is null as long as it has not ended. With `otherType`, which is as above, the task is not followed. */
+  | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null; readonly otherType?: string }
   | { readonly type: "task.described"; readonly task: TaskDescription }
   | ({ readonly type: "task.listed" } & Page<TaskSummary>)
   | ({ readonly type: "queue.listed" } & Page<TaskQueue>)

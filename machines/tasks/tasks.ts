@@ -211,7 +211,7 @@ function ofTask(board: Board, request: OfTask): TaskOutcome {
     case "task.read":
       return { type: "task.value", value: request.what === "input" ? board.task(id).input : board.end(id)?.result };
     case "task.follow":
-      return followTask(board, id);
+      return followTask(board, request);
     case "task.cancel":
       return cancelTask(board, id, request);
     case "task.resolve":

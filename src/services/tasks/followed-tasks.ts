@@ -6,7 +6,7 @@
  */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
 import { Registry } from "../../calls/registry.js";
-import { TaskFailedError } from "../../errors.js";
+import { IdConflictError, TaskFailedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -65,9 +65,11 @@ export class FollowedTasks {
   }
 
   /** Has the board tell, or hears at once that it has ended. It never rejects: the follower's result does. */
-  async follow(follower: Follower): Promise<void> {
+  async follow(follower: Follower, taskType?: string): Promise<void> {
+    const request = { type: "task.follow", id: follower.id, ...(taskType !== undefined && { taskType }) } as const;
     const ask = async (line: BoardLine): Promise<void> => {
-      const { round, end } = await line.propose<"task.followed">({ type: "task.follow", id: follower.id });
+      const { round, end, otherType } = await line.propose<"task.followed">(request);
+      if (otherType !== undefined) throw new IdConflictError("task type", follower.id, otherType, taskType ?? "");
       follower.end = end ?? follower.end;
       this.confirm(follower, line, round);
     };
@@ -75,11 +77,11 @@ export class FollowedTasks {
     await this.#board.withLine(ask).catch((error: unknown) => this.fail(follower, error));
   }
 
-  /** @throws TaskFailedError, WaitTimeoutError, the signal's reason */
-  async waitFor(id: string, options: WaitOptions): Promise<unknown> {
+  /** @throws TaskFailedError, WaitTimeoutError, the signal's reason, IdConflictError if the task is not of `taskType` */
+  async waitFor(id: string, options: WaitOptions, taskType?: string): Promise<unknown> {
     const deadline = this.#deadline(id, options);
     const follower = this.add(id);
-    void this.follow(follower);
+    void this.follow(follower, taskType);
     return await this.#race(follower, deadline);
   }
 

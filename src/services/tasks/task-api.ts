@@ -27,7 +27,7 @@ export interface Task<Result = unknown> {
   readonly isNew: boolean;
   /** Why no registered worker can run it; null if one can. The task waits all the same. */
   readonly obstacle: string | null;
-  /** What its handler returned. @throws TaskFailedError */
+  /** What its handler returned. @throws TaskFailedError, IdConflictError if the existing task is of another type */
   readonly result: Promise<Result>;
 }
 
@@ -123,7 +123,7 @@ export interface Tasks {
   ): Promise<{ readonly count: number }>;
   /** Completes a task by hand. Returns its state afterwards: it may have ended before. @throws RequestRefusedError (`TOO_LARGE`) */
   resolve(id: string, result?: unknown, wait?: HostWaitOptions): Promise<TaskState>;
-  /** Waits for the result of a task of a declared type. The declaration supplies the type, and is not checked. */
+  /** Waits for the result of a task of a declared type. @throws IdConflictError if the task is of another type */
   result<Input, Result>(declared: DeclaredTask<Input, Result>, id: string, options?: WaitOptions): Promise<Result>;
   /**
    * Waits for a task's result, from any node. `timeoutMs` and `signal` end the wait, not the task.

@@ -1,7 +1,9 @@
 /** Creates tasks, each once, whatever becomes of the lease meanwhile. */
 import type { TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
 import { usesFlowControl } from "../../../machines/tasks/rows.js";
+import { IdConflictError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
 import type { AnswerTo } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Task } from "./task-api.js";
@@ -43,11 +45,23 @@ export class TaskCreator {
       const { obstacle = null } = answer;
       if (answer.type === "task.known") {
         this.#followed.forget(follower);
+        if (answer.otherType !== undefined) return this.#conflict(answer.id, answer.otherType, wish.type);
         return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
       }
       this.#followed.confirm(follower, line, 0);
       return { id: task.id, isNew: true, obstacle, result: follower.result };
     }
+  }
+
+  /** The call is deduplicated, but the existing task's result is not the one that the caller expects. */
+  #conflict(id: string, existing: string, requested: string): Task {
+    const { node, path } = this.#board;
+    const error = new IdConflictError("task type", id, existing, requested);
+    coreOf(node)?.log?.warn({ event: "task.idConflict", path, task: id, type: requested, existing }, error.message);
+    const result = Promise.reject(error);
+    // A result need not be awaited.
+    result.catch(() => {});
+    return { id, isNew: false, obstacle: null, result };
   }
 
   async #follow(id: string): Promise<Pick<Task, "id" | "result">> {

@@ -144,7 +144,8 @@ class TasksOfNode implements Tasks {
 
   async result(first: string | Declared, ...rest: readonly unknown[]): Promise<never> {
     const [id, options = {}] = (isDeclared(first) ? rest : [first, ...rest]) as [string, WaitOptions?];
-    return (await this.#followed.waitFor(taskName("id", id), options)) as never;
+    const taskType = isDeclared(first) ? first.name : undefined;
+    return (await this.#followed.waitFor(taskName("id", id), options, taskType)) as never;
   }
 
   async redrive(id: string, wait?: HostWaitOptions): Promise<void> {
