@@ -3,6 +3,7 @@
  *
  * TF1. Notices and answers overtake each other. An end counts once the board has said in which round the task was when it was asked:
  *      who has just redriven a task does not get its former end.
+ * TF2. A result settles however late it is awaited. A task is no longer followed once its result is unreachable and not awaited.
  */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
 import { Registry } from "../../calls/registry.js";
@@ -13,34 +14,21 @@ import { onAbort } from "../../shared-listeners.js";
 import { type Deadline, deadlineOf } from "../../async/deadline.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
+import { Follower } from "./task-follower.js";
 import { unpackValue } from "./task-values.js";
 
 const whyLate = (): string => "explain() shows what it waits for";
 const nothing = (): void => {};
 
-/** One who waits for one task. */
-export class Follower {
-  readonly id: string;
-  readonly result: Promise<unknown>;
-  resolve: (result: unknown) => void = nothing;
-  reject: (error: unknown) => void = nothing;
-  /** Null until the board has answered. */
-  round: number | null = null;
-  /** The latest end that was told. */
-  end: TaskEnd | null = null;
-
-  constructor(id: string) {
-    this.id = id;
-    this.result = new Promise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
-  }
-}
+/** Up to this many results are held strongly: that is cheaper, and keeps garbage collection out of simulations. */
+const STRONG_MAX = 1_024;
 
 export class FollowedTasks {
   readonly #board: RemoteBoard;
   readonly #followers = new Registry<{ all: readonly Follower[] }>();
+  readonly #collected = new FinalizationRegistry<string>((id) => {
+    for (const follower of this.#followers.get(id)?.all ?? []) if (follower.isCollected) this.forget(follower);
+  });
   #line: BoardLine | null = null;
   #unkeep = nothing;
 
@@ -55,6 +43,15 @@ export class FollowedTasks {
     if (others === undefined) this.#followers.add(id, { all: [follower] });
     else others.all = [...others.all, follower];
     return follower;
+  }
+
+  /** Returns the follower's result for a user who may never await it (TF2). */
+  handOut(follower: Follower): Promise<unknown> {
+    const { id, result } = follower;
+    if (this.#followers.size <= STRONG_MAX && (this.#followers.get(id)?.all.length ?? 0) <= STRONG_MAX) return result;
+    follower.weaken();
+    this.#collected.register(result, id);
+    return result;
   }
 
   /** The board will tell this line's lease, which is kept as long as something is followed. */
@@ -112,8 +109,6 @@ export class FollowedTasks {
 
   fail(follower: Follower, error: unknown): void {
     this.forget(follower);
-    // Whoever does not want the result need not hear of a failure.
-    follower.result.catch(nothing);
     follower.reject(error);
   }
 
@@ -130,7 +125,7 @@ export class FollowedTasks {
     if (end.state !== "completed") return this.fail(follower, new TaskFailedError(end));
     this.forget(follower);
     if (end.isLarge !== true) return follower.resolve(unpackValue(end.result));
-    this.#board.read(end.id, "result").then(follower.resolve, (error: unknown) => this.fail(follower, error));
+    this.#board.read(end.id, "result").then((value) => follower.resolve(value), (error: unknown) => this.fail(follower, error));
   }
 
   #keep(line: BoardLine): void {

@@ -49,7 +49,7 @@ export class TaskCreator {
         return { ...(await this.#follow(answer.id)), isNew: wish.id === "" && answer.id === task.id, obstacle };
       }
       this.#followed.confirm(follower, line, 0);
-      return { id: task.id, isNew: true, obstacle, result: follower.result };
+      return { id: task.id, isNew: true, obstacle, result: this.#followed.handOut(follower) };
     }
   }
 
@@ -67,7 +67,7 @@ export class TaskCreator {
   async #follow(id: string): Promise<Pick<Task, "id" | "result">> {
     const follower = this.#followed.add(id);
     await this.#followed.follow(follower);
-    return { id, result: follower.result };
+    return { id, result: this.#followed.handOut(follower) };
   }
 }
 
