@@ -74,6 +74,26 @@ export class DraftTable {
       if (isNew && value !== undefined) yield [key, value];
   }
 
+  /**
+   * The keys from `start` on, or from the first or last one if there is no such key. What is deleted meanwhile is left
+   * out, and what is added meanwhile is not seen.
+   */
+  *keysFrom(start: string | null, isBackward: boolean): Generator<string> {
+    const rows = this.#row === null ? [] : [this.#row, ...(this.#laterRows?.values() ?? [])];
+    const added = rows.filter(({ isNew }) => isNew).map(({ key }) => key);
+    const from = start !== null && this.#before.get(start) !== undefined ? start : null;
+    const stored = this.#before.keysFrom?.(from, isBackward) ?? this.#scanFrom(from, isBackward);
+    const parts = isBackward ? [from === null ? added.toReversed() : [], stored] : [stored, added];
+    for (const keys of parts) for (const key of keys) if (this.get(key) !== undefined) yield key;
+  }
+
+  /** For tables that cannot seek. */
+  #scanFrom(start: string | null, isBackward: boolean): readonly string[] {
+    const keys = Array.from(this.#tables.entries(this.#name), ([key]) => key);
+    if (isBackward) keys.reverse();
+    return start === null ? keys : keys.slice(keys.indexOf(start));
+  }
+
   /** The key that was set first. It goes on where it was: a batch takes hundreds from the front of one table. */
   first(): string | undefined {
     while (this.#first === undefined && this.#size > 0) {

@@ -14,6 +14,10 @@ export class LinkedList<Item extends Linked<Item>> {
     return this.#first;
   }
 
+  get last(): Item | null {
+    return this.#last;
+  }
+
   get isEmpty(): boolean {
     return this.#first === null;
   }

@@ -23,6 +23,8 @@ export interface Tables {
 export interface TableView {
   readonly size: number;
   get(key: string): unknown;
+  /** The keys from `start` on, without a look at the others. From the first or last one if there is no such key. */
+  keysFrom?(start: string | null, isBackward: boolean): Iterable<string>;
 }
 
 export function viewOf(tables: Tables, name: string): TableView {

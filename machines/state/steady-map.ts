@@ -57,6 +57,13 @@ export class SteadyMap<Value extends {} | null> {
     }
   }
 
+  /** The keys from `start` on, or from the first or last one if there is no such key. The map must not change meanwhile. */
+  *keysFrom(start: string | null, isBackward: boolean): Iterable<string> {
+    const given = start === null ? undefined : this.#slots.get(start);
+    let slot = given?.value === undefined ? (isBackward ? this.#order.last : this.#order.first) : given;
+    for (; slot !== null; slot = isBackward ? slot.previous : slot.next) yield slot.key;
+  }
+
   /** As the iterator, with `since`. */
   *dated(): Iterable<{ readonly key: string; readonly value: unknown; readonly since: number }> {
     for (let slot = this.#order.first; slot !== null; slot = slot.next) if (slot.value !== undefined) yield slot;
