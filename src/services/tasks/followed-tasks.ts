@@ -25,9 +25,11 @@ const STRONG_MAX = 1_024;
 
 export class FollowedTasks {
   readonly #board: RemoteBoard;
-  readonly #followers = new Registry<{ all: readonly Follower[] }>();
-  readonly #collected = new FinalizationRegistry<string>((id) => {
-    for (const follower of this.#followers.get(id)?.all ?? []) if (follower.isCollected) this.forget(follower);
+  readonly #followers = new Registry<Set<Follower>>();
+  /** It holds its followers weakly, because an awaited one refers to its result. */
+  readonly #collected = new FinalizationRegistry<WeakRef<Follower>>((held) => {
+    const follower = held.deref();
+    if (follower !== undefined) this.forget(follower);
   });
   #line: BoardLine | null = null;
   #unkeep = nothing;
@@ -40,17 +42,17 @@ export class FollowedTasks {
   add(id: string): Follower {
     const follower = new Follower(id);
     const others = this.#followers.get(id);
-    if (others === undefined) this.#followers.add(id, { all: [follower] });
-    else others.all = [...others.all, follower];
+    if (others === undefined) this.#followers.add(id, new Set<Follower>().add(follower));
+    else others.add(follower);
     return follower;
   }
 
   /** Returns the follower's result for a user who may never await it (TF2). */
   handOut(follower: Follower): Promise<unknown> {
     const { id, result } = follower;
-    if (this.#followers.size <= STRONG_MAX && (this.#followers.get(id)?.all.length ?? 0) <= STRONG_MAX) return result;
+    if (this.#followers.size <= STRONG_MAX && (this.#followers.get(id)?.size ?? 0) <= STRONG_MAX) return result;
     follower.weaken();
-    this.#collected.register(result, id);
+    this.#collected.register(result, new WeakRef(follower));
     return result;
   }
 
@@ -101,7 +103,7 @@ export class FollowedTasks {
   }
 
   ended(end: TaskEnd): void {
-    for (const follower of this.#followers.get(end.id)?.all ?? []) {
+    for (const follower of this.#followers.get(end.id) ?? []) {
       follower.end = end;
       this.#settle(follower);
     }
@@ -114,8 +116,8 @@ export class FollowedTasks {
 
   forget(follower: Follower): void {
     const same = this.#followers.get(follower.id);
-    if (same !== undefined) same.all = same.all.filter((each) => each !== follower);
-    if (same?.all.length === 0) this.#followers.delete(follower.id);
+    same?.delete(follower);
+    if (same?.size === 0) this.#followers.delete(follower.id);
     if (this.#followers.size === 0) this.#letGo();
   }
 
@@ -147,7 +149,7 @@ export class FollowedTasks {
   #followAnew({ lease }: BoardLine): void {
     this.#letGo();
     const reason: unknown = lease.signal.reason;
-    for (const follower of [...this.#followers.values()].flatMap(({ all }) => all)) {
+    for (const follower of [...this.#followers.values()].flatMap((same) => [...same])) {
       if (codeOf(reason) !== "LEASE_LOST") this.fail(follower, reason);
       else if (follower.round !== null) void this.follow(follower);
     }

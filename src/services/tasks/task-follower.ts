@@ -60,10 +60,6 @@ export class Follower {
     return this.#deref() as TaskResult;
   }
 
-  get isCollected(): boolean {
-    return this.#deref() === undefined;
-  }
-
   weaken(): void {
     if (!this.#isAwaited && this.#result instanceof TaskResult) this.#result = new WeakRef(this.#result);
   }
