@@ -3,7 +3,7 @@ import type { Board } from "./board.js";
 import type { TaskFilter } from "./requests.js";
 import type { TaskState } from "./task.js";
 
-export function matches(board: Board, id: string, { state, taskType, capability }: TaskFilter): boolean {
+function matches(board: Board, id: string, { state, taskType, capability }: TaskFilter): boolean {
   return (
     (taskType === undefined || board.row(id)[0] === taskType) &&
     (state === null || board.stand(id).state === state) &&
@@ -11,16 +11,26 @@ export function matches(board: Board, id: string, { state, taskType, capability 
   );
 }
 
-/** The ids of matching tasks, oldest first unless `isNewestFirst`. */
-export function* matching(board: Board, filter: TaskFilter, isNewestFirst: boolean): Iterable<string> {
-  const ids = candidates(board, filter.state);
-  for (const id of isNewestFirst ? Array.from(ids).toReversed() : ids) if (matches(board, id, filter)) yield id;
+/** The ids of matching tasks, oldest first unless `isNewestFirst`. It begins at the task `start`, if the board has it. */
+export function* matching(
+  board: Board,
+  filter: TaskFilter,
+  isNewestFirst: boolean,
+  start: string | null = null,
+): Iterable<string> {
+  const { state } = filter;
+  const oldestFirst = state === null || state === "dead" ? ["dead", tableWith(state)] : [tableWith(state)];
+  const tables = isNewestFirst ? oldestFirst.toReversed() : oldestFirst;
+  const first = start === null ? -1 : tables.findIndex((table) => isIn(board, table, start));
+  for (const [place, table] of tables.entries()) {
+    if (place < first) continue;
+    for (const id of board.table(table).keysFrom(place === first ? start : null, isNewestFirst))
+      if ((table !== "dead" || isIn(board, table, id)) && matches(board, id, filter)) yield id;
+  }
 }
 
-function* candidates(board: Board, state: TaskState | null): Iterable<string> {
-  if (state === null || state === "dead")
-    for (const [id] of board.dead.entries()) if (board.archived(id) !== undefined) yield id;
-  for (const [id] of board.entries(tableWith(state))) yield id;
+function isIn(board: Board, table: string, id: string): boolean {
+  return (table === "dead" ? board.archived(id) : board.get(table, id)) !== undefined;
 }
 
 /** The smallest table that has all tasks in this state. */

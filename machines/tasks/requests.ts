@@ -69,6 +69,8 @@ export interface TaskFilter {
 export interface SweepRest {
   readonly untilMs: number;
   readonly count: number;
+  /** The task to continue with, and its round. An older root leaves it out, and starts each decision at the beginning. */
+  readonly next?: readonly [id: string, round: number];
 }
 
 /** Why an operation is requested, and by which person or program. */

@@ -14,7 +14,7 @@ import type { WaitOptions } from "../../node/wait.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { OpenBlocker } from "./task-blockers.js";
 import type { DeclaredTask, DeclaredTaskOptions } from "./task-definition.js";
-import type { ListOptions, TaskListOptions, TaskSelection } from "./task-lists.js";
+import type { BulkOptions, ListOptions, TaskListOptions, TaskSelection } from "./task-lists.js";
 import type { TaskOptions, WorkOptions } from "./task-options.js";
 import type { TrailOptions } from "./task-trail.js";
 import type { Witness, WitnessOptions, WitnessSink } from "./task-witness.js";
@@ -118,7 +118,7 @@ export interface Tasks {
   /** Cancels all unfinished tasks that match, and counts them. The selection must not be empty. Not atomic. */
   cancelMany(
     selection: TaskSelection,
-    options?: TaskActionOptions,
+    options?: TaskActionOptions & BulkOptions,
     wait?: HostWaitOptions,
   ): Promise<{ readonly count: number }>;
   /** Completes a task by hand. Returns its state afterwards: it may have ended before. @throws RequestRefusedError (`TOO_LARGE`) */
@@ -143,7 +143,7 @@ export interface Tasks {
    *
    * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */
-  redriveMany(selection?: TaskSelection & HostWaitOptions, wait?: HostWaitOptions): Promise<{ readonly count: number }>;
+  redriveMany(selection?: TaskSelection & BulkOptions & HostWaitOptions, wait?: HostWaitOptions): Promise<{ readonly count: number }>;
   /** Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused. */
   pause(type: TaskType, options?: TaskActionOptions, wait?: HostWaitOptions): Promise<boolean>;
   /** Assigns tasks of a type again. Returns false if it was not paused. */

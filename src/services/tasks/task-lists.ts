@@ -4,7 +4,7 @@ import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../../
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { oneOf, positiveInteger } from "../../option-checks.js";
+import { callable, oneOf, positiveInteger } from "../../option-checks.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -33,6 +33,12 @@ export interface TaskSelection {
 export interface TaskListOptions extends ListOptions, TaskSelection {
   /** @default "oldest" */
   readonly order?: "oldest" | "newest" | undefined;
+}
+
+/** Options of `cancelMany` and `redriveMany`. */
+export interface BulkOptions {
+  /** Called after each batch. `total` counts the matches at the start; fewer are handled if some end meanwhile. */
+  readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;
 }
 
 export const SELECTION = ["state", "type", "capability"];
@@ -85,8 +91,10 @@ const SWEEP_LIMIT = 1_024;
 export async function sweep(
   board: RemoteBoard,
   request: Omit<RequestOf<"task.sweep">, "type" | "rest" | "limit">,
+  { onProgress }: BulkOptions,
   until: AbortSignal | undefined,
 ): Promise<{ readonly count: number }> {
+  if (onProgress !== undefined) callable("onProgress", onProgress);
   let count = 0;
   let rest: SweepRest | null = null;
   for (let limit = SWEEP_LIMIT; ;) {
@@ -94,6 +102,7 @@ export async function sweep(
       const answer: AnswerTo<"task.swept"> = await board.insist({ type: "task.sweep", ...request, rest, limit }, until);
       count += answer.count;
       rest = answer.rest;
+      onProgress?.({ count, total: count + (rest?.count ?? 0) });
       if (rest === null) return { count };
     } catch (error) {
       // The decision did not fit into a record of a log with small ones, and was not taken.

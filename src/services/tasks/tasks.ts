@@ -27,6 +27,7 @@ import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, mergeOptions, typeOf } from "./task-definition.js";
 import {
+  type BulkOptions,
   collect,
   type ListOptions,
   listTasks,
@@ -124,13 +125,13 @@ class TasksOfNode implements Tasks {
     return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
   }
 
-  async cancelMany(selection: TaskSelection, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<Count> {
+  async cancelMany(selection: TaskSelection, options: TaskActionOptions & BulkOptions = {}, wait?: HostWaitOptions): Promise<Count> {
     known("selection", record("selection", selection), SELECTION);
     if (Object.values(selection).every((each) => each === undefined))
       throw new InvalidOptionError("selection", selection, "at least one of state, type and capability");
-    const within = waitIn(options, ["reason", "by"], wait);
+    const within = waitIn(options, ["reason", "by", "onProgress"], wait);
     const request = { action: "cancel", filter: toFilter(selection, UNFINISHED), ...signed(options) } as const;
-    return await this.#board.within(within, (until) => sweep(this.#board, request, until));
+    return await this.#board.within(within, (until) => sweep(this.#board, request, options, until));
   }
 
   async resolve(id: string, value?: unknown, wait?: HostWaitOptions): Promise<TaskState> {
@@ -153,11 +154,11 @@ class TasksOfNode implements Tasks {
     await this.#board.within(wait, async (until) => (await this.#board.line()).propose(request, until));
   }
 
-  async redriveMany(selection: TaskSelection = {}, wait?: HostWaitOptions): Promise<Count> {
-    const within = waitIn(selection, SELECTION, wait);
+  async redriveMany(selection: TaskSelection & BulkOptions = {}, wait?: HostWaitOptions): Promise<Count> {
+    const within = waitIn(selection, [...SELECTION, "onProgress"], wait);
     const filter = toFilter({ ...selection, state: selection.state ?? "dead" }, REDRIVABLE);
     const request = { action: "redrive", filter, reason: "" } as const;
-    return await this.#board.within(within, (until) => sweep(this.#board, request, until));
+    return await this.#board.within(within, (until) => sweep(this.#board, request, selection, until));
   }
 
   async pause(type: string | Declared, options: TaskActionOptions = {}, wait?: HostWaitOptions): Promise<boolean> {

@@ -180,7 +180,11 @@ test.for(ENGINES)("$name: bulk operations reach every match once, beyond one rec
   await world.until(() => runs === 2 * count);
   await world.settle(worker.close());
   expect(await world.settle(board.redriveMany())).toEqual({ count });
-  expect(await world.settle(board.cancelMany({ type: "mail" }, { reason: "obsolete" }))).toEqual({ count });
+  const progress: object[] = [];
+  const options = { reason: "obsolete", onProgress: (each: object) => void progress.push(each) };
+  expect(await world.settle(board.cancelMany({ type: "mail" }, options))).toEqual({ count });
+  expect(progress.length).toBeGreaterThan(1);
+  expect([progress[0], progress.at(-1)]).toMatchObject([{ total: count }, { count, total: count }]);
   expect((await world.settle(board.stats())).tasks).toMatchObject({ waiting: 1, dead: 0 });
 });
 

@@ -197,8 +197,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "bulk-stops-early",
     bug: "a bulk operation ends with its first record",
     file: "machines/tasks/bulk.ts",
-    find: "rest: left === 0 ?",
-    replace: "rest: true ?",
+    find: "if (count === total) break;",
+    replace: "if (count === total || board.isFull) break;",
   },
   {
     name: "retry-after-successor",
