@@ -39,6 +39,8 @@ export interface ReadOptions {
 export interface ActOptions extends ReadOptions {
   /** The person, for the record. */
   readonly who: string;
+  /** Receives the progress of a bulk action, which then times out only when it makes none. */
+  readonly onProgress?: Source["onProgress"];
 }
 
 /** Different readings under way, at most. */
@@ -74,15 +76,16 @@ export class Observer {
   async act<Name extends ActionName>(
     name: Name,
     given: ActionParams<Name>,
-    { who, payloads = false }: ActOptions,
+    { who, payloads = false, onProgress }: ActOptions,
   ): Promise<Done<Name>> {
     const action = entryOf("action", ACTIONS, name) as Action;
     const params = checkParams(action.params, given);
     this.source.within.signal.throwIfAborted();
     // The record would refuse any other name, and only after the action.
     const by = who.slice(0, LABEL_LENGTH_MAX).toWellFormed();
+    const source = onProgress === undefined ? this.source : { ...this.source, onProgress };
     try {
-      return disclose(await runRecorded(this.source, action, { name, params, who: by }), payloads) as Done<Name>;
+      return disclose(await runRecorded(source, action, { name, params, who: by }), payloads) as Done<Name>;
     } finally {
       this.#acted += 1;
       this.source.memo.clear();

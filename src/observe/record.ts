@@ -3,7 +3,7 @@ import { ActorError, CommandError, type ErrorCode } from "../errors.js";
 import { codeOf, textOf } from "../mishaps.js";
 import { type ActionRecord, nodeOperations } from "../node/operating/node-operations.js";
 import { sendableText } from "../protocol/fields.js";
-import { inTime } from "./in-time.js";
+import { inTime, watchProgress } from "./in-time.js";
 import type { Action, Effect, Source } from "./source.js";
 
 interface Deed {
@@ -70,14 +70,15 @@ async function check(source: Source, action: Action, deed: Deed): Promise<void> 
 
 /** What is decided after the wait has ended gets a second record. */
 async function run(source: Source, action: Action, deed: Deed): Promise<Effect> {
-  const running = action.run(source, deed.params, deed.who);
+  const watch = watchProgress(source);
+  const running = action.run(watch.source, deed.params, deed.who);
   const recordIfFailed = (error: unknown): void => {
     const isNews = action.isRecordedByNode !== true || error instanceof CommandError;
     if (hasFailed(error) && isNews) void record(source, deed, { done: false, text: reasonOf(error) });
   };
   running.catch(recordIfFailed);
   try {
-    return await inTime(source, `${deed.name}, which may still take effect,`, running);
+    return await watch.inTime(`${deed.name}, which may still take effect,`, running);
   } catch (error) {
     if (!hasFailed(error)) void record(source, deed, { done: null, text: reasonOf(error) });
     running.then((done) => recordEffect(source, action, deed, done)).catch(() => {});

@@ -14,6 +14,8 @@ export interface Source {
   /** Reads and changes the runs of workflows. */
   readonly runs: () => Promise<Workflows>;
   readonly memo: Memo;
+  /** Receives the progress of a bulk action. */
+  readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;
 }
 
 export interface Reading<Of extends Params = Params, Value = unknown> {

@@ -96,16 +96,16 @@ export const TASK_ACTIONS = {
   /** Without `state`, the dead ones. */
   "task.retryMany": serviceAction(BULK, {
     check: statsOf,
-    async run({ endpoint }, { reason: _reason, ...filter }) {
-      const { count } = await tasks(endpoint).redriveMany(selectionOf(filter));
+    async run({ endpoint, onProgress }, { reason: _reason, ...filter }) {
+      const { count } = await tasks(endpoint).redriveMany({ ...selectionOf(filter), onProgress });
       return { effect: `${counted(count, "task")} queued again`, count };
     },
   }),
 
   "task.cancelMany": serviceAction(BULK, {
     check: statsOf,
-    async run({ endpoint }, { reason, ...filter }, who) {
-      const { count } = await tasks(endpoint).cancelMany(selectionOf(filter), signedBy(who, reason));
+    async run({ endpoint, onProgress }, { reason, ...filter }, who) {
+      const { count } = await tasks(endpoint).cancelMany(selectionOf(filter), { ...signedBy(who, reason), onProgress });
       return { effect: `${counted(count, "task")} cancelled`, count };
     },
   }),

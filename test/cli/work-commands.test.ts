@@ -5,7 +5,7 @@ import { connectNats } from "../../src/nats.js";
 import { hosting, schedules, tasks } from "../../src/services.js";
 import { workflows, type Workflows } from "../../src/workflows.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
-import { shopCli } from "./run-cli.js";
+import { runCli, shopCli } from "./run-cli.js";
 
 let server: NatsServer;
 let transport: Transport;
@@ -52,6 +52,14 @@ test("task lists the newest first, and retries or cancels what matches a filter"
   await Promise.all(["mail-1", "mail-2"].map((id) => tasks(shop).result(id)));
   expect(JSON.parse(await cli("task cancel --all --type print --json"))).toMatchObject({ count: 2 });
   expect([await stateOf("print-1"), await stateOf("scan-1")]).toEqual(["cancelled", "waiting"]);
+});
+
+test("task shows the progress of a long bulk action on stderr", async () => {
+  await Promise.all(Array.from({ length: 1_100 }, () => tasks(shop).create({ type: "spam" })));
+  const env = { NATS_URL: server.url, FRACTAL_TREE_NAME: "shop" };
+  const { stdout, stderr } = await runCli(["task", "cancel", "--all", "--type", "spam"], { env });
+  expect(stdout).toBe("1100 tasks cancelled\n");
+  expect(stderr).toMatch(/^fractal-tree: \d+ of 1100 done$/m);
 });
 
 test("task pauses and resumes a type", async () => {

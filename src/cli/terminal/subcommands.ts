@@ -2,6 +2,7 @@
 import type { Window } from "../../observe/lists.js";
 import type { ActionName, ActionParams } from "../../observe/model.js";
 import { LIMIT_MAX } from "../../observe/params.js";
+import type { Source } from "../../observe/source.js";
 import { formatTable } from "../format.js";
 import { UsageError } from "../usage.js";
 import { printable, printLines, toJson } from "./text.js";
@@ -64,8 +65,20 @@ export async function printAction<Name extends ActionName>(
   action: Name,
   params: ActionParams<Name>,
 ): Promise<void> {
-  const done: { readonly effect: string } = await observer.act(action, params, { who });
+  const onProgress = progressPrinter({ json });
+  const done: { readonly effect: string } = await observer.act(action, params, { who, onProgress });
   printLines([json === true ? toJson({ action, by: who, ...done }) : done.effect]);
+}
+
+/** Prints a line to stderr for each tenth of a bulk action, except the last. */
+function progressPrinter({ json }: Output): Source["onProgress"] {
+  let printed = 0;
+  return ({ count, total }) => {
+    const tenths = Math.floor((10 * count) / total);
+    if (json === true || count === total || tenths === printed) return;
+    printed = tenths;
+    console.error(`fractal-tree: ${count} of ${total} done`);
+  };
 }
 
 /** @throws UsageError */
