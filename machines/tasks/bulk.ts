@@ -7,7 +7,7 @@ import type { Board } from "./board.js";
 import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
 import { matching } from "./filters.js";
-import type { RequestOf, SweepRest, TaskOutcome } from "./requests.js";
+import type { RequestOf, TaskOutcome } from "./requests.js";
 
 type Sweep = RequestOf<"task.sweep">;
 
@@ -30,9 +30,10 @@ export function sweep(board: Board, request: Sweep): TaskOutcome {
 }
 
 /** Lazy, because one cancellation may end other tasks, as a blocked task does its helpers. */
-function* targets(board: Board, { action, filter, rest }: Sweep, untilMs: number): Iterable<string> {
+function* targets(board: Board, request: Sweep, untilMs: number): Iterable<string> {
+  const { action, filter } = request;
   // Cancelling the newest first keeps a freed permit from starting a task that is about to be cancelled.
-  for (const id of matching(board, filter, action === "cancel", startOf(board, rest))) {
+  for (const id of matching(board, filter, action === "cancel", startOf(board, request))) {
     const isTarget =
       action === "cancel"
         ? board.row(id)[4] <= untilMs && board.end(id) === undefined
@@ -41,9 +42,10 @@ function* targets(board: Board, { action, filter, rest }: Sweep, untilMs: number
   }
 }
 
-/** A task that was redriven meanwhile has lost its place, so the search starts over. */
-function startOf(board: Board, rest: SweepRest | null): string | null {
+/** The search starts over if its next task has lost its place: it was redriven, or has ended before it was cancelled. */
+function startOf(board: Board, { action, rest }: Sweep): string | null {
   if (rest?.next === undefined) return null;
   const [id, round] = rest.next;
-  return board.has(id) && board.stand(id).round === round ? id : null;
+  if (!board.has(id) || board.stand(id).round !== round) return null;
+  return action === "cancel" && board.end(id) !== undefined ? null : id;
 }
