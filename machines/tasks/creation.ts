@@ -2,7 +2,15 @@
 import { admit, isKeyed, limitWait } from "./admission.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
-import { debounceInto, earlierOf, markReplaced, predecessorOf, rememberLatest, replacedMessage, successorOf } from "./coalescing.js";
+import {
+  debounceInto,
+  earlierOf,
+  markReplaced,
+  predecessorOf,
+  rememberLatest,
+  replacedMessage,
+  successorOf,
+} from "./coalescing.js";
 import { endEarly, shortEnd } from "./ends.js";
 import { findObstacle } from "./obstacles.js";
 import { dequeue, findQueue, queueFor } from "./queues.js";

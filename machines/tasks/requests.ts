@@ -306,7 +306,12 @@ export type TaskAnswer =
   /** There is one with this id or idempotency key. `otherType`: its type, if that is not the requested one. */
   | { readonly type: "task.known"; readonly id: string; readonly obstacle?: string; readonly otherType?: string }
   /** `end` is null as long as it has not ended. With `otherType`, which is as above, the task is not followed. */
-  | { readonly type: "task.followed"; readonly round: number; readonly end: TaskEnd | null; readonly otherType?: string }
+  | {
+      readonly type: "task.followed";
+      readonly round: number;
+      readonly end: TaskEnd | null;
+      readonly otherType?: string;
+    }
   | { readonly type: "task.described"; readonly task: TaskDescription }
   | ({ readonly type: "task.listed" } & Page<TaskSummary>)
   | ({ readonly type: "queue.listed" } & Page<TaskQueue>)

@@ -127,7 +127,10 @@ export class FollowedTasks {
     if (end.state !== "completed") return this.fail(follower, new TaskFailedError(end));
     this.forget(follower);
     if (end.isLarge !== true) return follower.resolve(unpackValue(end.result));
-    this.#board.read(end.id, "result").then((value) => follower.resolve(value), (error: unknown) => this.fail(follower, error));
+    this.#board.read(end.id, "result").then(
+      (value) => follower.resolve(value),
+      (error: unknown) => this.fail(follower, error),
+    );
   }
 
   #keep(line: BoardLine): void {

@@ -143,7 +143,10 @@ export interface Tasks {
    *
    * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */
-  redriveMany(selection?: TaskSelection & BulkOptions & HostWaitOptions, wait?: HostWaitOptions): Promise<{ readonly count: number }>;
+  redriveMany(
+    selection?: TaskSelection & BulkOptions & HostWaitOptions,
+    wait?: HostWaitOptions,
+  ): Promise<{ readonly count: number }>;
   /** Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused. */
   pause(type: TaskType, options?: TaskActionOptions, wait?: HostWaitOptions): Promise<boolean>;
   /** Assigns tasks of a type again. Returns false if it was not paused. */

@@ -125,7 +125,11 @@ class TasksOfNode implements Tasks {
     return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
   }
 
-  async cancelMany(selection: TaskSelection, options: TaskActionOptions & BulkOptions = {}, wait?: HostWaitOptions): Promise<Count> {
+  async cancelMany(
+    selection: TaskSelection,
+    options: TaskActionOptions & BulkOptions = {},
+    wait?: HostWaitOptions,
+  ): Promise<Count> {
     known("selection", record("selection", selection), SELECTION);
     if (Object.values(selection).every((each) => each === undefined))
       throw new InvalidOptionError("selection", selection, "at least one of state, type and capability");
