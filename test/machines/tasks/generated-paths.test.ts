@@ -44,6 +44,8 @@ class Life {
     "task.redriven": () => {
       this.#cancel(this.#rival);
       this.board.complete("a", this.#token);
+      // A retry keeps the first due time, so that must have passed.
+      this.board.pass(10);
       this.board.ask("boss", { type: "task.redrive", id: "x" });
     },
   };

@@ -176,8 +176,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "not-replaced",
     bug: "the earlier task with a replace key stays",
     file: "machines/tasks/creation.ts",
-    find: "if (earlier !== undefined) replaceTask(board, earlier, task);",
-    replace: "",
+    find: "if (earlier === undefined) return;",
+    replace: "if (earlier === undefined || task.replace !== null) return;",
   },
   {
     name: "poison-not-alone",
