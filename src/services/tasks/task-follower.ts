@@ -75,12 +75,12 @@ export class Follower {
     if (result !== undefined) TaskResult.settlersOf(result).resolve(value);
   }
 
-  reject(error: unknown): void {
+  reject(reason: unknown): void {
     const result = this.#deref();
     if (result === undefined) return;
     // A result need not be awaited.
     result.catch(nothing);
-    TaskResult.settlersOf(result).reject(error);
+    TaskResult.settlersOf(result).reject(reason);
   }
 
   #deref(): TaskResult | undefined {
