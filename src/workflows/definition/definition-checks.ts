@@ -21,6 +21,7 @@ import { text } from "../../services/client/request-checks.js";
 import { toWish } from "../../services/tasks/task-options.js";
 import { anything, between, type Check, duration, DURATION_MAX_MS, fields, listOf, rule, words } from "./fields.js";
 import { checkName, copyJson, type Path } from "./json.js";
+import { checkSize } from "./size.js";
 
 const SIGNALS_MAX = 32;
 
@@ -117,7 +118,7 @@ interface Siblings {
 
 /** A copy of it. @throws InvalidOptionError, InvalidPathError, UnsupportedPayloadError, DependencyError */
 export function checkWorkflow(workflow: Workflow): WorkflowDefinition | WorkflowName {
-  const copied = copyJson("workflow", toObject(workflow), sleepAsText);
+  const copied = copyJson("workflow", toObject(workflow), sleepAsText, checkSize);
   check("workflow", copied);
   return copied;
 }

@@ -17,12 +17,18 @@ export type Substitute = (value: unknown, path: Path) => unknown;
 
 /**
  * Returns a copy that shares nothing with the value, without the properties that are undefined.
+ * `measure` is called for a large value, and returns the part of it whose repetitions count against the size limit.
  *
  * @throws UnsupportedPayloadError with the path to the part that is no JSON
  */
-export function copyJson<Value>(field: string, value: Value, substitute?: Substitute): Value {
+export function copyJson<Value>(
+  field: string,
+  value: Value,
+  substitute?: Substitute,
+  measure?: (value: Value) => unknown,
+): Value {
   if (value === undefined) return value;
-  if (exceedsBytes(value, MEASURED_BYTES) && expandsTooFar(value))
+  if (exceedsBytes(value, MEASURED_BYTES) && expandsTooFar(measure?.(value) ?? value))
     throw refuse([field], "is too large, because parts that it refers to many times are stored each time");
   return copy(value, [field], substitute) as Value;
 }

@@ -1,5 +1,6 @@
 /** The usual shapes of a workflow. They only write `dependencies`, and can be put into each other. */
 import type { StepDefinition } from "../../../machines/workflows/definition.js";
+import { bytesOfIds, checkDependencyBytes } from "./size.js";
 
 /** A step, its id alone, or several. */
 export type StepsLike = string | StepDefinition | readonly StepsLike[];
@@ -12,6 +13,7 @@ export function parallel(...parts: readonly StepsLike[]): StepDefinition[] {
 /**
  * One after the other: the first steps of each part depend on the last ones of the part before.
  *
+ * @throws InvalidOptionError if the dependencies would be too many to store
  * @example
  * ```ts
  * const steps = sequential("build", parallel("lint", "test"), { id: "deploy", timeoutMs: 60_000 });
@@ -32,13 +34,28 @@ function toSteps(part: StepsLike): StepDefinition[] {
   return Array.isArray(part) ? (part as readonly StepsLike[]).flatMap(toSteps) : [part as StepDefinition];
 }
 
+/** Steps with the same dependencies share one list, so two wide stages take linear memory. */
 function after(before: readonly StepDefinition[], steps: readonly StepDefinition[]): StepDefinition[] {
-  const needed = new Set(before.flatMap(({ dependencies = [] }) => dependencies));
+  const needed = new Set<string>();
+  for (const ids of listsOf(before)) for (const id of ids) needed.add(id);
   const last = before.map(({ id }) => id).filter((id) => !needed.has(id));
   const own = new Set(steps.map(({ id }) => id));
-  const follow = (step: StepDefinition): StepDefinition => {
-    const { dependencies = [] } = step;
-    return dependencies.some((id) => own.has(id)) ? step : { ...step, dependencies: [...dependencies, ...last] };
-  };
-  return steps.map(follow);
+  const ofFirstSteps = listsOf(steps).filter((ids) => !ids.some((id) => own.has(id)));
+  checkDependencyBytes("the dependencies of a stage", ofFirstSteps.length * bytesOfIds(last));
+  const extended = new Map(ofFirstSteps.map((ids) => [ids, [...ids, ...last]]));
+  return steps.map((step) => {
+    const dependencies = extended.get(dependenciesOf(step));
+    return dependencies === undefined ? step : { ...step, dependencies };
+  });
+}
+
+const NONE: readonly string[] = [];
+
+function dependenciesOf({ dependencies = NONE }: StepDefinition): readonly string[] {
+  return dependencies.length === 0 ? NONE : dependencies;
+}
+
+/** The distinct lists of dependencies that the steps have. */
+function listsOf(steps: readonly StepDefinition[]): (readonly string[])[] {
+  return [...new Set(steps.map(dependenciesOf))];
 }
