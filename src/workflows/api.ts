@@ -51,9 +51,14 @@ export interface Workflows extends AsyncDisposable {
   create(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
   /** Starts a run that `create` made, and waits for it as `result` does. */
   execute(id: string, options?: WaitOptions): Promise<WorkflowState>;
-  /** Starts a run in the background, and returns its id. @throws DependencyError */
+  /**
+   * Starts a run in the background, and returns its id. If the id belongs to a run of another workflow, this call and
+   * `create` leave that run alone and log `workflows.idConflict`.
+   *
+   * @throws DependencyError
+   */
   start(workflow: Workflow, options?: RunOptions & WaitOptions): Promise<string>;
-  /** Starts a run, and waits for it as `result` does. */
+  /** Starts a run, and waits for it as `result` does. @throws IdConflictError if the id belongs to another workflow */
   run(workflow: Workflow, options?: Omit<RunOptions, "transaction"> & WaitOptions): Promise<WorkflowState>;
   /**
    * Waits until a run has ended, in whichever process it runs, and returns its state. Undo steps end first.

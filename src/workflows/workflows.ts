@@ -20,11 +20,13 @@ import { type WaitOptions, withDeadline } from "../async/deadline.js";
 import {
   ExecutionError,
   FractalTreeError,
+  IdConflictError,
   InvalidOptionError,
   OrchestrationError,
   WrongStateError,
 } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
+import { coreOf } from "../node/core/endpoint-core.js";
 import type { Endpoint } from "../node/node.js";
 import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
@@ -142,19 +144,21 @@ class WorkflowsOfNode implements Workflows {
 
   async create(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<string> {
     CHECKS.create("options", options);
-    return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: false }));
+    return this.#writing(options, "the new run", () =>
+      this.#create(workflow, { ...options, isStarted: false }, "warn"),
+    );
   }
 
   async start(workflow: Workflow, options: RunOptions & WaitOptions = {}): Promise<string> {
     CHECKS.create("options", options);
-    return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: true }));
+    return this.#writing(options, "the new run", () => this.#create(workflow, { ...options, isStarted: true }, "warn"));
   }
 
   async run(workflow: Workflow, options: Omit<RunOptions, "transaction"> & WaitOptions = {}): Promise<WorkflowState> {
     CHECKS.run("options", options);
     options.signal?.throwIfAborted();
     const { id = this.#newId() } = options;
-    return this.#result(id, options, () => this.#create(workflow, { ...options, id, isStarted: true }));
+    return this.#result(id, options, () => this.#create(workflow, { ...options, id, isStarted: true }, "reject"));
   }
 
   async execute(id: string, options: WaitOptions = {}): Promise<WorkflowState> {
@@ -311,7 +315,11 @@ class WorkflowsOfNode implements Workflows {
     return `${this.#node.boot}${this.number}-${++this.#created}`;
   }
 
-  async #create(workflow: Workflow, options: RunOptions & { readonly isStarted: boolean }): Promise<string> {
+  async #create(
+    workflow: Workflow,
+    options: RunOptions & { readonly isStarted: boolean },
+    onConflict: "warn" | "reject",
+  ): Promise<string> {
     if (isDeclaredWorkflow(workflow))
       throw new InvalidOptionError(
         "workflow",
@@ -322,7 +330,14 @@ class WorkflowsOfNode implements Workflows {
     const wish = { ...options, id, workflow: checkWorkflow(workflow), parent: null };
     const create = async (meta: Meta | null): Promise<void> => {
       const traced = meta === null ? wish : { ...wish, context: { ...wish.context, ...headersIn(meta) } };
-      await this.#orchestrator.create(traced);
+      try {
+        await this.#orchestrator.create(traced);
+      } catch (error) {
+        if (onConflict === "reject" || !(error instanceof IdConflictError)) throw error;
+        const { existing, requested, message } = error;
+        const fields = { path: this.#node.path, runId: id, existing, requested };
+        coreOf(this.#node)?.log.warn({ event: "workflows.idConflict", ...fields }, message);
+      }
     };
     await (instrumentsOf(this.#node)?.around(runActivity(this.#node.path, wish), create) ?? create(null));
     return id;

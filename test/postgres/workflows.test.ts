@@ -19,6 +19,7 @@ import {
 import { runCli } from "../cli/run-cli.js";
 import { forever } from "../node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { testIds } from "../workflows/conformance/ids.js";
 import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
 import { testScheduling } from "../workflows/conformance/scheduling.js";
@@ -81,6 +82,7 @@ describe("the port", () => {
 });
 describe("runs", () => {
   testRuns(open);
+  testIds(open);
 });
 describe("features", () => {
   testFeatures(open);

@@ -4,7 +4,7 @@ import { directChild } from "../../../machines/workflows/children.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
-import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { resolve } from "../definition/catalog.js";
@@ -33,6 +33,10 @@ export interface NewRun extends RunOptions {
 /** A workflow that runs itself without end fails. */
 const GENERATIONS_MAX = 32;
 
+/** The name of a run whose definition has none. */
+const UNNAMED = "workflow";
+
+/** The operation changes nothing in a run that exists, except to start it. It is rejected for a run of another workflow. */
 export async function creation(
   { node, options }: Creator,
   wish: NewRun,
@@ -51,11 +55,14 @@ export async function creation(
     context,
     maxParallel: wish.maxParallel ?? definition.maxParallel ?? options.maxParallel,
   };
+  const { name = UNNAMED } = definition;
   let made: Run | null = null;
   return {
     writes,
     create: () => (made = Run.create({ ...identity, createdMs: wallMs(node.clock) }, plan)),
     apply: (run) => {
+      // A re-run may have given the run a definition with another name.
+      if (run.summary.name !== name && run.plan.definition.name !== name) return conflict(run.summary, name);
       if (run === made) run.note({ type: "run.created", by: node.path });
       if (wish.isStarted) begin(run, node.path);
       return run === made;
@@ -78,8 +85,19 @@ export async function createInTransaction(creator: Creator, wish: NewRun, writer
   apply(run);
   advance(run);
   const change = run.takeChange(writer) as RunChange;
-  // A conflict means that a run with this id exists, which is what the caller wants.
-  await scoped.commit({ summary: placed(run, false), change, writes, cursor: null, isReserved: false });
+  const { type } = await scoped.commit({
+    summary: placed(run, false),
+    change,
+    writes,
+    cursor: null,
+    isReserved: false,
+  });
+  const [existing] = type === "conflict" ? ((await scoped.list?.({ ids: [wish.id] })) ?? []) : [];
+  if (existing !== undefined && existing.name !== run.summary.name) throw conflict(existing, run.summary.name);
+}
+
+function conflict(existing: RunSummary, requested: string): IdConflictError {
+  return new IdConflictError("workflow", existing.id, existing.name, requested);
 }
 
 /** Whether it was pending. */

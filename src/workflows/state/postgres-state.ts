@@ -140,6 +140,7 @@ class StateInPostgres implements PostgresState {
     return {
       definitions: (name, which) => catalog.definitions(name, which),
       deployed: (name) => catalog.deployed(name),
+      list: (query) => queryJson<RunSummary>(session, ...listStatement(this.#s, query)),
       commit: async (commit) => {
         const outcome = await this.#write(session, commit);
         if (outcome.type === "committed") await makeWrites(session, commit);

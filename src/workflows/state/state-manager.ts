@@ -175,7 +175,7 @@ export interface StateManager {
 export type DefinitionReader = Pick<StateManager, "definitions" | "deployed">;
 
 /** What is needed to create a run. Errors of the database reach the caller unchanged. */
-export type TransactionState = DefinitionReader & Pick<StateManager, "commit">;
+export type TransactionState = DefinitionReader & Pick<StateManager, "commit"> & Partial<Pick<StateManager, "list">>;
 
 /** The highest version of a workflow that one of these orchestrators announces. */
 export function announcedVersion(peers: readonly Peer[], name: string): number | undefined {
