@@ -4,6 +4,7 @@ import type { CancelOptions } from "../../../machines/workflows/control.js";
 import type { Workflow } from "../../../machines/workflows/definition.js";
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary, Values } from "../../../machines/workflows/records.js";
+import { IdConflictError } from "../../errors.js";
 
 export interface ScheduledRunOptions {
   /** The variables of each run. @default {} */
@@ -62,6 +63,8 @@ export async function createRun(
   await workflows.create(workflow, { ...runOptionsOf(name, options, tick.atMs), id: tick.id });
   const [run] = await workflows.list({ ids: [tick.id] });
   if (run === undefined) throw new Error(`run ${tick.id} was deleted before it could start`);
+  const requested = nameOf(workflow);
+  if (!isScheduled(run) && run.name !== requested) throw new IdConflictError("workflow", run.id, run.name, requested);
   return { type: "created", createdMs: run.createdMs };
 }
 
@@ -88,5 +91,14 @@ export async function startRun(
 /** Deletes the run of a tick that will never start. */
 export async function discardRun(workflows: WorkflowStarter, id: string): Promise<void> {
   const [run] = await workflows.list({ ids: [id] });
-  if (run?.status === "pending") await workflows.delete(id);
+  if (run?.status === "pending" && isScheduled(run)) await workflows.delete(id);
+}
+
+/** A schedule's own run may be of the workflow that the schedule had before it was declared again. */
+function isScheduled({ tags }: RunSummary): boolean {
+  return tags.some((tag) => tag.startsWith("schedule:"));
+}
+
+function nameOf(workflow: Workflow): string {
+  return typeof workflow === "string" ? workflow : ((workflow as { readonly name?: string }).name ?? "workflow");
 }
