@@ -11,6 +11,8 @@ export interface Plan {
   readonly variables: Values;
   readonly context: Values;
   readonly maxParallel: number;
+  /** A variable that is missing is null, also in child runs. */
+  readonly allowMissingVariables?: boolean;
   /** Present if the run uses a feature that format 1 readers would misread. */
   readonly format?: number;
   /** Trigger rules count the elements of a mapped step. Without it they count the mapped step as one dependency. */

@@ -39,6 +39,7 @@ const WAIT = { timeoutMs: delay, signal: abortSignal };
 const RUN = {
   id: checkName,
   variables: record,
+  allowMissingVariables: flag,
   context: record,
   tags: listOf(checkName, 32),
   maxParallel: positiveInteger,

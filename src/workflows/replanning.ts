@@ -30,7 +30,7 @@ export async function replan(
   return (run) => {
     const definition = withInputs(given ?? run.plan.definition, inputs);
     const variables = { ...run.plan.variables, ...changed };
-    checkVariables(definition, variables);
+    checkVariables(definition, variables, run.plan.allowMissingVariables);
     const isSame = definition === run.plan.definition && changed === undefined;
     const plan = isSame
       ? run.plan

@@ -134,7 +134,11 @@ class WorkflowsOfNode implements Workflows {
     CHECKS.create("options", options);
     if (isDeclaredWorkflow(workflow)) {
       const variables = await variablesOf(workflow, options.variables);
-      return this.check(this.#defined.get(workflow) ?? workflow.definition, { ...options, variables });
+      return this.check(this.#defined.get(workflow) ?? workflow.definition, {
+        allowMissingVariables: true,
+        ...options,
+        variables,
+      });
     }
     const checked = checkWorkflow(workflow);
     const wish = { ...options, id: "check", workflow: checked, parent: null, isStarted: false };

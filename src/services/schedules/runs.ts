@@ -17,18 +17,21 @@ export interface ScheduledRunOptions {
   readonly maxParallel?: number;
 }
 
+/** Set for a declared workflow, whose input may have optional fields. */
+type InputRule = { readonly allowMissingVariables?: boolean };
+
 /** The part of `workflows(node)` that schedules use. */
 export interface WorkflowStarter {
-  check(workflow: Workflow, options: ScheduledRunOptions): Promise<Workflow>;
-  create(workflow: Workflow, options: ScheduledRunOptions & { readonly id: string }): Promise<string>;
+  check(workflow: Workflow, options: ScheduledRunOptions & InputRule): Promise<Workflow>;
+  create(workflow: Workflow, options: ScheduledRunOptions & InputRule & { readonly id: string }): Promise<string>;
   list(query: { readonly ids: readonly string[] }): Promise<readonly RunSummary[]>;
   resume(id: string, options: { readonly expectedVersion: number; readonly by: string }): Promise<void>;
   cancel(id: string, options: CancelOptions): Promise<void>;
   delete(id: string): Promise<boolean>;
 }
 
-/** What a schedule stores, as JSON. */
-export interface ScheduledRun {
+/** What a schedule stores, as JSON. The rule is beside `options`, where older releases would reject it. */
+export interface ScheduledRun extends InputRule {
   readonly workflow: Workflow;
   readonly options: ScheduledRunOptions;
 }
@@ -48,7 +51,7 @@ export async function createRun(
   workflows: WorkflowStarter,
   name: string,
   { tick, overlap, previous, abandoned }: Work<"create">,
-  { workflow, options }: ScheduledRun,
+  { workflow, options, allowMissingVariables = false }: ScheduledRun,
   replaced: Set<string>,
 ): Promise<DeliveryOutcome> {
   if (abandoned !== null) await discardRun(workflows, abandoned);
@@ -60,7 +63,11 @@ export async function createRun(
     replaced.add(id);
   }
   if (unfinished.length > 0 && (await unfinishedAmong(workflows, previous)).length > 0) return { type: "busy" };
-  await workflows.create(workflow, { ...runOptionsOf(name, options, tick.atMs), id: tick.id });
+  await workflows.create(workflow, {
+    ...runOptionsOf(name, options, tick.atMs),
+    ...(allowMissingVariables && { allowMissingVariables }),
+    id: tick.id,
+  });
   const [run] = await workflows.list({ ids: [tick.id] });
   if (run === undefined) throw new Error(`run ${tick.id} was deleted before it could start`);
   const requested = nameOf(workflow);

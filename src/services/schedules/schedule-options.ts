@@ -211,9 +211,10 @@ async function toRunTarget(
     tags,
     maxParallel,
   } as ScheduledRunOptions;
-  await workflows.check(definition, options);
-  const workflow = await workflows.check(definition, runOptionsOf(name, options, 0));
-  const run = JSON.stringify({ workflow, options } satisfies ScheduledRun);
+  const rule = isTyped ? { allowMissingVariables: true } : {};
+  await workflows.check(definition, { ...options, ...rule });
+  const workflow = await workflows.check(definition, { ...runOptionsOf(name, options, 0), ...rule });
+  const run = JSON.stringify({ workflow, options, ...rule } satisfies ScheduledRun);
   const bytes = Buffer.byteLength(run);
   if (bytes > RUN_BYTES_MAX)
     throw new InvalidOptionError(

@@ -27,7 +27,8 @@ export function typedRuns<Types extends WorkflowTypes>(
     const given = propertyOf(record("options", options), "variables");
     if (given !== undefined)
       throw new InvalidOptionError("variables", given, "left out: the input gives the variables");
-    return { ...options, variables: await variablesOf(declared, input) };
+    // The input's type or schema decides which fields are required.
+    return { allowMissingVariables: true, ...options, variables: await variablesOf(declared, input) };
   };
   const own = (state: WorkflowState): WorkflowState => {
     if (state.name === name) return state;

@@ -135,10 +135,10 @@ export function toObject(workflow: Workflow): WorkflowDefinition | WorkflowName 
 }
 
 /** @throws InvalidOptionError */
-export function checkVariables({ steps, output }: WorkflowDefinition, variables: Values): void {
+export function checkVariables({ steps, output }: WorkflowDefinition, variables: Values, allowMissing = false): void {
   const demand = (names: readonly string[], user: string): void => {
     const missing = names.find((name) => !Object.hasOwn(variables, name));
-    if (missing !== undefined)
+    if (missing !== undefined && !allowMissing)
       throw new InvalidOptionError(`variables.${missing}`, undefined, `given (null will do): ${user} needs it`);
   };
   for (const step of steps) {

@@ -26,6 +26,8 @@ export class Attempt implements Surroundings {
   /** What it asks of its child workflow, if it has one. */
   readonly order: ChildOrder;
   readonly writes: UserWrite[] = [];
+  /** Its child workflow inherits this from its run. */
+  readonly allowMissingVariables: boolean;
   /** It has ended, or was aborted. */
   isOver = false;
   /** Settles when its task or child workflow is there, or will not be: a recall must come after that. */
@@ -53,6 +55,7 @@ export class Attempt implements Surroundings {
     this.#port = port;
     this.assignment = assignmentOf(run, step);
     this.summary = run.summary;
+    this.allowMissingVariables = run.plan.allowMissingVariables === true;
     this.startedMs = wallMs(port.node.clock);
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);

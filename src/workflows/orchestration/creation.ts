@@ -42,18 +42,19 @@ export async function creation(
   wish: NewRun,
   definitions: DefinitionReader = options.state,
 ): Promise<Required<Pick<Operation, "apply" | "create" | "writes">>> {
-  const { id, parent, writes = [] } = wish;
+  const { id, parent, writes = [], allowMissingVariables = false } = wish;
   for (const write of writes) options.state.checkWrite(write);
   const variables = boundedJson("variables", wish.variables ?? {}, options.valueBytesMax);
   const context = boundedJson("context", wish.context ?? {}, options.valueBytesMax);
   const identity = { id, tags: [...(wish.tags ?? [])], parent: parent?.id ?? null, depth: (parent?.depth ?? -1) + 1 };
   const definition = await resolve(definitions, wish.workflow);
-  checkVariables(definition, variables);
+  checkVariables(definition, variables, allowMissingVariables);
   const plan = {
     definition,
     variables,
     context,
     maxParallel: wish.maxParallel ?? definition.maxParallel ?? options.maxParallel,
+    ...(allowMissingVariables && { allowMissingVariables }),
   };
   const { name = UNNAMED } = definition;
   let made: Run | null = null;
@@ -124,6 +125,7 @@ export async function childCreation(creator: Creator, attempt: Attempt): Promise
     isStarted: true,
     variables,
     context,
+    allowMissingVariables: attempt.allowMissingVariables,
   });
   return { ...created, apply: (run) => created.apply(run) || direct(run) };
 }

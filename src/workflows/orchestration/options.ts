@@ -41,6 +41,8 @@ export interface RunOptions {
   readonly id?: string;
   /** JSON, for `variable()` and for executors. @default {} */
   readonly variables?: Values;
+  /** Reads a missing variable as null instead of rejecting the run, also in its children. @default false; true for a declared workflow */
+  readonly allowMissingVariables?: boolean;
   /** JSON that every step gets, also those of child workflows: a tenant, a traceparent. @default {} */
   readonly context?: Values;
   /** To find it by: 32 at most. @default [] */
