@@ -33,6 +33,11 @@ const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^(ERR_(SSL|TLS|OSSL)\w*|EPROTO) |(SSL|TLS) connection/, "check sslmode and the server's SSL settings"],
 ];
 
+/** Whether a statement has failed by its `lock_timeout`. Takes an error of `pg`, or the result of `toStateError`. */
+export function isLockTimeout(error: unknown): boolean {
+  return codeOf(error instanceof StateManagerError ? error.cause : error) === "55P03";
+}
+
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
 export function secretsIn(connectionString: unknown): readonly string[] {
   if (typeof connectionString !== "string") return [];

@@ -19,11 +19,11 @@ import {
 import { runCli } from "../cli/run-cli.js";
 import { forever } from "../node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
-import { testIds } from "../workflows/conformance/ids.js";
+import { conflictLogger, testIds } from "../workflows/conformance/ids.js";
 import { testPort } from "../workflows/conformance/port.js";
 import { testRuns } from "../workflows/conformance/runs.js";
 import { testScheduling } from "../workflows/conformance/scheduling.js";
-import type { OpenBackend } from "../workflows/conformance/stage.js";
+import { type OpenBackend, openStage } from "../workflows/conformance/stage.js";
 import { testFeatures } from "../workflows/features/suite.js";
 import { work } from "../workflows/kit.js";
 import { runGuides } from "./guides.js";
@@ -96,6 +96,44 @@ it("the commands that only visit a database use the schema that is named, and ma
   onTestFinished(() => void vi.unstubAllEnvs());
   await using state = postgresState(visitedDatabase());
   await expect(state.initialize()).rejects.toThrow('the schema "misspelt" is 2 migrations behind');
+});
+
+describe("a user's open transaction", () => {
+  const steps = parallel("a");
+  const executors = { a: () => 1 };
+
+  async function begin() {
+    const transaction = await pool.connect();
+    onTestFinished(() => transaction.release(true));
+    await transaction.query("begin");
+    return transaction;
+  }
+
+  it.each(["commit", "rollback"])("holds up only the calls for its own ids, until its %s", async (end) => {
+    const { flows, effect, effects } = await openStage(open, { executors, runsMax: 4 });
+    await flows.run(steps);
+    const transaction = await begin();
+    const ids = Array.from({ length: 12 }, (_, index) => `it's "${index}"`);
+    for (const id of ids) await flows.start(steps, { id, transaction });
+    let answered = 0;
+    const repeats = ids.map((id, index) =>
+      flows.run(steps, { id, writes: index < 6 ? [effect("repeat")] : [] }).finally(() => (answered += 1)),
+    );
+    await Promise.all([flows.run(steps), flows.run(steps, { writes: [effect("other")] })]);
+    expect(answered).toBe(0);
+    await transaction.query(end);
+    expect((await Promise.all(repeats)).map(({ status }) => status)).toEqual(ids.map(() => "completed"));
+    expect(await effects()).toEqual(["other", ...Array<string>(end === "commit" ? 0 : 6).fill("repeat")]);
+  });
+
+  it("is warned of an id that belongs to another workflow", async () => {
+    const { logger, conflicts } = conflictLogger();
+    const { flows } = await openStage(open, { executors }, { logger });
+    await flows.run({ name: "fulfil", steps }, { id: "7" });
+    const transaction = await begin();
+    for (const name of ["fulfil", "reimburse"]) await flows.start({ name, steps }, { id: "7", transaction });
+    expect(conflicts).toMatchObject([{ existing: "fulfil", requested: "reimburse" }]);
+  });
 });
 
 it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {

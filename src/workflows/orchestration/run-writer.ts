@@ -209,6 +209,10 @@ export class RunWriter {
     if (outcome.type === "refused") await this.#refused(outcome.error, writing);
     else this.#isReserved = false;
     if (outcome.type === "conflict") this.#isContended = true;
+    if (outcome.type === "conflict" && outcome.released !== undefined) {
+      this.#listener.written(null, null); // frees its slot for other runs
+      await outcome.released(this.#port.signal);
+    }
     if (outcome.type === "committed") this.#cursor = outcome.cursor;
     return outcome.type === "committed";
   }

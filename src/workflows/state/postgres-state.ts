@@ -8,11 +8,13 @@ import { InvalidOptionError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import { atLeast, delay, known, record } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { isLockTimeout } from "../../postgres/errors.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { GroupCommit } from "../../postgres/group-commit.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
+import { HeldIds } from "./postgres-held-ids.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
 import { type CommitRow, commitStatement, listStatement } from "./postgres-statements.js";
 import {
@@ -78,6 +80,11 @@ export function postgresState(options: PostgresStateOptions = {}): PostgresState
 /** Rows of one statement, unless a single commit has more: a small run does not wait for a wide one. */
 const ROWS_MAX = 200;
 
+/** How long the creation of a run waits for a lock before its id is suspected of being held. */
+const CREATION_LOCK_MS = 25;
+
+const isCreation = ({ change }: Commit): boolean => change.version === 1;
+
 const CONFLICT: CommitOutcome = { type: "conflict" };
 
 class StateInPostgres implements PostgresState {
@@ -87,10 +94,11 @@ class StateInPostgres implements PostgresState {
   readonly #s: string;
   readonly #writeTimeoutMs: number;
   readonly #definitions: PostgresDefinitions;
+  readonly #heldIds: HeldIds;
   readonly #group = new GroupCommit<Commit, CommitOutcome>({
     lanes: 3,
     shareOf: ({ change }) => (2 + change.steps.length + (change.plan?.definition.steps.length ?? 0) / 10) / ROWS_MAX,
-    write: (commits) => this.#writeGroup(commits),
+    write: (commits) => this.#writeUnlessHeld(commits),
   });
   readonly #withWrites: GroupCommit<Commit, CommitOutcome>;
 
@@ -99,6 +107,7 @@ class StateInPostgres implements PostgresState {
     this.#database = database;
     this.#s = database.schema;
     this.leaseMs = leaseMs;
+    this.#heldIds = new HeldIds(database);
     this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));
     this.#withWrites = new GroupCommit({
       // Users' slow writes must leave connections for other runs.
@@ -256,30 +265,60 @@ class StateInPostgres implements PostgresState {
     );
   }
 
+  /** A user's open transaction holds up only the commits for its own ids, and those wait without a connection. */
+  async #writeUnlessHeld(commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
+    const ids = commits.filter(isCreation).map(({ summary }) => summary.id);
+    try {
+      return await this.#writeGroup(commits);
+    } catch (error) {
+      if (ids.length === 0 || !isLockTimeout(error)) throw error;
+    }
+    const held = await this.#heldIds.among(ids);
+    const rest = commits.filter(({ summary }) => !held.has(summary.id));
+    const outcomes = rest.length === 0 ? [] : await this.#writeUnlessHeld(rest);
+    return commits.map((commit) => outcomes[rest.indexOf(commit)] ?? this.#held(commit));
+  }
+
+  #held({ summary }: Commit): CommitOutcome {
+    return { type: "conflict", released: (signal) => this.#heldIds.released(summary.id, signal) };
+  }
+
   /** Commits of different generations meet only just after a restart, and are then written one by one. */
   async #writeGroup(commits: readonly Commit[]): Promise<readonly CommitOutcome[]> {
     const expected = commits.find(({ cursor }) => cursor !== null)?.cursor ?? null;
     if (commits.every(({ cursor }) => cursor === null || cursor === expected)) {
-      const [row] = (await this.#database.rows(...commitStatement(this.#s, commits, expected))) as [CommitRow];
+      const lockMs = commits.some(isCreation) ? CREATION_LOCK_MS : undefined;
+      const [row] = (await this.#database.rows(...commitStatement(this.#s, commits, expected, lockMs))) as [CommitRow];
       if (row[1] !== null || commits.length === 1) return commits.map((_, place) => outcomeOf(row, place));
     }
-    return (await Promise.all(commits.map((commit) => this.#writeGroup([commit])))).flat();
+    return (await Promise.all(commits.map((commit) => this.#writeUnlessHeld([commit])))).flat();
   }
 
-  async #write(session: SqlSession, commit: Commit): Promise<CommitOutcome> {
-    const [row] = (await queryJson(session, ...commitStatement(this.#s, [commit], commit.cursor))) as [CommitRow];
+  async #write(session: SqlSession, commit: Commit, lockMs?: number): Promise<CommitOutcome> {
+    const [row] = (await queryJson(session, ...commitStatement(this.#s, [commit], commit.cursor, lockMs))) as [
+      CommitRow,
+    ];
     return outcomeOf(row, 0);
   }
 
   async #transact(commit: Commit): Promise<CommitOutcome> {
     let written = CONFLICT;
+    const write = async (session: SqlSession): Promise<CommitOutcome> => {
+      if (!isCreation(commit)) return this.#write(session, commit);
+      try {
+        return await this.#write(session, commit, CREATION_LOCK_MS);
+      } catch (error) {
+        if (isLockTimeout(error)) return this.#held(commit);
+        throw error;
+      }
+    };
     const outcome = await transact(this.#database, {
       timeoutMs: this.#writeTimeoutMs,
       userWrites: (session) => makeWrites(session, commit),
-      ownWrite: async (session) => (written = await this.#write(session, commit)).type === "committed",
+      ownWrite: async (session) => (written = await write(session)).type === "committed",
     });
     if (outcome.type === "refused") return outcome;
-    return outcome.type === "committed" ? written : CONFLICT;
+    return outcome.type === "committed" || written.type === "conflict" ? written : CONFLICT;
   }
 }
 

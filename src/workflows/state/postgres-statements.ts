@@ -9,9 +9,15 @@ export type CommitRow = readonly [generation: string, won: readonly boolean[] | 
 
 /**
  * Returns a `CommitRow`. With `expected`, it writes only in that generation of the server (WM2).
+ * `lockTimeoutMs` applies to this statement alone, also inside a transaction.
  * Lists travel as lines, which neither JSON nor an id breaks: to quote them as arrays costs more than to write them.
  */
-export function commitStatement(s: string, commits: readonly Commit[], expected: unknown): Statement {
+export function commitStatement(
+  s: string,
+  commits: readonly Commit[],
+  expected: unknown,
+  lockTimeoutMs?: number,
+): Statement {
   const [changes, places, ids, statuses, states]: [string[], number[], string[], string[], string[]] = [
     [],
     [],
@@ -34,10 +40,17 @@ export function commitStatement(s: string, commits: readonly Commit[], expected:
   const writers = commits.map(({ change }) => change.writer);
   const plans = commits.map(({ change }) => JSON.stringify(change.plan ?? null));
   const lists = [summaries, writers, changes, plans, places, ids, statuses, states];
+  const [limit, restore] =
+    lockTimeoutMs === undefined
+      ? ["", ""]
+      : [
+          `, current_setting('lock_timeout') as usual, set_config('lock_timeout', '${lockTimeoutMs}', true)`,
+          ", set_config('lock_timeout', usual, true)",
+        ];
   return [
     `select json_build_array(generation,
-       case when generation = coalesce($9, generation) then ${s}.workflow_commit(${ARGUMENTS}) end)::text as json
-     from (select ${GENERATION} as generation) server`,
+       case when generation = coalesce($9, generation) then ${s}.workflow_commit(${ARGUMENTS}) end)::text as json${restore}
+     from (select ${GENERATION} as generation${limit}) server`,
     [...lists.map((list) => list.join("\n")), expected],
   ];
 }

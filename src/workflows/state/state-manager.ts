@@ -40,7 +40,11 @@ export interface Commit {
 export type CommitOutcome =
   | { readonly type: "committed"; readonly cursor: unknown }
   /** The run is not at the version before, or another writer has reserved it. */
-  | { readonly type: "conflict" }
+  | {
+      readonly type: "conflict";
+      /** Present if an open transaction has created a run with this id. Waits for the end of that transaction. */
+      readonly released?: (signal: AbortSignal) => Promise<void>;
+    }
   /** Certainly not written: a user's write failed, or there is no room. */
   | { readonly type: "refused"; readonly error: unknown };
 
