@@ -16,6 +16,7 @@ import {
   workflows,
   type WorkflowsOptions,
 } from "../../src/workflows.js";
+import type { Peer } from "../../src/workflows/state/state-manager.js";
 import { runCli } from "../cli/run-cli.js";
 import { forever } from "../node/kit.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -134,6 +135,17 @@ describe("a user's open transaction", () => {
     for (const name of ["fulfil", "reimburse"]) await flows.start({ name, steps }, { id: "7", transaction });
     expect(conflicts).toMatchObject([{ existing: "fulfil", requested: "reimburse" }]);
   });
+});
+
+it("ends a lease in time that was renewed while the server's clock was ahead", async () => {
+  const state = (leaseMs: number) => postgresState({ pool, schema: "ahead", leaseMs });
+  const peer = (id: string): Peer => ({ id, types: [], hasRoom: true });
+  const [dead, patient, live] = [peer("dead"), peer("patient"), peer("live")];
+  await state(100).survey(dead, 0);
+  await state(3_600_000).survey(patient, 0);
+  await pool.query("update ahead.workflow_orchestrators set alive_until = alive_until + interval '9 hours'");
+  const own = state(100);
+  await expect.poll(async () => (await own.survey(live, 0)).peers).toEqual([live, patient]);
 });
 
 it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {

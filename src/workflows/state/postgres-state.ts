@@ -229,11 +229,19 @@ class StateInPostgres implements PostgresState {
   }
 
   async survey(peer: Peer, nowMs: number): Promise<Survey> {
-    const [[generation, survey]] = (await this.#database.heartbeat(
-      `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}))::text as json`,
-      [peer.id, JSON.stringify(peer), this.leaseMs, nowMs],
-    )) as [[string, Survey]];
-    return { ...survey, generation, peers: [peer, ...survey.peers] };
+    const { leaseMs } = this;
+    const leases = `${this.#s}.workflow_orchestrators`;
+    const [[generation, survey, hasClockGoneBack]] = (await this.#database.heartbeat(
+      `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}),
+         exists (select from ${leases} where ${OVERLONG}))::text as json`,
+      [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs],
+    )) as [[string, Survey, boolean]];
+    if (hasClockGoneBack)
+      await this.#database.heartbeat(
+        `update ${leases} set alive_until = now() + ${LEASE} where id in (select id from ${leases} where ${OVERLONG} for update skip locked)`,
+        [],
+      );
+    return { ...survey, generation, peers: [peer, ...survey.peers.map(withoutLease)] };
   }
 
   async acknowledge(children: readonly EndedChild[]): Promise<void> {
@@ -247,7 +255,7 @@ class StateInPostgres implements PostgresState {
 
   peers(): Promise<readonly Peer[]> {
     return this.#database.rows<Peer>(
-      `select peer::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
+      `select (peer - 'leaseMs')::text as json from ${this.#s}.workflow_orchestrators where alive_until > now()`,
     );
   }
 
@@ -320,6 +328,15 @@ class StateInPostgres implements PostgresState {
     if (outcome.type === "refused") return outcome;
     return outcome.type === "committed" || written.type === "conflict" ? written : CONFLICT;
   }
+}
+
+/** The length of a lease, which is stored with its peer. Null for an older release. */
+const LEASE = "(peer->>'leaseMs')::bigint * interval '1 ms'";
+/** A lease that was renewed while the server's clock was ahead. It would keep the runs of a dead process for that long. */
+const OVERLONG = `alive_until > clock_timestamp() + ${LEASE} + interval '1 s'`;
+
+function withoutLease({ id, types, hasRoom, workflows }: Peer): Peer {
+  return { id, types, hasRoom, ...(workflows !== undefined && { workflows }) };
 }
 
 function outcomeOf([generation, won]: CommitRow, place: number): CommitOutcome {

@@ -130,6 +130,19 @@ function positionOf({ owner, dueMs, isParked, updatedMs }: RunSummary, before: H
   return Math.max(PARKED + 1, Math.min(updatedMs, queuedMs > PARKED ? queuedMs : Infinity));
 }
 
+/**
+ * Moves a ready run to this time in the queue, if a clock that was ahead has queued it later. Surveys read no further than
+ * the first timer that is not due, and would not find it. Returns null for any other run.
+ */
+export function planRequeue(head: Head, nowMs: number): { compare: StoreCompare[]; success: StoreOperation[] } | null {
+  const { summary, position, page, tail, revision } = head;
+  if (summary.owner !== null || summary.dueMs !== 0 || (position ?? 0) <= nowMs) return null;
+  const placed = { summary, position: Math.max(PARKED + 1, nowMs) };
+  const key = runKey(summary.id);
+  const { value } = writeHead(placed, page, tail, "");
+  return { compare: [{ key, revision }], success: [{ type: "put", key, value }, ...reindex(head, placed, "")] };
+}
+
 /** Null if a page is missing: the run was deleted since its head was read. */
 export function readChanges(
   { summary, page, tail }: Head,

@@ -30,6 +30,7 @@ import {
   pagesPrefix,
   planCommit,
   type Planned,
+  planRequeue,
   PREFIX,
   readChanges,
   readHead,
@@ -188,7 +189,10 @@ class StoreState implements StateManager {
     await this.#store.delete(`${PREFIX}peer/${peer}`);
   }
 
-  /** Reports the children of parked parents that a process of an older release has ended, by a signal for example. */
+  /**
+   * Reports the children of parked parents that a process of an older release has ended, by a signal for example.
+   * Also requeues ready runs whose place in the queue lies in the future.
+   */
   async #sweep(): Promise<void> {
     this.#sweepAtMs = Infinity;
     try {
@@ -197,6 +201,9 @@ class StoreState implements StateManager {
       for (const { summary, isMarked } of heads)
         if (!isMarked && summary.endedMs !== null && parked.has(summary.parent ?? ""))
           await this.#store.transaction({ success: [reportEnd(summary)] });
+      const nowMs = Math.floor(this.#clock.wallNow());
+      for (const requeue of heads.flatMap((head) => planRequeue(head, nowMs) ?? []))
+        await this.#store.transaction(requeue);
       this.#sweepAtMs = this.#clock.now() + Math.max(SWEEP_MS, heads.length * SWEEP_MS_PER_RUN);
     } catch {
       // The survey reports an outage.
