@@ -40,3 +40,12 @@ it("keeps a sleep, and times the next one correctly, after the clock was behind"
   await world.run(6_000);
   expect((await flows.get(id)).status).toBe("completed");
 });
+
+it("times out an attempt on time that began while the clock was ahead", async () => {
+  const { world, flows, during, stepsOf } = await withWrongClock();
+  await during(9 * HOUR_MS, () => flows.start([{ id: "forever", timeoutMs: 5_000 }], { id: "hung" }));
+  await world.run(4_000);
+  expect(await stepsOf("hung")).toEqual({ forever: "running" });
+  await world.run(1_000);
+  expect((await flows.get("hung")).steps["forever"]?.error?.code).toBe("TIMED_OUT");
+});

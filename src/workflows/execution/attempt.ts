@@ -43,9 +43,9 @@ export class Attempt implements Surroundings {
   /** For an overdue task or child workflow: whether it had ended by `alarmMs`, and that it had not. */
   inTime: Promise<boolean> | null = null;
   isLate = false;
-  /** When it began in this process, and when its step's record says that it times out. Milliseconds since 1970. */
-  readonly startedMs: number;
+  /** When its step's record says that it times out, in milliseconds since 1970. */
   readonly alarmMs: number;
+  readonly #started: { readonly wallMs: number; readonly monotonicMs: number };
   readonly #port: AttemptPort;
   readonly #child: Step["child"];
   /** Most executors never ask for it, and it costs as much as all the rest. */
@@ -56,10 +56,16 @@ export class Attempt implements Surroundings {
     this.assignment = assignmentOf(run, step);
     this.summary = run.summary;
     this.allowMissingVariables = run.plan.allowMissingVariables === true;
-    this.startedMs = wallMs(port.node.clock);
+    this.#started = { wallMs: wallMs(port.node.clock), monotonicMs: port.node.clock.now() };
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);
     this.#child = step.child;
+  }
+
+  /** When it began in this process, in milliseconds since 1970. It moves back with a wall clock that is set back. */
+  get startedMs(): number {
+    const { clock } = this.#port.node;
+    return Math.min(this.#started.wallMs, Math.ceil(wallMs(clock) - (clock.now() - this.#started.monotonicMs)));
   }
 
   get id(): string {

@@ -25,6 +25,9 @@ export interface LookoutPort {
   stateRestarted(): void;
 }
 
+/** The wall clock counts as set back if it loses this much against the monotonic clock between two looks. */
+const JUMP_MS = 1_000;
+
 export class Lookout {
   /** In the order of their ids, this one included. */
   peers: readonly Peer[] = [];
@@ -41,6 +44,7 @@ export class Lookout {
   #generation: string | undefined;
   #lookedMs = Infinity;
   #lenientUntilMs = -Infinity;
+  #wallOffsetMs = -Infinity;
 
   constructor(port: LookoutPort) {
     this.#port = port;
@@ -61,6 +65,9 @@ export class Lookout {
     for (const driver of unlisted.values()) if (driver.isOwned) driver.writer.wake(Infinity);
     // The wall clock may have jumped, which a timer does not notice.
     for (const driver of drivers.values()) if (driver.dueMs <= nowMs) driver.writer.wake();
+    const offsetMs = nowMs - clock.now();
+    if (offsetMs < this.#wallOffsetMs - JUMP_MS) for (const driver of drivers.values()) driver.clockWentBack();
+    this.#wallOffsetMs = offsetMs;
     this.endedChildren = endedChildren;
     this.#meet(peers.toSorted((one, other) => (one.id < other.id ? -1 : 1)));
     this.#share(this.#isLenient() ? free.filter(({ owner }) => owner === null) : free);

@@ -75,6 +75,17 @@ export class RunAttempts {
     this.#progress.clear();
   }
 
+  /** Keeps a wall clock that was set back from delaying the timeouts of the attempts in this process. */
+  restoreTimeouts(): void {
+    for (const attempt of this.byStep.values()) {
+      const restore = (run: Run, step: Step): void => {
+        const dueMs = attempt.startedMs + (step.definition.timeoutMs ?? Infinity);
+        if (dueMs < (step.record.dueMs ?? -Infinity)) run.amend(step, { dueMs });
+      };
+      this.#owner.writer.submit({ apply: onAttempt(attempt, restore) });
+    }
+  }
+
   /** Finds out for each overdue task and child workflow whether it has ended in time. */
   checkOverdue(run: Run): void {
     for (const [id, attempt] of this.byStep) {

@@ -161,6 +161,10 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     this.#port.freeSlot(this);
   }
 
+  clockWentBack(): void {
+    this.#attempts.restoreTimeouts();
+  }
+
   progressed(): void {
     this.#alarm.coverUntil(this.#port.clock.now() + PROGRESS_MS);
   }
