@@ -205,7 +205,7 @@ export function checkKind(option: string, kind: ActorKind): string {
   return name;
 }
 
-interface ResolvedOptions {
+export interface ResolvedOptions {
   readonly state: ActorState | undefined;
   readonly leaseMs: number;
   readonly observer: ShardObserver;
@@ -213,7 +213,8 @@ interface ResolvedOptions {
   readonly wait: WaitOptions;
 }
 
-function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime): ResolvedOptions {
+/** @throws InvalidOptionError */
+export function resolveOptions(options: ActorHostOptions, { core }: NodeRuntime): ResolvedOptions {
   known("options", record("options", options), ["state", "leaseMs", "observer", "timeoutMs", "signal", ...LIMITS]);
   const { state, timeoutMs, signal } = options;
   const leaseMs = delay("leaseMs", options.leaseMs ?? Math.max(LEASE_MIN_MS, core.options.failureDetector.deadMs));
