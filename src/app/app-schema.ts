@@ -1,4 +1,4 @@
-/** The record of the application that owns a PostgreSQL schema. */
+/** The record of the application that owns a PostgreSQL schema, and the table of its replicas. */
 import { InvalidOptionError } from "../errors.js";
 import type { Database } from "../postgres/database.js";
 import type { Ledger } from "../postgres/migrations.js";
@@ -10,6 +10,13 @@ export const APP_LEDGER: Ledger = {
       name: "application",
       oldestReader: 1,
       sql: (s) => `create table ${s}.application (is_only boolean primary key check (is_only), name text not null)`,
+    },
+    {
+      name: "replicas",
+      oldestReader: 1,
+      sql: (s) => `create table ${s}.replicas (
+        id text primary key, host text not null, transport text not null,
+        renewed_at timestamptz not null, lease interval not null)`,
     },
   ],
 };

@@ -1,16 +1,17 @@
 /** Connects an application to NATS. */
 import { codeOf, propertyOf, textOf } from "../mishaps.js";
-import { record } from "../option-checks.js";
 import type { Transport } from "../transport/transport.js";
+import type { Closers } from "./closers.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { untilReachable } from "./waiting.js";
 
-export async function openNats(options: ResolvedAppOptions, signal: AbortSignal): Promise<Transport> {
+export async function openNats(options: ResolvedAppOptions, closers: Closers, signal: AbortSignal): Promise<Transport> {
   const { name, nats = "", logger } = options;
   const { connectNats } = await import("../transport/connect-nats.js");
   const onError = (err: Error): void => logger.warn({ event: "app.transportError", app: name, err }, textOf(err));
-  const given = typeof nats === "string" ? { servers: nats } : record("nats", nats);
-  return untilReachable(() => connectNats({ onError, ...given, tree: name }), isUnreachable, options, signal);
+  const given = typeof nats === "string" ? { servers: nats } : nats;
+  const connect = async (): Promise<Transport> => closers.add(await connectNats({ onError, ...given, tree: name }));
+  return untilReachable(connect, isUnreachable, options, signal);
 }
 
 function isUnreachable(error: unknown): boolean {

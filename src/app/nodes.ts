@@ -1,7 +1,8 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
+import { propertyOf } from "../mishaps.js";
 import { createNode } from "../node/create-node.js";
 import type { Node, NodeExtension } from "../node/node.js";
-import type { NodeOptions } from "../node/options/options.js";
+import type { Logger, NodeOptions } from "../node/options/options.js";
 import { pool } from "../node/pool.js";
 import { memberPath } from "../node/pools/member-path.js";
 import { hosting } from "../services/host/hosting.js";
@@ -50,6 +51,25 @@ export function createCandidate(options: ResolvedAppOptions, parts: Parts): Root
 }
 
 function sharedOptions(options: ResolvedAppOptions): Partial<NodeOptions> & NodeExtension {
-  const { logger, clock, telemetry } = options;
+  const { clock, telemetry } = options;
+  const logger = nodeLogger(options);
   return { ...timeoutsOf(options).node, logger, clock, ...(telemetry !== undefined && { telemetry }) };
+}
+
+/**
+ * Two warnings of the nodes are routine in a replica, and become information: the pool is empty while the last replica
+ * stops, and the member waits for an election while it starts. A start that finds no root fails with the reason.
+ */
+function nodeLogger({ name, logger }: ResolvedAppOptions): Logger {
+  const isRoutine = (event: unknown, path: unknown): boolean =>
+    event === "pool.short"
+      ? path === `${name}.${REPLICAS}`
+      : event === "parent.missing" && String(path).startsWith(`${name}.${REPLICAS}.`);
+  return {
+    debug: (fields, message) => logger.debug(fields, message),
+    info: (fields, message) => logger.info(fields, message),
+    warn: (fields, message) =>
+      logger[isRoutine(propertyOf(fields, "event"), propertyOf(fields, "path")) ? "info" : "warn"](fields, message),
+    error: (fields, message) => logger.error(fields, message),
+  };
 }

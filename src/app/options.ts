@@ -3,9 +3,11 @@ import type { WorkflowDefinition } from "../../machines/workflows/definition.js"
 import { type ActorHostOptions, checkKinds } from "../actors/cluster/host.js";
 import type { ActorKind } from "../actors/kind/actor-kind.js";
 import { InvalidOptionError } from "../errors.js";
+import { WARNING_NAME } from "../mishaps.js";
 import type { NodeExtension } from "../node/node.js";
+import { GuardedLogger } from "../node/options/guarded.js";
 import type { Logger, NodeOptions } from "../node/options/options.js";
-import { abortSignal, atLeast, callable, delay, flag, known, list, record } from "../option-checks.js";
+import { abortSignal, atLeast, callable, delay, flag, known, list, record, withMethods } from "../option-checks.js";
 import type { SqlPool } from "../postgres/session.js";
 import { assertToken } from "../protocol/path.js";
 import type { HostingOptions } from "../services/host/hosting-options.js";
@@ -19,7 +21,8 @@ import type { DeclaredWorkflow } from "../workflows/declarations/builder-types.j
 import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
 import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 
-export interface AppOptions {
+/** `Inputs` is inferred: the input of each schedule's declared task or workflow. */
+export interface AppOptions<Inputs = Record<string, unknown>> {
   /** The application's name: letters, digits, `_` and `-`. The storage records it, and rejects other applications. */
   readonly name: string;
   /**
@@ -36,7 +39,7 @@ export interface AppOptions {
   /** The workflows that this replica defines and runs. @default none: it only starts and reads runs */
   readonly workflows?: AppWorkflows;
   /** The schedules to declare, by name. Stored schedules that are not listed go on, and are reported. @default none */
-  readonly schedules?: Readonly<Record<string, ScheduleOptions>>;
+  readonly schedules?: { readonly [Name in keyof Inputs]: ScheduleOptions<Inputs[Name]> };
   /** Whether this process may become the root. Use false for a process that only calls, such as a script. @default true */
   readonly canBeRoot?: boolean;
   /**
@@ -113,13 +116,16 @@ const FAILOVER_MIN_MS = 3_000;
 export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   // The error must not quote a connection string.
   if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { name, storage }");
-  known("options", record("options", options), OPTIONS);
+  // The error keeps the value of an unknown option, which may be a URL with a password.
+  const types = Object.entries(record("options", options)).map(([name, value]) => [name, typeof value] as const);
+  known("options", Object.fromEntries(types), OPTIONS);
   assertToken("name", options.name);
   const address = storageAddressOf(options);
   const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000, startTimeoutMs = 60_000 } = options;
   const { clock = realClock, logger = PROCESS_WARNINGS, parts = {} } = options;
   checkHosted(options);
   known("parts", record("parts", parts), ["node", "root", "services", "actors", "tasks"]);
+  for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
   atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
   if (options.signal !== undefined) abortSignal("signal", options.signal);
   if (!flag("canBeRoot", canBeRoot) && (address.kind === "memory" || address.kind === "folder"))
@@ -132,21 +138,27 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
     shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),
     startTimeoutMs: delay("startTimeoutMs", startTimeoutMs),
     clock,
-    logger,
+    logger: new GuardedLogger(withMethods("logger", logger, ["debug", "info", "warn", "error"])),
     parts,
   };
+}
+
+export function workOptionsOf({ parts }: ResolvedAppOptions): WorkOptions {
+  const { slots = 10, finishOnStop = true } = parts.tasks ?? {};
+  return { ...parts.tasks, slots, finishOnStop };
 }
 
 function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }: AppOptions): void {
   if (list("actors", actors).length > 0) checkKinds(actors);
   for (const [type, handler] of Object.entries(record("tasks", tasks))) callable(`tasks.${type}`, handler);
   list("workflows.definitions", record("workflows", workflows).definitions ?? []);
+  if ("state" in workflows) throw new InvalidOptionError("workflows.state", "a state", "left out: storage selects it");
   record("schedules", schedules);
 }
 
 function emitWarning(fields: object, message: string): void {
   const { event = "app" } = fields as { readonly event?: string };
-  process.emitWarning(message, { type: "FractalTreeWarning", code: event });
+  process.emitWarning(message, { type: WARNING_NAME, code: event });
 }
 
 const PROCESS_WARNINGS: Logger = { debug: () => {}, info: () => {}, warn: emitWarning, error: emitWarning };

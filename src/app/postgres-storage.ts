@@ -1,7 +1,7 @@
 /** Opens everything that an application keeps in PostgreSQL. */
 import { postgresActors } from "../actors/state/postgres/postgres-actors.js";
 import { postgresLog } from "../log/postgres/postgres-log.js";
-import { textOf } from "../mishaps.js";
+import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import type { Address } from "../postgres/connections.js";
 import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
@@ -12,6 +12,7 @@ import { APP_LEDGER, claimSchema } from "./app-schema.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
+import { Registration } from "./registration.js";
 import type { AppStorage } from "./storage.js";
 import { timeoutsOf } from "./timeouts.js";
 import { untilReachable } from "./waiting.js";
@@ -19,6 +20,7 @@ import { untilReachable } from "./waiting.js";
 /** Actors and workflows share one pool. The log and the transport have a connection each beside it. */
 const POOL_SIZE = 10;
 const STATEMENT_TIMEOUT_MS = 30_000;
+const READ_ONLY = "25006";
 
 export async function openPostgres(
   address: Address,
@@ -32,27 +34,41 @@ export async function openPostgres(
   if (address.pool === undefined) closers.add({ close: () => pool.end() });
   const shared = { pool, schema, autoMigrate };
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
-  const transport = closers.add(await openTransport(address, { ...options, schema }, signal));
-  await untilReachable(() => claimSchema(database, name), isOutage, options, signal);
+  const transport = await openTransport(address, { ...options, schema }, closers, signal);
+  const registration = closers.add(new Registration(database, options));
   const workflows = closers.add(postgresState({ ...shared, leaseMs }));
-  await workflows.initialize();
+  const prepare = async (): Promise<void> => {
+    await claimSchema(database, name);
+    await registration.register(signal);
+    await workflows.initialize();
+  };
+  await untilReachable(prepare, isDown, options, signal);
   return {
     transport,
     log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs })),
     actors: closers.add(postgresActors(shared)),
     workflows,
+    revoked: registration.revoked,
   };
 }
 
-function openTransport(
+async function openTransport(
   address: Address,
   options: ResolvedAppOptions & { readonly schema: string },
+  closers: Closers,
   signal: AbortSignal,
 ): Promise<Transport> {
   const { name, nats, listenUrl, schema, logger } = options;
-  if (nats !== undefined) return openNats(options, signal);
+  if (nats !== undefined) return openNats(options, closers, signal);
   const onError = (err: Error): void => logger.warn({ event: "app.transportError", app: name, err }, textOf(err));
   const listening = listenUrl === undefined ? address : { connectionString: listenUrl };
-  const connect = (): Promise<Transport> => postgresTransport({ ...listening, tree: name, namespace: schema, onError });
-  return untilReachable(connect, isOutage, options, signal);
+  const connect = async (): Promise<Transport> =>
+    closers.add(await postgresTransport({ ...listening, tree: name, namespace: schema, onError }));
+  return untilReachable(connect, isDown, options, signal);
+}
+
+/** A read-only database is a wrong address, and is not waited for. A stopped server has removed its Unix socket. */
+function isDown(error: unknown): boolean {
+  if (codeOf(propertyOf(error, "cause")) === READ_ONLY) return false;
+  return isOutage(error) || textOf(error).includes("connect ENOENT");
 }

@@ -1,8 +1,8 @@
 /**
  * One running replica. It owns the order of starting and stopping.
  *
- * AP1. A replica stops its member first, which needs a root to hand its work over, then its root, then its storage.
- * AP2. If the member or the candidate for the root ends by itself, the whole replica stops.
+ * AZ1. A replica stops its member first, which needs a root to hand its work over, then its root, then its storage.
+ * AZ2. If the member or the candidate for the root ends by itself, the whole replica stops.
  */
 import { actors } from "../actors/cluster/actors.js";
 import type { Actors } from "../actors/cluster/api.js";
@@ -20,11 +20,10 @@ import type { App } from "./api.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
 import { createCandidate, createMember } from "./nodes.js";
-import type { ResolvedAppOptions } from "./options.js";
+import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import type { RootCandidate } from "./root-candidate.js";
+import { StartGate } from "./start-gate.js";
 import type { AppStorage } from "./storage.js";
-
-const WORK_DEFAULTS = { slots: 10, finishOnStop: true } as const;
 
 export class Replica implements App {
   readonly name: string;
@@ -34,6 +33,7 @@ export class Replica implements App {
   readonly #storage: AppStorage;
   readonly #candidate: RootCandidate;
   readonly #stopStanding = new AbortController();
+  readonly #gate = new StartGate();
   #standing: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
 
@@ -44,7 +44,7 @@ export class Replica implements App {
     this.#storage = storage;
     this.#candidate = createCandidate(options, storage);
     this.ended = this.node.ended.then(async (reason) => {
-      this.#stopStanding.abort(); // AP1, AP2
+      this.#stopStanding.abort(); // AZ1, AZ2
       await this.#standing;
       await closers.closeAll();
       return this.#failure === null ? reason : "failed";
@@ -86,12 +86,15 @@ export class Replica implements App {
   /** Resolves when a root is reachable and everything is hosted. After a rejection, call `stop`. */
   async start(signal: AbortSignal): Promise<void> {
     if (this.#options.canBeRoot) this.#standing = this.#stand();
+    void this.#storage.revoked?.then((error) => this.#fail(error));
     try {
       await this.node.start({ signal });
       await this.node.until("SYNCHRONIZED", { signal });
-      await Promise.all([this.#hostActors(signal), this.#runWorkflows(signal)]);
+      await this.#runWorkflows(signal);
       await declareSchedules(this.schedules, this.#options, signal);
-      await this.#work(signal);
+      // Actors come last, because no gate holds back their invocations.
+      await Promise.all([this.#work(signal), this.#hostActors(signal)]);
+      this.node.clock.defer(() => this.#gate.open());
     } catch (error) {
       throw this.#failure ?? error;
     }
@@ -110,11 +113,15 @@ export class Replica implements App {
     try {
       await this.#candidate.run(this.#stopStanding.signal);
     } catch (error) {
-      if (this.#stopStanding.signal.aborted) return;
-      const err = (this.#failure = toError(error));
-      this.#options.logger.error({ event: "app.failed", app: this.name, err }, `${this.name} stops: ${textOf(err)}`);
-      void this.node.stop({ reason: "failed" }); // AP2
+      this.#fail(toError(error));
     }
+  }
+
+  #fail(err: Error): void {
+    if (this.#stopStanding.signal.aborted) return;
+    this.#failure = err;
+    this.#options.logger.error({ event: "app.failed", app: this.name, err }, `${this.name} stops: ${textOf(err)}`);
+    void this.node.stop({ reason: "failed" }); // AZ2
   }
 
   async #hostActors(signal: AbortSignal): Promise<void> {
@@ -125,18 +132,20 @@ export class Replica implements App {
 
   async #runWorkflows(signal: AbortSignal): Promise<void> {
     const { name: app, workflows: given, logger } = this.#options;
-    const { definitions = [], ...options } = given ?? { runsMax: 0 };
+    const { definitions = [], executors = {}, ...options } = given ?? { runsMax: 0 };
     const state = this.#storage.workflows;
     const onError = (error: unknown): void =>
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
-    const service = workflows(this.node, { onError, ...options, ...(state && { state }) });
-    await Promise.all(definitions.map((definition) => service.define(definition, { signal })));
+    const held = this.#gate.hold(executors);
+    const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
+    // In order, because two definitions of one name get their versions by it.
+    for (const definition of definitions) await service.define(definition, { signal });
     if (given !== undefined) schedules(this.node, { workflows: service });
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { tasks: handlers = {}, parts } = this.#options;
+    const { tasks: handlers = {} } = this.#options;
     if (Object.keys(handlers).length > 0)
-      await this.tasks.work(handlers, { ...WORK_DEFAULTS, ...parts.tasks }, { signal });
+      await this.tasks.work(this.#gate.hold(handlers), workOptionsOf(this.#options), { signal });
   }
 }

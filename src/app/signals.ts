@@ -13,5 +13,6 @@ const BEFORE_TIMEOUT_MS = 10_000;
  * @throws InvalidOptionError
  */
 export function stopOnSignals(app: App | Pick<Node, "stop" | "ended">, options: StopOnSignalsOptions = {}): () => void {
-  return stopNodeOnSignals(app, { beforeTimeoutMs: BEFORE_TIMEOUT_MS, ...record("options", options) });
+  const { beforeTimeoutMs = BEFORE_TIMEOUT_MS } = record("options", options);
+  return stopNodeOnSignals(app, { ...options, beforeTimeoutMs });
 }

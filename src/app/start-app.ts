@@ -1,11 +1,9 @@
 /** `startApp`: assembles a replica from the public parts. It has no scheduler, lease or protocol of its own. */
 import { deadlineOf } from "../async/deadline.js";
-import { memoryLog } from "../log/memory-log.js";
 import { textOf, toError } from "../mishaps.js";
-import { memoryTransport } from "../transport/memory.js";
 import type { App } from "./api.js";
+import { checkParts } from "./check-parts.js";
 import { Closers } from "./closers.js";
-import { createMember, createRoot } from "./nodes.js";
 import { type AppOptions, resolveAppOptions, type ResolvedAppOptions } from "./options.js";
 import { Replica } from "./replica.js";
 import { openStorage } from "./storage.js";
@@ -25,11 +23,12 @@ const ABANDON_MS = 2_000;
  * await app.store.put("greeting", "hello");
  * ```
  */
-export async function startApp(options: AppOptions): Promise<App> {
-  const resolved = resolveAppOptions(options);
-  checkNodes(resolved);
+export async function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App> {
+  const resolved = resolveAppOptions(options as AppOptions);
+  await checkParts(resolved);
   const { name, logger, clock, startTimeoutMs: timeoutMs, signal } = resolved;
-  const closers = new Closers((error) =>
+  signal?.throwIfAborted();
+  const closers = new Closers(clock, (error) =>
     logger.warn({ event: "app.closeFailed", app: name, err: toError(error) }, textOf(error)),
   );
   let replica: Replica | undefined;
@@ -40,17 +39,9 @@ export async function startApp(options: AppOptions): Promise<App> {
     await replica.start(deadline.signal);
     return replica;
   } catch (error) {
-    await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll());
+    await (replica?.stop({ timeoutMs: ABANDON_MS }) ?? closers.closeAll(ABANDON_MS));
     throw error;
   }
-}
-
-/** Finds a wrong option of the nodes before anything is written, and not when a standby takes over. */
-function checkNodes(options: ResolvedAppOptions): void {
-  const unmeasured = { ...options, telemetry: undefined };
-  const parts = { transport: memoryTransport(), log: memoryLog() };
-  createRoot(unmeasured, parts);
-  createMember(unmeasured, parts);
 }
 
 function whyNotStarted({ canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {

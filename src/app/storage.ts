@@ -19,6 +19,8 @@ export interface AppStorage {
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */
   readonly workflows: StateManager | undefined;
+  /** Resolves if this replica may no longer use the storage. */
+  readonly revoked?: Promise<Error>;
 }
 
 /** No other process can take a folder over, so a stall is no reason to give up its log. */
@@ -30,14 +32,14 @@ export async function openStorage(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<AppStorage> {
-  const { address, name, clock } = options;
+  const { address, name, clock, logger } = options;
   if (address.kind === "postgres") {
     const { openPostgres } = await import("./postgres-storage.js");
     return openPostgres(address.database, options, closers, signal);
   }
   if (address.kind === "jetstream") {
     const { jetStreamLog } = await import("../log/jet-stream-log.js");
-    const transport = closers.add(await openNats(options, signal));
+    const transport = await openNats(options, closers, signal);
     const { silenceMs, leaseMs } = timeoutsOf(options);
     return onLog(transport, jetStreamLog(transport, { silenceMs, leaseMs }), closers);
   }
@@ -45,7 +47,8 @@ export async function openStorage(
   if (address.kind === "memory")
     return { transport, log: memoryLog({ clock }), actors: undefined, workflows: undefined };
   const { raftLog } = await import("../raft/raft-log.js");
-  const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS }));
+  const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
+  const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS, onWarning }));
   await log.ready({ signal });
   return onLog(transport, log, closers);
 }

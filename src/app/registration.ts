@@ -1,0 +1,125 @@
+/**
+ * A replica's row in the table `replicas`. Replicas on PostgreSQL's transport and replicas on NATS cannot hear each other,
+ * and would keep taking each other's shards, so only those of one transport may run at a time.
+ */
+import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
+import { sleep } from "../async/sleep.js";
+import { InvalidOptionError } from "../errors.js";
+import type { Database } from "../postgres/database.js";
+import { queryJson, type SqlSession } from "../postgres/session.js";
+import { realClock } from "../time/real-clock.js";
+import type { ResolvedAppOptions } from "./options.js";
+
+/** A replica on the other transport whose row has not expired. */
+interface Rival {
+  readonly id: string;
+  readonly host: string;
+  readonly renewedAt: string;
+}
+
+const RENEWALS_PER_LEASE = 4;
+const POLL_MS = 250;
+
+export class Registration {
+  /** Resolves if replicas on the other transport have started while this one was silent. */
+  readonly revoked: Promise<Error>;
+  readonly #database: Database;
+  readonly #options: ResolvedAppOptions;
+  readonly #id = randomUUID();
+  readonly #closed = new AbortController();
+  #revoke: (error: Error) => void = () => {};
+  /** Null until the row is written. */
+  #renewing: Promise<void> | null = null;
+
+  constructor(database: Database, options: ResolvedAppOptions) {
+    this.#database = database;
+    this.#options = options;
+    this.revoked = new Promise((resolve) => void (this.#revoke = resolve));
+  }
+
+  /**
+   * Writes the row, and renews it until `close`. It waits until the rows of dead replicas on the other transport expire.
+   *
+   * @throws InvalidOptionError as soon as such a replica renews its row; StateManagerError
+   */
+  async register(signal: AbortSignal): Promise<void> {
+    if (this.#renewing !== null) return;
+    const conflict = await this.#join(signal);
+    if (conflict !== null) throw conflict;
+    this.#renewing = this.#keepRenewing();
+  }
+
+  /** A row that cannot be deleted expires. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    if (this.#renewing === null) return;
+    await this.#renewing;
+    const statement = `delete from ${this.#database.schema}.replicas where id = $1`;
+    await this.#database.heartbeat(statement, [this.#id]).catch(() => {});
+  }
+
+  async #join(signal: AbortSignal): Promise<Error | null> {
+    for (let seen: readonly Rival[] | null = null; ;) {
+      signal.throwIfAborted();
+      const rivals = await this.#database.use((session) => this.#insertUnlessRivals(session));
+      if (rivals.length === 0) return null;
+      const first: readonly Rival[] = (seen ??= rivals);
+      const live = rivals.find(({ id, renewedAt }) => first.find((each) => each.id === id)?.renewedAt !== renewedAt);
+      if (live !== undefined) return this.#conflictWith(live);
+      await sleep(realClock, POLL_MS, signal);
+    }
+  }
+
+  /** The lock on the application's row lets one replica join at a time. */
+  async #insertUnlessRivals(session: SqlSession): Promise<readonly Rival[]> {
+    const { schema: s } = this.#database;
+    const { nats, failoverMs } = this.#options;
+    const transport = nats === undefined ? "postgres" : "nats";
+    // A row from the future is from before the server's clock was set back.
+    await session.query(`begin isolation level read committed;
+      set local idle_in_transaction_session_timeout = ${Math.ceil(failoverMs)};
+      select from ${s}.application for update;
+      delete from ${s}.replicas where renewed_at not between clock_timestamp() - lease and clock_timestamp() + lease`);
+    const rivals = await queryJson<Rival>(
+      session,
+      `select json_build_object('id', id, 'host', host, 'renewedAt', extract(epoch from renewed_at)::text)::text as json
+       from ${s}.replicas where transport <> $1`,
+      [transport],
+    );
+    if (rivals.length === 0)
+      await session.query(
+        `insert into ${s}.replicas values ($1, $2, $3, clock_timestamp(), $4::interval) on conflict (id) do nothing`,
+        [this.#id, hostname(), transport, `${failoverMs} milliseconds`],
+      );
+    await session.query("commit");
+    return rivals;
+  }
+
+  async #keepRenewing(): Promise<void> {
+    const { signal } = this.#closed;
+    for (;;) {
+      await sleep(realClock, this.#options.failoverMs / RENEWALS_PER_LEASE, signal);
+      if (signal.aborted) return;
+      // The log and the transport report an outage, and the next renewal tries again.
+      const conflict = await this.#renew().catch(() => null);
+      if (conflict !== null) return this.#revoke(conflict);
+    }
+  }
+
+  async #renew(): Promise<Error | null> {
+    const renewed = await this.#database.heartbeat(
+      `update ${this.#database.schema}.replicas set renewed_at = clock_timestamp() where id = $1 returning 'true' as json`,
+      [this.#id],
+      Math.ceil(this.#options.failoverMs),
+    );
+    return renewed.length > 0 ? null : this.#join(this.#closed.signal);
+  }
+
+  #conflictWith({ host }: Rival): Error {
+    const { name, nats } = this.#options;
+    const [rule, transport] = nats === undefined ? ["given", "NATS"] : ["left out", "PostgreSQL"];
+    const problem = `because a replica on ${host} uses ${transport}; to change the transport, stop all replicas first`;
+    return new InvalidOptionError("nats", typeof nats, `${rule}, as in the running replicas of ${name}`, problem);
+  }
+}
