@@ -1,0 +1,150 @@
+/** `startApp` on PostgreSQL alone. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
+import { inspect, promisify } from "node:util";
+import { Client, Pool } from "pg";
+import { beforeAll, expect, it } from "vitest";
+import { startApp } from "../../src/app.js";
+import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop } from "../app/shop.js";
+import { eventually } from "../support/eventually.js";
+import { freePort } from "../support/ports.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+
+let postgres: Postgres;
+let storage: string;
+let admin: Pool;
+
+beforeAll(async () => {
+  postgres = await startPostgres(await findPostgres());
+  storage = postgres.connectionString;
+  admin = new Pool({ connectionString: storage }).on("error", () => {});
+  return async () => {
+    await admin.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+async function count(from: string): Promise<number | null> {
+  return (await admin.query(`select from ${from}`)).rowCount;
+}
+
+async function expectNoConnection(): Promise<void> {
+  await eventually(async () => expect(await count("pg_stat_activity where application_name = 'fractal-tree'")).toBe(0));
+}
+
+it("runs the shop, and closes its connections", async () => {
+  await runShopTwice({ storage });
+  await expectNoConnection();
+});
+
+it("leaves a passed pool open, with every connection returned", async () => {
+  const pool = new Pool({ connectionString: storage, max: 4 });
+  await runShopTwice({ storage: pool, schema: "pooled" });
+  expect((await pool.query("select")).rowCount).toBe(1);
+  expect(pool.idleCount).toBe(pool.totalCount);
+  await pool.end();
+});
+
+it("rejects a pool that is too small, and a client", async () => {
+  const connectionString = storage;
+  await expect(startShop({ storage: new Pool({ connectionString, max: 2 }) })).rejects.toThrow(/max >= 4/);
+  await expect(startShop({ storage: new Client({ connectionString }) as never })).rejects.toThrow(/got a Client/);
+});
+
+it("goes on at the second replica when the root's stops, and a caller never becomes the root", async () => {
+  const { logger, warnings } = recorder();
+  const setUp = { name: "shop", storage, schema: "pair", logger };
+  await using first = await startShop(setUp);
+  await using second = await startShop(setUp);
+  await using caller = await startApp({ ...setUp, canBeRoot: false });
+  await useShop(second, 1);
+  await first.stop();
+  await useShop(second, 2);
+  expect(await (await caller.tasks.create(double, 2)).result).toBe(4);
+  expect((await caller.actors.of(counter).get("c"))?.context).toEqual({ count: 2 });
+  expect([first.isRoot, second.isRoot, caller.isRoot, warnings]).toEqual([false, true, false, []]);
+});
+
+it("says that a caller finds no root, and leaves nothing open", async () => {
+  const starting = startApp({ name: "shop", storage, canBeRoot: false, startTimeoutMs: 1_000 });
+  await expect(starting).rejects.toMatchObject({ code: "WAIT_TIMED_OUT" });
+  expect(await count("fractal_tree.replicas")).toBe(0);
+  await expectNoConnection();
+});
+
+it("rejects another application's schema, and leaves nothing open", async () => {
+  await (await startApp({ name: "bakery", storage, schema: "owned" })).stop();
+  await expect(startApp({ name: "florist", storage, schema: "owned" })).rejects.toThrow(/"bakery".*another schema/);
+  expect([await count("owned.application where name = 'bakery'"), await count("owned.replicas")]).toEqual([1, 0]);
+  await expectNoConnection();
+});
+
+it.each(["fractal_tree", "unborn"])(
+  "rejects a read-only database without waiting, for the schema %s",
+  async (schema) => {
+    const { logger, warnings } = recorder();
+    const readOnly = `${storage}&options=${encodeURIComponent("-c default_transaction_read_only=on")}`;
+    await expect(startShop({ storage: readOnly, schema, logger })).rejects.toThrow(/read-only.*connect to the primary/);
+    expect(warnings).toEqual([]);
+  },
+);
+
+it("creates no table without autoMigrate", async () => {
+  await expect(startShop({ storage, schema: "manual", autoMigrate: false })).rejects.toThrow(/autoMigrate/);
+  expect(await count("pg_namespace where nspname = 'manual'")).toBe(0);
+});
+
+it("gives up on a database that stays down, with the cause and without the password", async () => {
+  const { logger, warnings } = recorder();
+  const down = `postgres://ann:hunter2@127.0.0.1:${await freePort()}/shop`;
+  const error = await failureOf(startShop({ storage: down, logger, startTimeoutMs: 700 }));
+  expect(error).toMatchObject({ message: expect.stringContaining("ECONNREFUSED") as string });
+  expect(inspect([error, warnings], { depth: 9 })).not.toContain("hunter2");
+});
+
+it("waits for a Unix socket that is not there yet, until the start is cancelled", async () => {
+  const cancel = new AbortController();
+  const logger = { ...recorder().logger, warn: () => cancel.abort(new Error("cancelled")) };
+  await expect(startShop({ storage: `${storage}/none`, logger, signal: cancel.signal })).rejects.toThrow("cancelled");
+});
+
+it("bounds a connection that hangs", async () => {
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => sockets.push(socket)).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const silent = `postgres://127.0.0.1:${(server.address() as AddressInfo).port}/shop`;
+  const error = await failureOf(startShop({ storage: silent, startTimeoutMs: 200 }));
+  for (const socket of sockets) socket.destroy();
+  server.close();
+  expect(error).toMatchObject({
+    code: "WAIT_TIMED_OUT",
+    message: expect.stringContaining("does not answer") as string,
+  });
+});
+
+it("loads pg only when it is used and the NATS client not at all, and lets the process end", async () => {
+  const program = `
+    import { createRequire } from "node:module";
+    import { startApp } from ${JSON.stringify(new URL("../../dist/src/app.js", import.meta.url))};
+    for (const storage of ["memory", process.argv[1]]) {
+      await (await startApp({ name: "shop", storage, schema: "lazy" })).stop();
+      const files = Object.keys(createRequire(process.cwd()).cache).join();
+      console.log(files.includes("node_modules/pg/"), files.includes("@nats-io"));
+    }`;
+  const output = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program, storage]);
+  expect(output).toEqual({ stdout: "false false\ntrue false\n", stderr: "" });
+});
+
+it("starts when a database that was down comes up, and goes on after its restart", async () => {
+  const { logger, warnings } = recorder();
+  await postgres.crash();
+  const starting = startShop({ storage, schema: "late", logger });
+  await eventually(() => expect(warnings).toMatchObject([{ event: "app.waiting" }]));
+  await postgres.restart(0);
+  await using app = await starting;
+  await useShop(app, 1);
+  await postgres.restart(0);
+  await eventually(() => app.workflows.list());
+  await useShop(app, 2);
+});
