@@ -8,7 +8,7 @@ import { memberPath } from "../node/pools/member-path.js";
 import { hosting } from "../services/host/hosting.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
-import type { AppStorage } from "./storage.js";
+import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 
 type Parts = Pick<AppStorage, "transport" | "log">;

@@ -13,7 +13,7 @@ import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { Registration } from "./registration.js";
-import type { AppStorage } from "./storage.js";
+import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 import { untilReachable } from "./waiting.js";
 

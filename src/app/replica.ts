@@ -23,7 +23,7 @@ import { createCandidate, createMember } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import type { RootCandidate } from "./root-candidate.js";
 import { StartGate } from "./start-gate.js";
-import type { AppStorage } from "./storage.js";
+import type { AppStorage } from "./app-storage.js";
 
 export class Replica implements App {
   readonly name: string;

@@ -1,27 +1,14 @@
 /** Opens the transport and the storage of an application, for each of the five set-ups. */
 import { logActors } from "../actors/state/log/log-actors.js";
-import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
 import { memoryLog } from "../log/memory-log.js";
 import { memoryTransport } from "../transport/memory.js";
 import type { Transport } from "../transport/transport.js";
-import type { StateManager } from "../workflows/state/state-manager.js";
+import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { timeoutsOf } from "./timeouts.js";
-
-export interface AppStorage {
-  readonly transport: Transport;
-  /** The root's log: tasks, schedules, locks and the store. */
-  readonly log: Log;
-  /** Undefined for the memory of the host. */
-  readonly actors: ActorState | undefined;
-  /** Undefined for the root's store. */
-  readonly workflows: StateManager | undefined;
-  /** Resolves if this replica may no longer use the storage. */
-  readonly revoked?: Promise<Error>;
-}
 
 /** No other process can take a folder over, so a stall is no reason to give up its log. */
 const FOLDER_SILENCE_MS = 3_600_000;

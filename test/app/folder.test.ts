@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 it("runs the shop, also from a file URL", async () => {
-  await runShopTwice({ storage: pathToFileURL(dir).href });
+  expect(await runShopTwice({ storage: pathToFileURL(dir).href })).toEqual([]);
   expect(existsSync(dir)).toBe(true);
 });
 

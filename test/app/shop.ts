@@ -60,15 +60,15 @@ export function recorder(): { readonly logger: Logger; readonly warnings: readon
   return { logger: { debug: () => {}, info: () => {}, warn: keep, error: keep }, warnings };
 }
 
-/** Runs the shop twice on one storage. The second run finds the data of the first, and neither logs a warning. */
-export async function runShopTwice(setUp: SetUp): Promise<void> {
+/** Runs the shop twice on one storage. The second run must find the data of the first. Returns the warnings. */
+export async function runShopTwice(setUp: SetUp): Promise<readonly Warning[]> {
   const { logger, warnings } = recorder();
   for (const visit of [1, 2]) {
     await using app = await startShop({ ...setUp, logger });
     await useShop(app, visit);
     expect(app.isRoot).toBe(true);
   }
-  expect(warnings).toEqual([]);
+  return warnings;
 }
 
 export function failureOf(starting: Promise<App>): Promise<unknown> {

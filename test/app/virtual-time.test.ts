@@ -37,7 +37,7 @@ it("fires a schedule as virtual time passes", async () => {
 
 it("passes a day's sleep of a workflow with a SkippingClock", async () => {
   const clock = new SkippingClock();
-  await using app = await startApp({ ...MEMORY, clock, workflows: { pollMs: 10 } });
+  await using app = await startApp({ ...MEMORY, clock, logger: recorder().logger, workflows: { pollMs: 10 } });
   const id = await app.workflows.start([{ id: "coolOff", sleep: 86_400_000 }]);
   await clock.advance(app.workflows, 86_400_000);
   expect((await app.workflows.get(id)).status).toBe("completed");

@@ -27,9 +27,13 @@ beforeAll(async () => {
 
 const on = (name: string) => ({ name, storage, schema: name, failoverMs: 3_000 });
 
-it.concurrent("runs the shop on JetStream", () => runShopTwice({ name: "streams", storage: "jetstream", nats }));
+it.concurrent("runs the shop on JetStream", async () => {
+  expect(await runShopTwice({ name: "streams", storage: "jetstream", nats })).toEqual([]);
+});
 
-it.concurrent("runs the shop on PostgreSQL and NATS", () => runShopTwice({ name: "both", storage, nats }));
+it.concurrent("runs the shop on PostgreSQL and NATS", async () => {
+  expect(await runShopTwice({ name: "both", storage, nats })).toEqual([]);
+});
 
 it.concurrent("rejects the other transport until all replicas have stopped, and keeps the data", async () => {
   const first = await startShop(on("moving"));

@@ -34,13 +34,13 @@ async function expectNoConnection(): Promise<void> {
 }
 
 it("runs the shop, and closes its connections", async () => {
-  await runShopTwice({ storage });
+  expect(await runShopTwice({ storage })).toEqual([]);
   await expectNoConnection();
 });
 
 it("leaves a passed pool open, with every connection returned", async () => {
   const pool = new Pool({ connectionString: storage, max: 4 });
-  await runShopTwice({ storage: pool, schema: "pooled" });
+  expect(await runShopTwice({ storage: pool, schema: "pooled" })).toEqual([]);
   expect((await pool.query("select")).rowCount).toBe(1);
   expect(pool.idleCount).toBe(pool.totalCount);
   await pool.end();

@@ -1,0 +1,17 @@
+/** The transport and the storage that a replica runs on. */
+import type { ActorState } from "../actors/state/state.js";
+import type { Log } from "../log/log.js";
+import type { Transport } from "../transport/transport.js";
+import type { StateManager } from "../workflows/state/state-manager.js";
+
+export interface AppStorage {
+  readonly transport: Transport;
+  /** The root's log: tasks, schedules, locks and the store. */
+  readonly log: Log;
+  /** Undefined for the memory of the host. */
+  readonly actors: ActorState | undefined;
+  /** Undefined for the root's store. */
+  readonly workflows: StateManager | undefined;
+  /** Resolves if this replica may no longer use the storage. */
+  readonly revoked?: Promise<Error>;
+}
