@@ -23,7 +23,7 @@ it("fails a schedule's tick whose id belongs to another workflow's run, and does
   await flows.create({ name: "fulfil", steps: [{ id: "echo" }] }, { id: tick.id });
   const work = { phase: "create", tick, overlap: "skip", previous: [], abandoned: null } as const;
   const run = { workflow: { name: "report", steps: [{ id: "echo" }] }, options: {} };
-  await expect(createRun(flows, "nightly", work, run)).rejects.toMatchObject({ code: "ID_CONFLICT" });
+  await expect(createRun(flows, "nightly", work, run, new Set())).rejects.toMatchObject({ code: "ID_CONFLICT" });
   await discardRun(flows, tick.id);
   expect(await flows.get(tick.id)).toMatchObject({ name: "fulfil", status: "pending" });
 });
