@@ -10,6 +10,7 @@ const RELEASE = [
   "test/**/mutation-runs.test.ts",
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
+  "test/{nats,postgres}/app.test.ts",
   "test/compat/{previous-examples,rolling-deploy,stored-data,surface}.test.ts",
   "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
 ];
