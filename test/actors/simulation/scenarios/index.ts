@@ -3,7 +3,7 @@ import type { Scenario } from "../stage.js";
 import { GOING_BACK } from "./going-back.js";
 import { CRASHES, STOPS } from "./interruptions.js";
 import { LARGE_VALUES } from "./large-values.js";
-import { OVERLOAD } from "./overload.js";
+import { DELETED_BACKLOG, OVERLOAD } from "./overload.js";
 import { RANDOM_FAULTS } from "./random-faults.js";
 import { READ_ONLY } from "./read-only.js";
 import { ROLLBACK } from "./rollback.js";
@@ -23,7 +23,7 @@ const FOCUSED: readonly Scenario[] = [
   GOING_BACK,
   OVERLOAD,
   GOING_BACK,
-  OVERLOAD,
+  DELETED_BACKLOG,
 ];
 
 /** Odd seeds have random faults, and even seeds take the other scenarios in turn. */

@@ -29,6 +29,21 @@ export const OVERLOAD: Scenario = {
   },
 };
 
+/** A paused actor collects more messages than its row holds, and is then deleted and often created again at once. */
+export const DELETED_BACKLOG: Scenario = {
+  name: "deleted backlog",
+  settings: () => ({ isDeleting: true, kind: { maxSnapshotBytes: 32_768 } }),
+  play: async (stage) => {
+    const { workload, effects } = stage;
+    await stage.finishWork();
+    for (const sender of ["a", "b", "c"]) {
+      void workload.send(stage.client, sender, "tell", { other: "a", count: 3, replies: 0, paddingBytes: 8_000 });
+      if (sender === "a") effects.failures.set(`message ${workload.lastOp}.1`, 4);
+    }
+    await stage.finishWork();
+  },
+};
+
 function burst(stage: Stage, hub: string, number: number): void {
   const { workload, effects, cluster } = stage;
   const caller = stage.pick([...cluster.clients, ...cluster.hosts]);
