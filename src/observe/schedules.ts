@@ -40,6 +40,14 @@ export const SCHEDULE_ACTIONS = {
       return { effect: `schedule ${id} has started ${started}` };
     },
   }),
+
+  "schedule.remove": serviceAction(TARGET, {
+    check: (source, { id }) => checkSchedule(source, id),
+    async run({ endpoint }, { id }) {
+      await schedules(endpoint).remove(id);
+      return { effect: `schedule ${id} is removed` };
+    },
+  }),
 };
 
 async function checkSchedule({ endpoint }: Source, name: string, unlessPaused?: boolean): Promise<void> {
@@ -49,6 +57,7 @@ async function checkSchedule({ endpoint }: Source, name: string, unlessPaused?: 
     throw new WrongStateError(`schedule ${name} is ${unlessPaused ? "already paused" : "not paused"}`);
 }
 
-function actionsOf({ isPaused }: Schedule): readonly (keyof typeof SCHEDULE_ACTIONS)[] {
+/** Lists offer no removal: it cannot be undone there. */
+function actionsOf({ isPaused }: Schedule): readonly Exclude<keyof typeof SCHEDULE_ACTIONS, "schedule.remove">[] {
   return ["schedule.run", isPaused ? "schedule.resume" : "schedule.pause"];
 }

@@ -5,19 +5,26 @@ import { read } from "./list-page.js";
 import { limitOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
-const USAGE = "usage: fractal-tree schedule list [PREFIX] | pause NAME | resume NAME | run NAME [--json]";
+const USAGE = "usage: fractal-tree schedule list [PREFIX] | pause NAME | resume NAME | run NAME | remove NAME [--json]";
 const HELP = `Lists and controls schedules.
 
   list [PREFIX]        the schedules with their next tick, sorted by name
   pause NAME           stops its ticks
   resume NAME          continues with the next tick after now
   run NAME             starts one extra task or run now
+  remove NAME          deletes it. Tasks and runs that have started continue
 
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
 const OPTIONS = { ...VISIT_OPTIONS, limit: { type: "string" }, reason: { type: "string" } } as const;
 const ACTION = { words: ["NAME"], flags: ["reason"] };
-const VERBS = { list: { words: ["[PREFIX]"], flags: ["limit"] }, pause: ACTION, resume: ACTION, run: ACTION };
+const VERBS = {
+  list: { words: ["[PREFIX]"], flags: ["limit"] },
+  pause: ACTION,
+  resume: ACTION,
+  run: ACTION,
+  remove: ACTION,
+};
 
 export async function schedule(args: readonly string[]): Promise<number> {
   const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: 2 });
