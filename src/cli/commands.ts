@@ -55,7 +55,7 @@ const OPERATING: Commands = {
     load: async () => (await import("./terminal/run.js")).run,
   },
   schedule: {
-    summary: "lists, pauses, resumes and triggers schedules",
+    summary: "lists, pauses, resumes, triggers and removes schedules",
     load: async () => (await import("./terminal/schedule.js")).schedule,
   },
   machine: {
@@ -73,6 +73,10 @@ const OPERATING: Commands = {
   doctor: {
     summary: "checks servers, permissions, clocks, limits and the tree, and says what to fix",
     load: async () => (await import("./doctor/command.js")).doctor,
+  },
+  migrate: {
+    summary: "creates or updates an application's tables in PostgreSQL",
+    load: async () => (await import("./migrate.js")).migrateCommand,
   },
   backup: {
     summary: "writes a checksummed copy of a running log to a file",

@@ -12,8 +12,10 @@ import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-p
 import type { Transport } from "../../transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { environment } from "../environment.js";
+import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { backupActors, type TakeBackup, verifyActors, warnOfUnlistedSets } from "./actor-logs.js";
+import { logStorageOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
   describeBackup,
@@ -28,12 +30,12 @@ import {
 } from "./shared.js";
 
 const USAGE =
-  "usage: fractal-tree backup FILE (--tree NAME [--engine jetstream|raft] | --dir FOLDER | --verify) [options]";
+  "usage: fractal-tree backup FILE (--storage URL | --tree NAME [--engine jetstream|raft] | --dir FOLDER | --verify) [options]";
 
 const HELP = `${USAGE}
 
 Writes a consistent, checksummed copy of a log to FILE while the log stays in service. Progress goes to stderr.
-See docs/operations/backup.md.
+With --storage the copy has the tasks, schedules and keys, but no actors or workflows. See docs/operations/backup.md.
 
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
   --dir FOLDER                                 reads a Raft folder instead, whether or not its member runs
@@ -46,12 +48,15 @@ See docs/operations/backup.md.
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
 
+${STORAGE_HELP}
+
 ${CONNECTION_HELP}
 
 ${EXIT_CODES}`;
 
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...STORAGE_OPTIONS,
   ...COMMON_OPTIONS,
   ...JET_STREAM_OPTIONS,
   engine: TEXT,
@@ -86,7 +91,7 @@ function describeFile(file: string, info: BackupInfo, wasVerified: boolean): str
 }
 
 function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
-  const { log = environment("FRACTAL_TREE_ROOT") } = flags;
+  const { log = storageIn(flags) === undefined ? environment("FRACTAL_TREE_ROOT") : undefined } = flags;
   return withSource(flags, async (takeLog, defaultLog) => takeLog(log ?? (await defaultLog()), options));
 }
 
@@ -103,12 +108,18 @@ async function takeActors(flags: Flags, options: BackupFileOptions): Promise<0> 
   return 0;
 }
 
-/** Runs `work` with the folder or the connection that the flags name. */
+function storageIn(flags: Flags): Storage | undefined {
+  return logStorageOf(flags, Object.keys(JET_STREAM_OPTIONS), USAGE);
+}
+
+/** Runs `work` with the database, the folder or the connection that the flags name. */
 async function withSource<Result>(
   flags: Flags,
   work: (takeLog: TakeBackup, defaultLog: () => Promise<string>) => Promise<Result>,
 ): Promise<Result> {
-  const { dir } = flags;
+  const { dir, actors } = flags;
+  const storage = storageIn(flags);
+  if (storage !== undefined) return withStoredLogs(storage, { actors, usage: USAGE }, work);
   if (dir !== undefined) {
     rejectFlags(flags, Object.keys(JET_STREAM_OPTIONS), "with --dir", USAGE);
     if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which reads a Raft folder", USAGE);

@@ -1,14 +1,18 @@
-/** `fractal-tree restore`: loads backups into empty logs on JetStream, or into a new Raft folder. */
+/** `fractal-tree restore`: loads backups into empty logs on JetStream or PostgreSQL, or into a new Raft folder. */
 import type { BackupInfo } from "../../log/backup/format.js";
 import { restoreLogs } from "../../log/backup/restore-logs.js";
 import { restoreLog, type RestoreOptions } from "../../log/backup/restore.js";
 import type { PartialSetOptions } from "../../log/backup/sets.js";
+import type { Log } from "../../log/log.js";
+import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { jetStreamLog } from "../../nats.js";
 import { restoreRaftFolder } from "../../raft.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { integerVariable, present } from "../environment.js";
+import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
+import { assertOwnLog, logStorageOf } from "./postgres.js";
 import {
   CLUSTER_OPTIONS,
   clusterOptionsOf,
@@ -27,7 +31,7 @@ import {
 } from "./shared.js";
 
 const USAGE =
-  "usage: fractal-tree restore FILE… (--tree NAME | --dir FOLDER [--member NAME --members NAMES]) [options]";
+  "usage: fractal-tree restore FILE… (--storage URL | --tree NAME | --dir FOLDER [--member NAME --members NAMES]) [options]";
 
 const HELP = `${USAGE}
 
@@ -39,6 +43,9 @@ Into JetStream (the default)
   --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 1
   --stream-bytes-max N                         the size limit of the stream, which hosted accounts require
   --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
+
+Into PostgreSQL, with --storage
+  Restore before the application's first start, into a log with the application's name. Missing tables are created.
 
 Into Raft
   --dir FOLDER                                 a new folder: a log of its own, or the first member of a new cluster
@@ -52,6 +59,8 @@ Into Raft
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
 
+${STORAGE_HELP}
+
 ${CONNECTION_HELP}
 
 ${EXIT_CODES}`;
@@ -59,6 +68,7 @@ ${EXIT_CODES}`;
 const STREAM_OPTIONS = { ...JET_STREAM_OPTIONS, replicas: TEXT, "stream-bytes-max": TEXT } as const;
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...STORAGE_OPTIONS,
   ...COMMON_OPTIONS,
   ...CLUSTER_OPTIONS,
   ...STREAM_OPTIONS,
@@ -85,9 +95,15 @@ export async function restore(args: readonly string[]): Promise<number> {
     partial: flags.partial,
     clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE),
   });
+  const storage = logStorageOf(flags, Object.keys({ ...STREAM_OPTIONS, ...CLUSTER_OPTIONS }), USAGE);
   return runOperation(flags, USAGE, async (wait) => {
     const { dir } = flags;
     const options = { ...wait, ...own };
+    if (storage !== undefined) {
+      if (flags.log === undefined) await assertOwnLog(storage, files, wait, USAGE);
+      const backups = await intoPostgres(files, storage, options);
+      return print(flags, { backups }, backups.length > 1 ? [] : [startAdvice(flags.log ?? backups[0]?.log)]);
+    }
     if (dir === undefined) return print(flags, { backups: await intoJetStream(files, flags, options) }, []);
     rejectFlags(flags, Object.keys(STREAM_OPTIONS), "with --dir", USAGE);
     if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which writes a Raft folder", USAGE);
@@ -96,11 +112,20 @@ export async function restore(args: readonly string[]): Promise<number> {
   });
 }
 
-async function intoJetStream(
+async function intoPostgres(
   files: readonly string[],
-  flags: Flags,
-  { name, partial = false, ...options }: Options,
+  storage: Storage,
+  options: Options,
 ): Promise<readonly BackupInfo[]> {
+  await using log = postgresLog(storage);
+  return await intoLog(files, log, options);
+}
+
+function startAdvice(name: string | undefined): string {
+  return `Start the application with name: ${name}. It reads actors and workflow runs only from their own tables, not from a log.`;
+}
+
+async function intoJetStream(files: readonly string[], flags: Flags, options: Options): Promise<readonly BackupInfo[]> {
   if (engineOf(flags.engine, USAGE) === "raft")
     throw new UsageError("--dir is missing: Raft is restored into the folder of one member", USAGE);
   rejectFlags(flags, Object.keys(CLUSTER_OPTIONS), "without --dir", USAGE);
@@ -109,7 +134,14 @@ async function intoJetStream(
     streamBytesMax: integerFlag("stream-bytes-max", flags["stream-bytes-max"], USAGE),
   });
   await using transport = await openTransport(flags, USAGE);
-  const log = jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) });
+  return await intoLog(files, jetStreamLog(transport, { ...stream, ...jetStreamAddressOf(flags) }), options);
+}
+
+async function intoLog(
+  files: readonly string[],
+  log: Log,
+  { name, partial = false, ...options }: Options,
+): Promise<readonly BackupInfo[]> {
   if (name !== undefined) return [await restoreLog(files[0] as string, { ...options, log, name })];
   const ordered = catalogsLast(files);
   const backups = await restoreLogs(ordered, { ...options, log, partial });

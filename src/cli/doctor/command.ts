@@ -2,20 +2,24 @@
 import { redactSecrets } from "../../text-input.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
 import { clientPermissions, natsPermissions } from "../../transport/nats-permissions.js";
+import { rejectFlags } from "../backup/shared.js";
 import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, natsOptionsOf } from "../connection.js";
 import { environment, present, visitedDatabase } from "../environment.js";
+import { type Storage, STORAGE_HELP, STORAGE_OPTIONS, storageOf, usesNats } from "../storage.js";
 import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
+import { type AppExamination, examineApplication } from "./application.js";
 import { type Examination, examine } from "./examination.js";
 import type { Finding } from "./finding.js";
 
-const USAGE = "usage: fractal-tree doctor [--as NAME | --node PATH] [--monitor URL] [--json] [options]";
+const USAGE = "usage: fractal-tree doctor [--storage URL] [--as NAME | --node PATH] [--monitor URL] [--json] [options]";
 
 const HELP = `${USAGE}
 
 Checks the servers' versions, limits and security, the root's log and its durability, the clock, this user's permissions,
 the tree, direct routes, tasks, schedules and workflow runs, and PostgreSQL if FRACTAL_TREE_POSTGRES_URL is set. It changes
 nothing. The server logs each probe of a permission as a "Publish Violation", and delivers none.
+With --storage it checks the database, its tables, notifications (or NATS, if an address is given) and the application.
 
   --root NAME          FRACTAL_TREE_ROOT. Default: the first id of --node, or the tree's name
   --as NAME            the credentials are those of this client. Default: FRACTAL_TREE_CLIENT, or cli
@@ -30,6 +34,8 @@ nothing. The server logs each probe of a permission as a "Publish Violation", an
   --timeout-ms N       for each check. Default: 5000
   --json               one line of JSON: { ok, findings: [{ check, status, found, cure }] }
 
+${STORAGE_HELP}
+
 ${CONNECTION_HELP}
 
 Exit codes: 0 nothing failed (there may be warnings), 1 something failed, 2 bad arguments.`;
@@ -38,6 +44,7 @@ const [TEXT, TEXTS, FLAG] = [{ type: "string" }, { type: "string", multiple: tru
 const OF_NODE = { subtree: FLAG, members: FLAG, pool: TEXTS, log: TEXTS, "raft-member": TEXT };
 const OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...STORAGE_OPTIONS,
   ...OF_NODE,
   ...CLIENT_OPTIONS,
   node: TEXT,
@@ -61,7 +68,9 @@ export async function doctor(args: readonly string[]): Promise<number> {
     return 0;
   }
   const findings: Finding[] = [];
-  for await (const raw of examine(planOf(flags))) {
+  const storage = storageOf(flags, USAGE);
+  const checks = storage === undefined ? examine(planOf(flags)) : examineApplication(appPlanOf(flags, storage));
+  for await (const raw of checks) {
     const finding = redacted(raw);
     findings.push(finding);
     if (flags.json !== true) console.log(toText(finding));
@@ -81,18 +90,35 @@ function jetStreamOf(flags: Flags): JetStreamAddress {
   return present({ domain: environment("NATS_JS_DOMAIN"), apiPrefix: environment("NATS_JS_API_PREFIX") });
 }
 
-function planOf(flags: Flags): Examination {
-  const { "timeout-ms": timeout = "5000", monitor } = flags;
+function timeoutOf({ "timeout-ms": timeout = "5000" }: Flags): number {
   if (!/^[1-9]\d{0,8}$/.test(timeout))
     throw new UsageError(`--timeout-ms must be an integer >= 1, got '${timeout}'`, USAGE);
-  const timeoutMs = Number(timeout);
+  return Number(timeout);
+}
+
+function appPlanOf(flags: Flags, storage: Storage): AppExamination {
+  const isOnNats = usesNats(flags, USAGE);
+  rejectFlags(flags, ["root", "js-domain", "js-api-prefix"], "with --storage", USAGE);
+  const ofNats = ["node", "monitor", "direct", "direct-to", ...Object.keys(OF_NODE)];
+  if (!isOnNats) rejectFlags(flags, ofNats, "with --storage and no NATS address", USAGE);
+  return {
+    storage,
+    tree: flags.tree,
+    timeoutMs: timeoutOf(flags),
+    clientOf: (name) => identityOf({ ...flags, root: name }, name),
+    natsOf: isOnNats ? (name) => ({ ...planOf({ ...flags, tree: name, root: name }), apiPrefix: null }) : null,
+  };
+}
+
+function planOf(flags: Flags): Examination {
+  const timeoutMs = timeoutOf(flags);
   const nats = { ...natsOptionsOf(flags, USAGE), connectTimeoutMs: timeoutMs };
   const identity = identityOf({ ...flags, root: flags.root ?? flags.node?.split(".")[0] }, nats.tree);
   return {
     nats,
     root: identity.root,
     apiPrefix: apiPrefixOf(jetStreamOf(flags)),
-    monitor,
+    monitor: flags.monitor,
     timeoutMs,
     postgres: visitedDatabase(),
     ...userOf(flags, nats, identity),

@@ -5,6 +5,8 @@ import { credentials, type NatsOptions } from "../../transport/connect-nats.js";
 import { clientPermissions, type NatsPermissions } from "../../transport/nats-permissions.js";
 import { addressesOf } from "../../transport/server-list.js";
 import type { PostgresStateOptions } from "../../workflows.js";
+import { present } from "../environment.js";
+import { silentRootAdvice } from "../storage.js";
 import type { Finding } from "./finding.js";
 import { openLine } from "./line.js";
 import { checkMonitor, type Varz } from "./monitor.js";
@@ -17,8 +19,8 @@ import { checkTree } from "./tree.js";
 export interface Examination {
   readonly nats: NatsOptions;
   readonly root: string;
-  /** The prefix of JetStream's API subjects. */
-  readonly apiPrefix: string;
+  /** The prefix of JetStream's API subjects; null for an application on PostgreSQL, which needs no JetStream. */
+  readonly apiPrefix: string | null;
   /** Whose credentials these are, and what they need. */
   readonly who: string;
   readonly needed: NatsPermissions;
@@ -29,7 +31,7 @@ export interface Examination {
   readonly timeoutMs: number;
 }
 
-const CURES = {
+const CURES: Readonly<Record<string, string>> = {
   server: "check the address, the credentials and the certificates: see docs/operations/troubleshooting.md",
   monitor: "give the address of the server's http_port",
   permissions: "change the server's configuration as this error says",
@@ -41,10 +43,17 @@ const CURES = {
 const SSL_CURE = "check sslmode and sslrootcert in FRACTAL_TREE_POSTGRES_URL, and the server's SSL settings";
 
 export async function* examine(plan: Examination): AsyncIterable<Finding> {
-  const { nats, monitor, postgres, timeoutMs } = plan;
+  const { postgres, timeoutMs } = plan;
+  yield checkNode();
+  yield* examineNats(plan);
+  if (postgres !== undefined) yield* await attempt("postgres", () => checkPostgres(postgres, timeoutMs));
+}
+
+/** Checks the servers, and then the tree on them. */
+export async function* examineNats(plan: Examination): AsyncIterable<Finding> {
+  const { nats, monitor, timeoutMs } = plan;
   const infos: ServerInfo[] = [];
   let varz: Varz | undefined;
-  yield checkNode();
   for (const server of addressesOf(nats.servers)) {
     yield* await attempt("server", async () => {
       // Credentials in the first address count for all.
@@ -62,17 +71,18 @@ export async function* examine(plan: Examination): AsyncIterable<Finding> {
     });
   }
   if (infos.length > 0) yield* examineTree(plan, varz);
-  if (postgres !== undefined) yield* await attempt("postgres", () => checkPostgres(postgres, timeoutMs));
 }
 
 async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIterable<Finding> {
   const { nats, root, apiPrefix, who, needed, client, monitor, timeoutMs } = plan;
   await using line = await openLine(nats);
   const { transport } = line;
-  const stream = new StreamChecks(line, { log: root, apiPrefix, timeoutMs });
-  yield* await stream.log(varz);
-  yield* await stream.storage();
-  if (monitor === undefined) yield await stream.clock();
+  if (apiPrefix !== null) {
+    const stream = new StreamChecks(line, { log: root, apiPrefix, timeoutMs });
+    yield* await stream.log(varz);
+    yield* await stream.storage();
+    if (monitor === undefined) yield await stream.clock();
+  }
   const permissions = await attempt("permissions", () => checkPermissions(nats, who, needed));
   yield* permissions;
   if (client === null || permissions.some(({ status }) => status === "fail")) return;
@@ -82,18 +92,21 @@ async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIte
     const { tree, namespace } = transport;
     return refusedOf(nats, clientPermissions({ tree, namespace, root, name: client.name, directTo: [pool] }));
   };
-  yield* await attempt("tree", () => checkTree({ root, ...client, transport }, { timeoutMs, deniedSubjects }));
+  const check = () => checkTree({ root, ...client, transport }, { timeoutMs, deniedSubjects });
+  yield* await attempt("tree", check, apiPrefix === null ? silentRootAdvice(true) : undefined);
 }
 
-async function attempt(
-  check: keyof typeof CURES,
+/** Turns a failure of `run` into a finding, with `cure` or else the usual cure of that check. */
+export async function attempt(
+  check: string,
   run: () => Promise<Finding | readonly Finding[]>,
+  cure?: string,
 ): Promise<readonly Finding[]> {
   try {
     return [await run()].flat();
   } catch (error) {
     const found = textOf(error);
     const isSsl = check === "postgres" && /\b(?:SSL|TLS)\b/.test(found);
-    return [{ check, status: "fail", found, cure: isSsl ? SSL_CURE : CURES[check] }];
+    return [{ check, status: "fail", found, ...present({ cure: cure ?? (isSsl ? SSL_CURE : CURES[check]) }) }];
   }
 }

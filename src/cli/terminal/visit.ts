@@ -14,7 +14,8 @@ import { declineDirectRoutes } from "../../node/direct/offers.js";
 import { Observer } from "../../observe/observer.js";
 import { assertPath, rootOf } from "../../protocol/path.js";
 import { redactSecrets } from "../../text-input.js";
-import type { Workflows } from "../../workflows.js";
+import type { Transport } from "../../transport/transport.js";
+import type { PostgresStateOptions, Workflows } from "../../workflows.js";
 import {
   CLIENT_OPTIONS,
   type ClientFlags,
@@ -26,11 +27,22 @@ import {
 } from "../connection.js";
 import { environment, visitedDatabase } from "../environment.js";
 import { interruptible } from "../interruption.js";
+import {
+  applicationName,
+  openNotifications,
+  silentRootAdvice,
+  STORAGE_HELP,
+  STORAGE_OPTIONS,
+  type StorageFlags,
+  storageOf,
+  usesNats,
+} from "../storage.js";
 import { UsageError } from "../usage.js";
 import { printable, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
   ...CONNECTION_OPTIONS,
+  ...STORAGE_OPTIONS,
   ...CLIENT_OPTIONS,
   "timeout-ms": { type: "string" },
   json: { type: "boolean" },
@@ -43,9 +55,11 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
   --as NAME            the client name that permissions apply to. Default: FRACTAL_TREE_CLIENT, or cli
   --tree-id ID         the nodes' option treeId, if they have one
 
-Runs of workflows are read from the tree's store, or from FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.`;
+Without --storage, runs are read from the tree's store, or FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.
+With it, the schema names the tree, and messages travel by PostgreSQL unless --servers or NATS_URL is given.`;
 
 type Flags = ConnectionFlags &
+  StorageFlags &
   ClientFlags & {
     readonly "timeout-ms"?: string | undefined;
     readonly json?: boolean | undefined;
@@ -68,9 +82,18 @@ interface Plan {
   readonly path?: string | undefined;
 }
 
+/** The tree or the application that the flags name. */
+interface Target {
+  readonly transport: Transport & AsyncDisposable;
+  /** Where the runs are; undefined for the tree's store. */
+  readonly database: PostgresStateOptions | undefined;
+  /** Of an application: its root, and what to check if that root is silent. */
+  readonly application?: { readonly root: string; readonly advice: string };
+}
+
 /** Returns the exit code. */
 export function printHelp(usage: string, help: string): number {
-  console.log(`${usage}\n\n${help}\n${VISIT_HELP}\n\n${CONNECTION_HELP}`);
+  console.log(`${usage}\n\n${help}\n${VISIT_HELP}\n\n${STORAGE_HELP}\n\n${CONNECTION_HELP}`);
   return 0;
 }
 
@@ -98,9 +121,10 @@ export async function visit(plan: Plan, act: (visit: Visit) => Promise<void>): P
 async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<void>) {
   const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"] ?? "10000", usage);
   if (path !== undefined) assertPath("PATH", path);
-  await using transport = await openTransport(flags, usage);
+  const { database, application, ...target } = await openTarget(flags, usage, timeoutMs);
+  await using transport = target.transport;
   const { root, name, treeId } = identityOf(
-    path === undefined ? flags : { ...flags, root: rootOf(path) },
+    { ...flags, root: path === undefined ? (flags.root ?? application?.root) : rootOf(path) },
     transport.tree,
   );
   await using client = createClient({
@@ -115,7 +139,11 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
     const advice =
       path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it, as in shop.orders";
-    if (error instanceof WaitTimeoutError) error.message += `. If the root has another name than ${root}, ${advice}`;
+    if (error instanceof WaitTimeoutError)
+      error.message +=
+        root === application?.root
+          ? `; ${application.advice}`
+          : `. If the root has another name than ${root}, ${advice}`;
     throw error;
   });
   let opened: Promise<Workflows> | undefined;
@@ -130,10 +158,22 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
     client,
     path: path ?? root,
     who,
-    observer: new Observer(client, { ...within, runs: () => (opened ??= openRuns(client)) }),
+    observer: new Observer(client, { ...within, runs: () => (opened ??= openRuns(client, database)) }),
     within,
   });
   if (endedWhy !== "") throw new Error(`the client has ended: ${endedWhy}`);
+}
+
+async function openTarget(flags: Flags, usage: string, timeoutMs: number): Promise<Target> {
+  const storage = storageOf(flags, usage);
+  if (storage === undefined) return { transport: await openTransport(flags, usage), database: visitedDatabase() };
+  const isOnNats = usesNats(flags, usage);
+  const tree = await applicationName(storage, flags, timeoutMs);
+  return {
+    transport: await (isOnNats ? openTransport({ ...flags, tree }, usage) : openNotifications(storage, tree)),
+    database: { ...storage, autoMigrate: false },
+    application: { root: tree, advice: silentRootAdvice(isOnNats) },
+  };
 }
 
 /** Containers set no USER, and some run under an id that has no name. */
@@ -145,22 +185,22 @@ function userName(): string {
   }
 }
 
-async function openRuns(client: Client): Promise<Workflows> {
+async function openRuns(client: Client, database: Target["database"]): Promise<Workflows> {
   const { postgresState, workflows } = await import("../../workflows.js");
-  const database = visitedDatabase();
   if (database === undefined) return workflows(client, { runsMax: 0 });
   const state = postgresState(database);
   client.onStop("database", () => state.close());
   return workflows(client, { runsMax: 0, state });
 }
 
-function failed(error: unknown, { flags, usage }: Plan): number {
+function failed(error: unknown, plan: Plan): number {
+  const { flags, usage } = plan;
   if (error instanceof UsageError) throw error;
   if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
     throw new UsageError(error.message, usage);
   const { status, handlerCode, retryable, details } =
     error instanceof CommandError ? error : ({} as Partial<CommandError>);
-  const message = redactSecrets(textOf(error)) + adviceFor(codeOf(error));
+  const message = redactSecrets(textOf(error)) + adviceFor(codeOf(error), plan);
   const told = handlerCode ? ` (${handlerCode}${details === undefined ? "" : ` ${toJson(details)}`})` : "";
   if (flags.json === true)
     console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
@@ -168,9 +208,9 @@ function failed(error: unknown, { flags, usage }: Plan): number {
   return 1;
 }
 
-function adviceFor(code: string): string {
+function adviceFor(code: string, { flags, usage }: Plan): string {
   if (code === "UNKNOWN_COMMAND") return ". fractal-tree call PATH lists what is served, by its full names";
-  if (code === "WORKFLOW_NOT_FOUND" && visitedDatabase() === undefined)
+  if (code === "WORKFLOW_NOT_FOUND" && (storageOf(flags, usage) ?? visitedDatabase()) === undefined)
     return ". Only the tree's store was asked: for runs in PostgreSQL, set FRACTAL_TREE_POSTGRES_URL";
   return "";
 }

@@ -1,0 +1,72 @@
+/** Checks of the server and the tables of an application on PostgreSQL. They only read. */
+import { missingMigrations } from "../../postgres/migrations.js";
+import { quotedSchema } from "../../postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../../postgres/session.js";
+import { LEDGERS } from "../ledgers.js";
+import { type Finding, judged } from "./finding.js";
+
+interface Server {
+  readonly version: string;
+  readonly isStandby: boolean;
+  readonly isReadOnly: boolean;
+  readonly syncsToDisk: boolean;
+  readonly connections: number;
+  readonly connectionsMax: number;
+}
+
+const SERVER = `select json_build_object(
+  'version', split_part(current_setting('server_version'), ' ', 1),
+  'isStandby', pg_is_in_recovery(),
+  'isReadOnly', current_setting('transaction_read_only')::boolean,
+  'syncsToDisk', current_setting('fsync')::boolean,
+  'connections', (select sum(numbackends) from pg_stat_database),
+  'connectionsMax', current_setting('max_connections')::integer)::text as json`;
+
+/** Replicas only read the lists of migrations. */
+const DENIED_TABLES = `select to_json(relname)::text as json
+  from pg_class c join pg_namespace n on n.oid = relnamespace
+  where nspname = $1 and relkind in ('r', 'p') and relname <> all($2) and not (
+    select bool_and(has_table_privilege(c.oid, privilege)) from unnest('{select,insert,update,delete}'::text[]) privilege)
+  order by relname`;
+
+/** A rolling deploy needs connections for the old and the new replicas. */
+const CONNECTIONS_SHARE_MAX = 0.8;
+const NAMED_MAX = 5;
+
+export async function checkDatabase(session: SqlSession): Promise<Finding> {
+  const [server] = (await queryJson<Server>(session, SERVER)) as [Server];
+  const { version, connections, connectionsMax } = server;
+  return judged(
+    "postgres",
+    `PostgreSQL ${version}; ${connections} of ${connectionsMax} connections are in use`,
+    [server.isStandby, "fail", "the server is a read-only standby: connect to the primary"],
+    [server.isReadOnly, "fail", "turn default_transaction_read_only off for this user and database"],
+    [!server.syncsToDisk, "warn", "turn fsync on: a power failure can lose confirmed writes"],
+    [connections > connectionsMax * CONNECTIONS_SHARE_MAX, "warn", "raise max_connections: a deploy needs spare ones"],
+  );
+}
+
+export async function checkTables(session: SqlSession, schema: string): Promise<readonly Finding[]> {
+  const current: string[] = [];
+  const outdated: string[] = [];
+  for (const [part, ledger] of Object.entries(LEDGERS)) {
+    const missing = await missingMigrations(session, quotedSchema(schema), ledger);
+    // The first host of actors creates their tables, and an application may have none.
+    const isUnused = part === "actors" && missing === ledger.migrations.length;
+    if (!isUnused) (missing === 0 ? current : outdated).push(part);
+  }
+  if (outdated.length === 0)
+    return [judged("tables", `up to date in ${schema}: ${current.join(", ")}`), await checkPrivileges(session, schema)];
+  const found = `missing or out of date in ${schema}: ${outdated.join(", ")}`;
+  const cure = 'run "fractal-tree migrate", or check --schema, and that this command has the release of the replicas';
+  return [{ check: "tables", status: "fail", found, cure }];
+}
+
+async function checkPrivileges(session: SqlSession, schema: string): Promise<Finding> {
+  const ledgers = Object.values(LEDGERS).map(({ table }) => table);
+  const denied = await queryJson<string>(session, DENIED_TABLES, [schema, ledgers]);
+  if (denied.length === 0) return judged("privileges", "this role may read and write the tables");
+  const found = `this role lacks privileges on ${denied.length} tables: ${denied.slice(0, NAMED_MAX).join(", ")}`;
+  const cure = `if replicas use it, grant select, insert, update, delete on all tables in schema ${schema} to it`;
+  return { check: "privileges", status: "warn", found, cure };
+}

@@ -1,0 +1,64 @@
+/** `fractal-tree migrate`: creates or updates all tables of an application in PostgreSQL. */
+import { migrate, missingMigrations } from "../postgres/migrations.js";
+import { quotedSchema } from "../postgres/schema-name.js";
+import type { SqlSession } from "../postgres/session.js";
+import { LEDGERS } from "./ledgers.js";
+import { STORAGE_HELP, STORAGE_OPTIONS, storageOf, withSession } from "./storage.js";
+import { parseOptions, UsageError } from "./usage.js";
+
+const USAGE = "usage: fractal-tree migrate --storage URL [--schema NAME] [--json]";
+
+const HELP = `${USAGE}
+
+Creates or updates the tables of an application, its log, its actors and its workflows, for replicas that start with
+autoMigrate: false. Run it as a role that may create tables, before each deploy. It is safe to repeat, and beside running
+replicas. docs/reference/cli.md lists the privileges that the replicas' role needs.
+
+  --json               one line of JSON: { ok, schema, parts: [{ part, version, applied }] }
+
+${STORAGE_HELP}
+
+Exit codes: 0 done, 1 failed, 2 bad arguments.`;
+
+const OPTIONS = { ...STORAGE_OPTIONS, json: { type: "boolean" }, help: { type: "boolean", short: "h" } } as const;
+
+/** A migration may build an index on a large table. */
+const STATEMENT_TIMEOUT_MS = 24 * 3_600_000;
+
+interface MigratedPart {
+  readonly part: string;
+  readonly version: number;
+  /** How many migrations were missing. */
+  readonly applied: number;
+}
+
+/** Resolves to the exit code. @throws UsageError, StateManagerError */
+export async function migrateCommand(args: readonly string[]): Promise<number> {
+  const flags = parseOptions(args, OPTIONS, USAGE);
+  if (flags.help === true) {
+    console.log(HELP);
+    return 0;
+  }
+  const storage = storageOf(flags, USAGE);
+  if (storage === undefined) throw new UsageError("--storage (or FRACTAL_TREE_STORAGE) is missing", USAGE);
+  const { schema } = storage;
+  const parts = await withSession(storage, STATEMENT_TIMEOUT_MS, (session) => migrateAll(session, schema));
+  const lines = [...parts.map(describePart), `The schema ${schema} is up to date.`];
+  console.log(flags.json === true ? JSON.stringify({ ok: true, schema, parts }) : lines.join("\n"));
+  return 0;
+}
+
+async function migrateAll(session: SqlSession, schema: string): Promise<MigratedPart[]> {
+  const parts: MigratedPart[] = [];
+  for (const [part, ledger] of Object.entries(LEDGERS)) {
+    const applied = await missingMigrations(session, quotedSchema(schema), ledger);
+    if (applied > 0) await migrate(session, quotedSchema(schema), ledger);
+    parts.push({ part, version: ledger.migrations.length, applied });
+  }
+  return parts;
+}
+
+function describePart({ part, version, applied }: MigratedPart): string {
+  if (applied === 0) return `${part}: unchanged`;
+  return `${part}: ${applied === version ? "created at" : "updated to"} version ${version}`;
+}

@@ -1,0 +1,122 @@
+/** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
+import { StateManagerError } from "../errors.js";
+import { Connections } from "../postgres/connections.js";
+import { quotedSchema } from "../postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../postgres/session.js";
+import type { Transport } from "../transport/transport.js";
+import { CONNECTION_OPTIONS, type ConnectionFlags } from "./connection.js";
+import { describeSetting, environment } from "./environment.js";
+import { UsageError } from "./usage.js";
+
+export const STORAGE_OPTIONS = { storage: { type: "string" }, schema: { type: "string" } } as const;
+
+export const STORAGE_HELP = `An application of startApp on PostgreSQL (a flag overrides its environment variable)
+  --storage URL        FRACTAL_TREE_STORAGE    its postgres:// URL. Put a URL with a password in the variable
+  --schema NAME        FRACTAL_TREE_SCHEMA     its option schema. Default: fractal_tree`;
+
+export type StorageFlags = { readonly [Name in keyof typeof STORAGE_OPTIONS | "tree"]?: string | undefined };
+
+export interface Storage {
+  readonly connectionString: string;
+  readonly schema: string;
+}
+
+/**
+ * Returns the database that the command is to use, if any. The variable yields to `--tree`, and to the flags in
+ * `overriding`, which name another source.
+ *
+ * @throws UsageError
+ */
+export function storageOf(flags: StorageFlags, usage: string, overriding: readonly string[] = []): Storage | undefined {
+  const isOverridden = ["tree", ...overriding].some((flag) => flag in flags);
+  const url = flags.storage ?? (isOverridden ? undefined : environment("FRACTAL_TREE_STORAGE"));
+  if (url === undefined) {
+    if (flags.schema !== undefined) throw new UsageError("--schema needs --storage", usage);
+    return undefined;
+  }
+  if (!/^postgres(ql)?:\/\//i.test(url))
+    throw new UsageError(`--storage (or FRACTAL_TREE_STORAGE) must be a postgres:// URL${adviceFor(url)}`, usage);
+  const schema = flags.schema ?? environment("FRACTAL_TREE_SCHEMA") ?? "fractal_tree";
+  try {
+    quotedSchema(schema);
+  } catch {
+    const rule = "must be 1 to 63 lowercase letters, digits or _";
+    throw new UsageError(`--schema (or FRACTAL_TREE_SCHEMA) ${rule}, got ${describeSetting(schema)}`, usage);
+  }
+  return { connectionString: url, schema };
+}
+
+/** Never quotes the value, which may contain a password. */
+function adviceFor(storage: string): string {
+  if (storage === "jetstream") return "; for an application on JetStream, give --tree NAME and --servers instead";
+  if (storage !== "memory" && !storage.startsWith("file:")) return "";
+  return "; no other process can reach an application in memory or on a folder, so mount dashboard(app.node) in it. backup and restore take a folder as --dir";
+}
+
+/** Runs `work` on a connection of its own. `timeoutMs` limits each statement. @throws StateManagerError */
+export async function withSession<Result>(
+  { connectionString }: Storage,
+  timeoutMs: number,
+  work: (session: SqlSession) => Promise<Result>,
+): Promise<Result> {
+  const connections = new Connections({ connectionString });
+  try {
+    const session = await connections.open(timeoutMs);
+    return await work(session).finally(() => session.release(true));
+  } catch (error) {
+    throw connections.explain(error);
+  } finally {
+    await connections.close();
+  }
+}
+
+/** Reads the name of the application that owns the schema; null if there is none. @throws StateManagerError */
+export function recordedName(storage: Storage, timeoutMs: number): Promise<string | null> {
+  const table = `${quotedSchema(storage.schema)}.application`;
+  return withSession(storage, timeoutMs, async (session) => {
+    const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
+    if (exists !== true) return null;
+    const [name = null] = await queryJson<string>(session, `select to_json(name)::text as json from ${table}`);
+    return name;
+  });
+}
+
+/** Returns the recorded name, which `--tree` must not contradict. @throws StateManagerError */
+export async function applicationName(storage: Storage, { tree }: StorageFlags, timeoutMs: number): Promise<string> {
+  const name = await recordedName(storage, timeoutMs);
+  if (name === null)
+    throw new StateManagerError(
+      `no application has started in the schema ${storage.schema}`,
+      "start it, or check the database in --storage, and --schema",
+    );
+  if (tree === undefined || tree === name) return name;
+  throw new StateManagerError(
+    `the schema ${storage.schema} belongs to the application ${name}`,
+    "leave out --tree, or give another --schema",
+  );
+}
+
+/** Whether the application's messages travel by NATS, which is so if a NATS address is given. @throws UsageError */
+export function usesNats(flags: ConnectionFlags, usage: string): boolean {
+  if ((flags.servers ?? environment("NATS_URL")) !== undefined) return true;
+  const stray = Object.keys(CONNECTION_OPTIONS).find((flag) => flag !== "tree" && flag in flags);
+  if (stray !== undefined) throw new UsageError(`--${stray} needs --servers (or NATS_URL) beside --storage`, usage);
+  return false;
+}
+
+/** What to check if the root does not answer: the command may listen where the replicas do not talk. */
+export function silentRootAdvice(isOnNats: boolean): string {
+  return isOnNats
+    ? "start a replica; if the application has no option nats, leave out --servers and unset NATS_URL"
+    : "start a replica; if the application has the option nats, give that address by --servers or NATS_URL";
+}
+
+/** Joins the replicas' messages in PostgreSQL; disposing closes the transport. @throws StateManagerError */
+export async function openNotifications(
+  { connectionString, schema }: Storage,
+  name: string,
+): Promise<Transport & AsyncDisposable> {
+  const { postgresTransport } = await import("../transport/postgres/postgres-transport.js");
+  const transport = await postgresTransport({ connectionString, tree: name, namespace: schema });
+  return Object.assign(transport, { [Symbol.asyncDispose]: () => transport.close() });
+}

@@ -1,0 +1,202 @@
+/** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client } from "pg";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { createMachine } from "xstate";
+import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
+import { SECTIONS } from "../../src/cli/commands.js";
+import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
+import { textOf } from "../../src/mishaps.js";
+import { startNatsServer } from "../support/nats-server.js";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { startCli } from "./run-cli.js";
+
+const PASSWORD = "s3cret-word";
+const order = actorKind(
+  "order",
+  createMachine({ initial: "open", states: { open: { on: { pay: "paid" } }, paid: {} } }),
+);
+const report = { type: "report" };
+const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
+const HOSTED = {
+  actors: [order],
+  workflows: { definitions: [{ name: "approval", steps: [{ id: "decide", signal: "yes" }] }] },
+  schedules: { nightly: { cron: "0 2 * * *", task: report } },
+};
+
+let server: Postgres;
+let folder: string;
+let shop: App;
+
+const urlOf = (role = "test"): string => server.connectionString.replace("test@", `${role}:${PASSWORD}@`);
+const start = (options: Partial<AppOptions>): Promise<App> =>
+  startApp({ name: "shop", storage: urlOf(), failoverMs: 3_000, shutdownTimeoutMs: 1_000, logger: SILENT, ...options });
+
+beforeAll(async () => {
+  process.stdout.setMaxListeners(0); // each command adds a listener for the rest of its process
+  server = await startPostgres(await findPostgres());
+  folder = mkdtempSync(join(tmpdir(), "fractal-tree-cli-"));
+  shop = await start({ ...HOSTED, failoverMs: 10_000 });
+});
+afterAll(async () => {
+  await shop.stop();
+  await server[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true });
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+/** Returns the exit code or the name of the thrown error, and then all that was printed. No output may show the password. */
+async function cli(line: string, env: Record<string, string> = { FRACTAL_TREE_STORAGE: urlOf() }): Promise<string> {
+  const [name = "", ...args] = line.split(" ");
+  const run = await Object.values(SECTIONS)
+    .find((commands) => name in commands)
+    ?.[name]?.load();
+  vi.unstubAllEnvs();
+  for (const [variable, value] of Object.entries({ NATS_URL: "", ...env })) vi.stubEnv(variable, value);
+  const printed: unknown[] = [];
+  for (const stream of ["log", "error"] as const)
+    vi.spyOn(console, stream).mockImplementation((text) => void printed.push(text));
+  const patience = name === "migrate" || line.includes("--timeout-ms") ? [] : ["--timeout-ms", String(PATIENCE_MS)];
+  const outcome = await run?.([...args, ...patience]).then(
+    (code) => `exit ${code}`,
+    (error: Error) => `${error.name}: ${textOf(error)}`,
+  );
+  const output = [outcome, ...printed].join("\n");
+  expect(output).not.toContain(PASSWORD);
+  return output;
+}
+
+async function sql(statement: string): Promise<unknown[]> {
+  const client = new Client({ connectionString: urlOf() });
+  await client.connect();
+  return (await client.query(statement).finally(() => client.end())).rows;
+}
+
+test("the commands find the application by its database, and act on its actors, tasks and runs", async () => {
+  const ofAnotherTree = { FRACTAL_TREE_NAME: "other", FRACTAL_TREE_ROOT: "other" };
+  expect(await cli(`tree --storage ${urlOf()}`, ofAnotherTree)).toMatch(
+    /^exit 0\n.*\nshop +SYNCHRONIZED.*\n +replicas/s,
+  );
+  await shop.actors.of(order).create("o-1");
+  expect(await cli("actor send order o-1 pay")).toMatch(/^exit 0\n.*paid/);
+  await shop.tasks.create({ id: "print-1", type: "print" });
+  expect(await cli("task cancel print-1")).toMatch(/^exit 0/);
+  expect((await shop.tasks.explain("print-1")).state).toBe("cancelled");
+  await shop.workflows.start("approval", { id: "approval-1" });
+  expect(await cli("run list")).toMatch(/\napproval-1 +approval v1/);
+  expect(await cli("run signal approval-1 yes 5")).toMatch(/^exit 0/);
+  expect((await shop.workflows.result("approval-1")).output).toEqual({ decide: 5 });
+  expect(await cli("run retry missing")).not.toContain("FRACTAL_TREE_POSTGRES_URL");
+});
+
+test("schedule remove deletes a schedule, and rejects an unknown one", async () => {
+  await shop.schedules.declare("old", { cron: "0 3 * * *", task: report });
+  expect(await cli("schedule remove old")).toBe("exit 0\nschedule old is removed");
+  expect((await shop.schedules.list()).map(({ name }) => name)).toEqual(["nightly"]);
+  expect(await cli("schedule remove old")).toMatch(/^exit 1\n.*there is no schedule old/);
+});
+
+test("the dashboard shows the runs in the database, and ends at a signal", async () => {
+  await shop.workflows.start("approval", { id: "approval-2" });
+  const token = "a-token-of-the-test";
+  const env = { FRACTAL_TREE_STORAGE: urlOf(), FRACTAL_TREE_DASHBOARD_TOKEN: token, NATS_URL: "" };
+  const { child, ended } = startCli(["dashboard", "--json", "--timeout-ms", String(PATIENCE_MS)], { env });
+  try {
+    const { url } = JSON.parse(await new Promise((resolve) => child.stdout?.once("data", resolve))) as { url: string };
+    const response = await fetch(`${url}?read=runs&params={}`, { headers: { [TOKEN_HEADER]: token } });
+    expect(await response.text()).toContain("approval-2");
+  } finally {
+    child.kill("SIGTERM");
+  }
+  expect(await ended).toMatchObject({ code: 143, stderr: "" });
+});
+
+test("beside a NATS address, messages travel by NATS and runs are read from the database", async () => {
+  await using nats = await startNatsServer();
+  await using app = await start({ ...HOSTED, name: "fleet", schema: "fleet", nats: nats.url });
+  await app.workflows.start("approval", { id: "by-nats" });
+  const env = { FRACTAL_TREE_STORAGE: urlOf(), FRACTAL_TREE_SCHEMA: "fleet" };
+  expect(await cli("run list", { ...env, NATS_URL: nats.url })).toContain("by-nats");
+  const findings = await cli(`doctor --servers ${nats.url}`, env);
+  expect(findings).toMatch(/^exit 0\n.*ok +server.*ok +tree.*ok +runs +PostgreSQL/s);
+  expect(findings).not.toMatch(/JetStream|notify/);
+  expect(await cli("tree --timeout-ms 500", env)).toMatch(/^exit 1\n.*give that address by --servers/);
+  expect(await cli(`tree --tree fleet --servers ${nats.url}`)).toMatch(/^exit 0\n.*\nfleet /);
+});
+
+test("a wrong storage is rejected with its cause, and creates nothing", async () => {
+  expect(await cli(`tree --storage postgress://test:${PASSWORD}@localhost`)).toMatch(/^UsageError.*postgres:\/\/ URL$/);
+  expect(await cli("tree --storage=")).toMatch(/^UsageError/);
+  expect(await cli("tree --storage file:./data")).toContain("dashboard(app.node)");
+  expect(await cli("tree --schema shop", {})).toBe("UsageError: --schema needs --storage");
+  expect(await cli(`tree --schema ${urlOf()}`)).toContain("lowercase letters");
+  expect(await cli("tree --user ada")).toContain("--user needs --servers");
+  expect(await cli(`tree --storage ${urlOf()} --tree other`)).toContain("belongs to the application shop");
+  expect(await cli("migrate", {})).toMatch(/^UsageError.* is missing/);
+  for (const command of ["tree", "doctor", `backup ${folder}/none`]) {
+    expect(await cli(`${command} --schema typo`)).toContain("no application has started in the schema typo");
+    expect(await cli(`${command} --storage ${urlOf("nobody")}`)).toContain('role "nobody" does not exist');
+  }
+  expect(await sql("select from pg_namespace where nspname = 'typo'")).toEqual([]);
+});
+
+test("migrate prepares all tables for a role that may not create any", async () => {
+  await sql("create role worker login");
+  const options = { ...HOSTED, storage: urlOf("worker"), schema: "locked", autoMigrate: false };
+  await expect(start(options)).rejects.toThrow("migrations behind");
+  expect(await cli(`migrate --schema locked --storage ${urlOf("worker")}`)).toContain("permission denied");
+  expect(await cli("migrate --schema locked")).toMatch(
+    /^exit 0(\n(application|log|actors|workflows): created .*){4}\n/,
+  );
+  expect(await cli("migrate --schema locked")).toMatch(/^exit 0(\n\w+: unchanged){4}\n/);
+  await sql("grant usage on schema locked to worker; grant select on all tables in schema locked to worker");
+  const asWorker = { FRACTAL_TREE_STORAGE: urlOf("worker"), FRACTAL_TREE_SCHEMA: "locked" };
+  expect(await cli("doctor", asWorker)).toMatch(/warn +privileges +this role lacks/);
+  await sql("grant select, insert, update, delete on all tables in schema locked to worker");
+  await using app = await start(options);
+  await app.actors.of(order).create("o-1");
+  await app.workflows.start("approval", { id: "run-1" });
+  expect(await cli("run signal run-1 yes", asWorker)).toMatch(/^exit 0/);
+  expect((await app.workflows.result("run-1")).status).toBe("completed");
+  const passed = ["postgres", "tables", "privileges", "application", "notify", "tree", "services", "actors", "runs"];
+  expect(await cli("doctor", asWorker)).toMatch(
+    new RegExp(`^exit 0.*${passed.map((each) => `\nok +${each} `).join(".*")}`, "s"),
+  );
+});
+
+test("doctor fails for a read-only database", async () => {
+  await sql("create role reader login; alter role reader set default_transaction_read_only = on");
+  expect(await cli(`doctor --storage ${urlOf("reader")}`)).toMatch(/^exit 1.*FAIL +postgres.*read_only off/s);
+});
+
+test("backup and restore bring the tasks and keys of a folder into PostgreSQL, and into another schema", async () => {
+  const [dir, first, second] = ["data", "first.backup", "second.backup"].map((name) => join(folder, name));
+  {
+    await using old = await start({ name: "depot", storage: `file:${dir}` });
+    await old.store.put("greeting", "hello");
+    await old.tasks.create({ id: "print-1", type: "print" });
+  }
+  expect(await cli(`backup ${first} --dir ${dir}`)).toMatch(/^exit 0/);
+  expect(await cli(`restore ${first}`)).toMatch(/^UsageError.*holds the log depot.*the application shop/);
+  expect(await cli(`restore ${first} --log shop`)).toContain("nothing was restored");
+  expect(await cli(`restore ${first} --storage ${urlOf()} --dir ${dir}`)).toContain("--dir cannot be used");
+  expect(await cli(`restore ${first} --schema depot`)).toContain("Start the application with name: depot");
+  {
+    await using moved = await start({ name: "depot", schema: "depot" });
+    await moved.store.put("farewell", "bye");
+    expect(await cli(`backup ${second} --schema depot`)).toContain("now holds the log depot");
+    expect(await cli(`backup ${folder} --schema depot --actors`)).toContain("use pg_dump");
+  }
+  expect(await cli("doctor --schema depot --timeout-ms 500")).toMatch(/^exit 1.*FAIL +tree.*start a replica/s);
+  expect(await cli(`restore ${second} --schema copy --log copy`)).toMatch(/^exit 0/);
+  await using copy = await start({ name: "copy", schema: "copy" });
+  expect(await copy.store.get("greeting")).toMatchObject({ value: "hello" });
+  expect(await copy.store.get("farewell")).toMatchObject({ value: "bye" });
+  expect((await copy.tasks.explain("print-1")).state).toBe("waiting");
+});
