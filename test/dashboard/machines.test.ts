@@ -1,7 +1,10 @@
 /** Users' machines in a real browser. */
+import { hostname } from "node:os";
 import { beforeAll, expect, test } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
+import { startApp } from "../../src/app.js";
+import { dashboard } from "../../src/dashboard.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
 import { createNode, machineAt, type StartContext } from "../../src/index.js";
 import { eventually } from "../support/eventually.js";
@@ -177,4 +180,31 @@ test("a read-only dashboard sends no event and shows no context", async () => {
   stage.mount();
   expect(await post("machine.send", { path: PATH, type: "halt" }, "another-token-of-some-length")).toBe(401);
   expect((await machineAt(stage.client, PATH).get()).value).toHaveProperty("running");
+});
+
+test("the first page of an application lists its replicas by host name, and what needs attention", async () => {
+  await stage.open("tree");
+  await stage.sees("shipping", "Nodes");
+  expect(await stage.page.locator("main").innerText()).not.toContain("Needs attention");
+  const tasks = { mail: () => Promise.reject(new Error("down")) };
+  await using app = await startApp({
+    name: "chat",
+    storage: "memory",
+    actors: [actorKind("order", order)],
+    tasks,
+    workflows: {},
+  });
+  using board = dashboard(app.node);
+  await using server = await board.listen();
+  await stage.page.goto(server.url);
+  await stage.sees("Nothing needs attention", "Needs attention");
+  const host = await stage.page.locator('section[aria-label="Replicas"] td a').innerText();
+  expect(hostname()).toContain(host);
+  await (await app.tasks.create({ type: "mail", retry: { maxAttempts: 1 } })).result.catch(() => {});
+  await app.tasks.create({ type: "print" });
+  await app.workflows.run([{ id: "wait", signal: "go", timeoutMs: 1 }]).catch(() => {});
+  await stage.page.reload();
+  await stage.sees(/1 dead task\s+1 unrunnable task\s+1 failed workflow run/, "Needs attention");
+  await stage.look("application");
+  await stage.page.goto("about:blank");
 });
