@@ -69,8 +69,10 @@ class SharedView implements Disposable {
 /** A view notices an outage only when a question has timed out, and that of the root itself never. */
 function outageOf({ endpoint, root }: Source): string {
   const { connected, status } = endpoint as Partial<Pick<Client, "connected"> & Pick<Node, "status">>;
-  if (status?.connected === false) return `${endpoint.path} has lost its connection to NATS`;
-  return connected === false ? `the root ${root} cannot be reached: it is down, or NATS is` : "";
+  if (status?.connected === false) return `${endpoint.path} has lost its connection to NATS or PostgreSQL`;
+  return connected === false
+    ? `the root ${root} cannot be reached: it is down, or the server that carries its messages is`
+    : "";
 }
 
 function takeChanged(told: Map<string, TreeRow>, rows: TreeView["rows"]): readonly RowPatch[] {
