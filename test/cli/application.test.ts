@@ -102,6 +102,13 @@ test("schedule remove deletes a schedule, and rejects an unknown one", async () 
   expect(await cli("schedule remove old")).toMatch(/^exit 1\n.*there is no schedule old/);
 });
 
+test("top follows the application until a signal", async () => {
+  const env = { FRACTAL_TREE_STORAGE: urlOf(), NATS_URL: "" };
+  const { child, ended } = startCli(["top", "--json", "--timeout-ms", String(PATIENCE_MS)], { env });
+  child.stdout?.once("data", () => child.kill("SIGTERM"));
+  expect(await ended).toMatchObject({ code: 143, stdout: expect.stringContaining('"path":"shop"'), stderr: "" });
+});
+
 test("the dashboard shows the runs in the database, and ends at a signal", async () => {
   await shop.workflows.start("approval", { id: "approval-2" });
   const token = "a-token-of-the-test";
@@ -126,7 +133,7 @@ test("beside a NATS address, messages travel by NATS and runs are read from the 
   const findings = await cli(`doctor --servers ${nats.url}`, env);
   expect(findings).toMatch(/^exit 0\n.*ok +server.*ok +tree.*ok +runs +PostgreSQL/s);
   expect(findings).not.toMatch(/JetStream|notify/);
-  expect(await cli("tree --timeout-ms 500", env)).toMatch(/^exit 1\n.*give that address by --servers/);
+  await expect.poll(() => cli("tree --timeout-ms 500", env)).toMatch(/^exit 1\n.*give that address by --servers/);
   expect(await cli(`tree --tree fleet --servers ${nats.url}`)).toMatch(/^exit 0\n.*\nfleet /);
 });
 
@@ -193,7 +200,9 @@ test("backup and restore bring the tasks and keys of a folder into PostgreSQL, a
     expect(await cli(`backup ${second} --schema depot`)).toContain("now holds the log depot");
     expect(await cli(`backup ${folder} --schema depot --actors`)).toContain("use pg_dump");
   }
-  expect(await cli("doctor --schema depot --timeout-ms 500")).toMatch(/^exit 1.*FAIL +tree.*start a replica/s);
+  await expect
+    .poll(() => cli("doctor --schema depot --timeout-ms 500"))
+    .toMatch(/^exit 1.*FAIL +tree.*start a replica/s);
   expect(await cli(`restore ${second} --schema copy --log copy`)).toMatch(/^exit 0/);
   await using copy = await start({ name: "copy", schema: "copy" });
   expect(await copy.store.get("greeting")).toMatchObject({ value: "hello" });
