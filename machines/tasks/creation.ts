@@ -171,12 +171,13 @@ export function pinTask(board: Board, id: string, worker: string | null): TaskOu
 
 /** Queues an ended task again with all its attempts. A due time in the future stays. */
 export function redriveTask(board: Board, id: string): TaskOutcome {
-  const { state, round, dueMs } = board.stand(id);
+  const { state, round } = board.stand(id);
   const refusal = board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board);
   if (refusal !== null) return { refusal };
   const task = board.task(id);
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
+  const dueMs = retryDueMs(board, task);
   restore(board, id);
   board.move(id, "task.redriven", {
     attempts: 0,
@@ -193,4 +194,10 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   if (dueMs > board.nowMs) board.wakeAt(board.alarmOf("due", id), dueMs);
   else admit(board, task);
   return { type: "task.redriven" };
+}
+
+/** A due time that a clock stamped while it was ahead is no further away than the task's delay. */
+function retryDueMs(board: Board, { id, createdMs, delayMs, debounce }: Task): number {
+  const startMs = debounce === null ? board.past(createdMs) : board.nowMs;
+  return Math.min(board.stand(id).dueMs, startMs + delayMs);
 }
