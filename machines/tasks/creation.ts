@@ -58,7 +58,7 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
   if (avoids !== null) board.setStand(id, { ...board.stand(id), avoids });
   board.note("task.created", id, task.worker);
-  begin(board, task, queueId, wish.runAtMs !== undefined && task.debounce === null);
+  begin(board, task, queueId);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
 }
 
@@ -76,11 +76,11 @@ function replacePredecessor(board: Board, task: Task): void {
 }
 
 /** Stores `runAtMs` and the first delay of a debounce as `delayMs`. */
-function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish {
+function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish & { readonly hasDate?: true } {
   if (wish.debounce !== undefined && wish.debounce !== null) return { ...wish, delayMs: wish.debounce.delayMs };
   if (wish.runAtMs === undefined) return wish;
   const { runAtMs, ...rest } = wish;
-  return { ...rest, delayMs: Math.max(0, runAtMs - nowMs) };
+  return runAtMs > nowMs ? { ...rest, delayMs: runAtMs - nowMs, hasDate: true } : { ...rest, delayMs: 0 };
 }
 
 /** Returns the task's type if it differs from the requested one. `mail`, `mail@1` and `mail@2` count as the same. */
@@ -103,13 +103,22 @@ function queueToJoin(board: Board, task: Task): string | null {
   return findQueue(board, queueFor(task, { avoids: null, token: null })) ?? null;
 }
 
-function begin(board: Board, task: Task, queueId: string | null, hasDate: boolean): void {
-  const dueMs = board.nowMs + task.delayMs;
-  if (task.delayMs > 0 && hasDate) return board.wakeOnDate(board.alarmOf("due", task.id), dueMs, board.nowMs);
-  if (task.delayMs > 0) return board.wakeAt(board.alarmOf("due", task.id), dueMs);
+function begin(board: Board, task: Task, queueId: string | null): void {
+  if (task.delayMs > 0) return wakeWhenDue(board, task.id, board.nowMs + task.delayMs);
   if (queueId === null) return admit(board, task);
   board.tableOf("queue", queueId).set(task.id, true);
   limitWait(board, task);
+}
+
+function hasDate(board: Board, id: string): boolean {
+  return board.row(id)[1]?.hasDate === true;
+}
+
+/** A date follows the clock when that jumps, and a delay does not. */
+function wakeWhenDue(board: Board, id: string, dueMs: number): void {
+  const key = board.alarmOf("due", id);
+  if (hasDate(board, id)) board.wakeOnDate(key, dueMs, board.nowMs);
+  else board.wakeAt(key, dueMs);
 }
 
 function withPushTimeout({ limits }: Board, wish: TaskWish): TaskWish {
@@ -191,13 +200,14 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   board.note("task.redriven", id, null);
   replacePredecessor(board, task);
   rememberLatest(board, task);
-  if (dueMs > board.nowMs) board.wakeAt(board.alarmOf("due", id), dueMs);
+  if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);
   else admit(board, task);
   return { type: "task.redriven" };
 }
 
 /** A due time that a clock stamped while it was ahead is no further away than the task's delay. */
 function retryDueMs(board: Board, { id, createdMs, delayMs, debounce }: Task): number {
+  if (hasDate(board, id)) return createdMs + delayMs;
   const startMs = debounce === null ? board.past(createdMs) : board.nowMs;
   return Math.min(board.stand(id).dueMs, startMs + delayMs);
 }

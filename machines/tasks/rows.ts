@@ -28,6 +28,8 @@ export type TaskRow = readonly [
 type Terms = Partial<Omit<TaskTerms, "input">> & {
   /** The task that has succeeded this one: see `coalescing.ts`. */
   readonly replacedBy?: string;
+  /** `delayMs` leads to a date that `runAt` gave. Older roots ignore it. */
+  readonly hasDate?: true;
 };
 
 export const NO_NEEDS: Needs = Object.freeze({});

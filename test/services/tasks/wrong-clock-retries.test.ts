@@ -37,3 +37,15 @@ test.for([
   await world.run(3 * MINUTE);
   expect(minutes).toEqual([minute]);
 });
+
+test.for([3 * MINUTE, -3 * MINUTE])("a retried task keeps its runAt if the clock was off by %i ms", async (ms) => {
+  const { world, queue, error, zeroMs, minutes, work } = await queueWithClock();
+  await work();
+  const { id } = await world.settle(queue.create({ type: "job", runAt: zeroMs + 4.5 * MINUTE }));
+  await world.settle(queue.cancel(id));
+  error.ms = ms;
+  await world.settle(queue.redrive(id));
+  error.ms = 0;
+  await world.run(8 * MINUTE);
+  expect(minutes).toEqual([4]);
+});
