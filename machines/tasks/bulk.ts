@@ -42,10 +42,13 @@ function* targets(board: Board, request: Sweep, untilMs: number): Iterable<strin
   }
 }
 
-/** The search starts over if its next task has lost its place: it was redriven, or has ended before it was cancelled. */
+/**
+ * The search starts over only if its next task has lost its place, by a redrive or in the archive: `untilMs` does not keep
+ * out newer tasks while the clock is behind the log.
+ */
 function startOf(board: Board, { action, rest }: Sweep): string | null {
   if (rest?.next === undefined) return null;
   const [id, round] = rest.next;
   if (!board.has(id) || board.stand(id).round !== round) return null;
-  return action === "cancel" && board.end(id) !== undefined ? null : id;
+  return action === "cancel" && board.archived(id) !== undefined ? null : id;
 }
