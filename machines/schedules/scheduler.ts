@@ -164,7 +164,7 @@ export class Scheduler {
     const tasks = this.tasksOf(spec);
     const unfinished = previous.filter((id) => tasks.isUnfinished(id));
     if (unfinished.length > 0 && spec.overlap !== "replace") return this.#overlap(name, spec, tick);
-    for (const id of unfinished) tasks.cancel(id, `replaced by ${tick.id}`);
+    for (const id of unfinished) tasks.replace(id, tick.id);
     const refusal: Refusal | null = tasks.create(name, wish, tick);
     if (refusal === null) this.started(name, spec, tick);
     else this.#fail(name, tick, refusal.message);

@@ -28,7 +28,7 @@ export class TaskTicks {
     return !ENDED_STATES.has((outcome.answer as Extract<TaskAnswer, { type: "task.described" }>).task.state);
   }
 
-  cancel(id: string, reason: string): void {
-    this.#send({ type: "task.cancel", id, reason });
+  replace(id: string, replacedBy: string): void {
+    this.#send({ type: "task.cancel", id, reason: `replaced by ${replacedBy}`, replacedBy });
   }
 }

@@ -36,10 +36,11 @@ export function predecessorOf(board: Board, task: Task): string | undefined {
   return id !== undefined && id !== task.id && board.has(id) && keyOf(board.task(id)) === key ? id : undefined;
 }
 
-/** Returns the id of a newer task with the same type and key, if there has been one. */
+/** Returns the id of a newer task with the same type and key, or of the tick that replaced it, if there has been one. */
 export function successorOf(board: Board, task: Task): string | undefined {
-  if (keyOf(task) === null) return undefined;
-  const recorded = board.row(task.id)[1]?.replacedBy ?? REPLACED.exec(board.end(task.id)?.message ?? "")?.[1];
+  const marked = board.row(task.id)[1]?.replacedBy;
+  if (keyOf(task) === null) return marked;
+  const recorded = marked ?? REPLACED.exec(board.end(task.id)?.message ?? "")?.[1];
   if (recorded !== undefined) return recorded;
   // An older root records only the successor that cancels a task.
   const other = predecessorOf(board, task);

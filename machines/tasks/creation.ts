@@ -140,12 +140,13 @@ export function followTask(board: Board, { id, taskType }: RequestOf<"task.follo
 export function cancelTask(
   board: Board,
   id: string,
-  cancellation: Signed & { readonly ifState?: string },
+  cancellation: Signed & { readonly ifState?: string; readonly replacedBy?: string },
 ): TaskOutcome {
   const { state } = board.stand(id);
-  const { reason, by, ifState = state } = cancellation;
+  const { reason, by, replacedBy, ifState = state } = cancellation;
   if (board.end(id) !== undefined || state !== ifState) return { type: "task.cancelled", state };
   const message = `${board.actor(by)} cancelled it${reason === "" ? "" : `: ${reason}`}`;
+  if (replacedBy !== undefined) markReplaced(board, id, replacedBy);
   endEarly(board, id, { state: "cancelled", message });
   return { type: "task.cancelled", state: "cancelled" };
 }

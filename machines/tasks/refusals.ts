@@ -147,7 +147,7 @@ export function notWaiting(id: string, state: string): TaskRefusal {
 }
 
 export function replaced(id: string, successor: string): TaskRefusal {
-  const message = `task ${id} cannot be retried, because task ${successor} with the same key is newer: create a new task to run its input again`;
+  const message = `task ${id} cannot be retried, because task ${successor} has replaced it: create a new task to run its input again`;
   return { code: "REPLACED", message, details: { id, successor } };
 }
 

@@ -207,7 +207,13 @@ export type TaskRequest =
   /** Gives it back: this attempt does not count. What is declined goes to another worker, if there is one. */
   | ({ readonly type: "task.release"; readonly isDeclined: boolean } & ClaimName)
   | ({ readonly type: "task.progress"; readonly progress: unknown } & ClaimName)
-  | ({ readonly type: "task.cancel"; readonly id: string; readonly ifState?: TaskState } & Signed)
+  /** `replacedBy`: the task of a schedule's next tick, after which this one cannot be redriven. */
+  | ({
+      readonly type: "task.cancel";
+      readonly id: string;
+      readonly ifState?: TaskState;
+      readonly replacedBy?: string;
+    } & Signed)
   /** It is done, without a worker or whatever that does. */
   | { readonly type: "task.resolve"; readonly id: string; readonly result?: unknown }
   | { readonly type: "task.redrive"; readonly id: string }

@@ -134,7 +134,7 @@ export interface Tasks {
   /**
    * Retries a task that is dead, cancelled or expired, with all its attempts. A due time in the future stays.
    *
-   * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key)
+   * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key, or a schedule has replaced it)
    */
   redrive(id: string, wait?: HostWaitOptions): Promise<void>;
   /**

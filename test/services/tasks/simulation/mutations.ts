@@ -218,7 +218,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "bulk-revives-replaced",
     bug: "a bulk retry runs tasks that have a successor",
     file: "machines/tasks/coalescing.ts",
-    find: "if (keyOf(task) === null) return undefined;",
+    find: "if (keyOf(task) === null) return marked;",
     replace: "if (keyOf(task) === null || board.end(task.id) !== undefined) return undefined;",
   },
   {
