@@ -124,13 +124,15 @@ export class Scheduler {
       tables.set("deliveries", name, { ...delivery, deadlineMs: nowMs + DELIVERY_MS });
   }
 
-  #dueTick(name: string, { timing, missed, graceMs }: SpecRow): Tick | null {
+  #dueTick(name: string, { timing, overlap, missed, graceMs }: SpecRow): Tick | null {
     const { tables, timetable } = this;
-    const { nextMs } = tables.state(name);
+    const { nextMs, retry } = tables.state(name);
     if (nextMs === null || nextMs > tables.nowMs) return null;
     if (missed === "all" || tables.nowMs - nextMs <= graceMs) return scheduled(name, nextMs);
+    // A run that was cancelled for this tick gets its replacement, however long it takes to end.
+    const isReplacing = overlap === "replace" && retry?.failures === 0;
     const firstMs =
-      missed === "latest"
+      missed === "latest" || isReplacing
         ? Math.max(nextMs, timetable.latest(timing, tables.nowMs) ?? nextMs)
         : timetable.next(timing, tables.nowMs - graceMs - 1);
     const keptMs = firstUnfired(tables.state(name), timetable, timing, firstMs);
