@@ -18,7 +18,11 @@ export class TaskTicks {
   create(name: string, wish: TaskWish, { id, atMs }: Tick, isDryRun = false): Refusal | null {
     const meta = { ...wish.meta, schedule: name, scheduledAt: isoTime(atMs) };
     const outcome = this.#send({ type: "task.create", task: { ...wish, id, meta } }, isDryRun);
-    return "refusal" in outcome ? outcome.refusal : null;
+    if ("refusal" in outcome) return outcome.refusal;
+    const answer = outcome.answer as TaskAnswer;
+    if (answer.type !== "task.known" || answer.otherType === undefined) return null;
+    const message = `the id ${id} belongs to the task type ${answer.otherType}, so ${wish.type} was not started`;
+    return { code: "ID_CONFLICT", message };
   }
 
   /** A task that is no longer known has ended. */
