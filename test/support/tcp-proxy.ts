@@ -15,14 +15,15 @@ export interface TcpProxy extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-export async function startTcpProxy(targetPort: number): Promise<TcpProxy> {
+/** `target` is a port on 127.0.0.1, or the path of a socket. */
+export async function startTcpProxy(target: number | string): Promise<TcpProxy> {
   const sockets = new Set<Socket>();
   const silent = new Set<Socket>();
   let paused = false;
   let toCut = 0;
   const server = createServer((client) => {
     if (toCut-- > 0) client.once("data", () => client.destroy());
-    const upstream = connect(targetPort, "127.0.0.1");
+    const upstream = typeof target === "string" ? connect(target) : connect(target, "127.0.0.1");
     for (const [from, to] of [
       [client, upstream],
       [upstream, client],
