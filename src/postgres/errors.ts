@@ -63,12 +63,15 @@ export function toStateError(thrown: unknown, secrets: readonly string[]): State
 const OUTAGE_CODE = /^(E[A-Z_]+|(08|40|53|57|58)\w{3}|25006)$/;
 /** The driver gives these failures no code, and neither does `Checkout`. */
 const OUTAGE_TEXT = /Connection terminated|timeout|not queryable|did not answer|no connection to PostgreSQL/;
+/** A certificate's file cannot be read, or PgBouncer, which has one code for all its errors, rejects the login. */
+const LASTING_TEXT = /, open '|authentication failed|no such (database|user)|unsupported startup parameter/;
 
 /** Whether a `StateManagerError` may pass without a change of the configuration. */
 export function isOutage(error: unknown): boolean {
   const cause = propertyOf(error, "cause");
-  const code = codeOf(cause instanceof AggregateError ? cause.errors[0] : cause);
-  return (OUTAGE_CODE.test(code) && !code.startsWith("ERR_") && code !== "ENOENT") || OUTAGE_TEXT.test(textOf(error));
+  const [code, text] = [codeOf(cause instanceof AggregateError ? cause.errors[0] : cause), textOf(error)];
+  if (LASTING_TEXT.test(text)) return false;
+  return (OUTAGE_CODE.test(code) && !code.startsWith("ERR_")) || OUTAGE_TEXT.test(text);
 }
 
 /** Loggers print a cause with all its fields. One that contains a secret is replaced by its message and code. */
