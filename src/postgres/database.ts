@@ -57,11 +57,12 @@ export class Database {
   /** The default isolation level is above read committed, so each statement needs an explicit transaction. */
   #isStrict = false;
 
-  constructor(options: DatabaseOptions, ledger: Ledger, writeTimeoutMs: number) {
+  /** A lower `silenceMinMs` suits a user whose statements are all short. It does not apply to migrations. */
+  constructor(options: DatabaseOptions, ledger: Ledger, writeTimeoutMs: number, silenceMinMs = SILENCE_MIN_MS) {
     const { schema = "fractal_tree", autoMigrate = true } = options;
     checkAddress(options);
     this.schema = quotedSchema(schema);
-    this.silenceMs = Math.min(Math.max(SILENCE_MIN_MS, writeTimeoutMs + 1_000), TIMER_MAX_MS);
+    this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), TIMER_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#limit = limitOf(options.pool);
@@ -150,7 +151,7 @@ export class Database {
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
-        "call migrate() of postgresState or postgresActors once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
+        "call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
       );
     if (missing > 0) await this.#migrate(session);
     const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
@@ -160,7 +161,7 @@ export class Database {
 
   /** A user's pool is the way to migrate a table whose index takes longer to build than `silenceMs`. */
   #migrate(checkout: Checkout): Promise<void> {
-    const limitMs = this.#options.pool === undefined ? this.silenceMs : TIMER_MAX_MS;
+    const limitMs = this.#options.pool === undefined ? Math.max(SILENCE_MIN_MS, this.silenceMs) : TIMER_MAX_MS;
     return migrate(checkout, this.schema, this.#ledger, checkout.limitedTo(limitMs));
   }
 

@@ -8,6 +8,7 @@ export interface Position {
   readonly stamp: string;
 }
 
+/** A log without any record has `first` 1 and `last` 0. */
 export interface Page {
   readonly first: number;
   readonly last: number;
@@ -18,10 +19,14 @@ export interface Page {
 
 const PAGE_RECORDS_MAX = 1_000;
 const PAGE_BYTES = 4 * 1_048_576;
+const PRUNE_BYTES = 16 * 1_048_576;
 
 /** Waits for the disk and for synchronous standbys, whatever the database's default is. */
 const COMMIT_SYNCHRONOUSLY = `set_config('synchronous_commit',
   case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' else 'on' end, true)`;
+
+/** A standby may lack committed records. There, `txid_current` fails the statement as a write does. */
+const REQUIRE_PRIMARY = "case when pg_is_in_recovery() then txid_current() end";
 
 export class LogTable {
   readonly #database: Database;
@@ -54,35 +59,53 @@ export class LogTable {
     return before as Position;
   }
 
-  /** Reads the records after a sequence, up to a bound in bytes. Returns null for a log without any record. */
-  async read(after: number): Promise<Page | null> {
+  /** Reads the records after a sequence, up to a bound in bytes. */
+  async read(after: number): Promise<Page> {
     const s = this.#database.schema;
-    const [page = null] = await this.#run<Page>(
-      `select json_build_object('first', first, 'last', last,
-         'stamp', case when last = $2 then stamp else (select stamp from ${s}.log_records where log = $1 and sequence = $2) end,
+    const [page] = await this.#run<Page>(
+      `select json_build_object('first', coalesce(first, 1), 'last', coalesce(last, 0),
+         'stamp', case when last = $2 then stamp
+           when first <= $2 then (select stamp from ${s}.log_records where log = $1 and sequence = $2) end,
          'records', case when last = $2 then '[]' else (
            select coalesce(json_agg(json_build_array(sequence, stamp, encode(record, 'base64')) order by sequence), '[]')
            from (select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
                  from ${s}.log_records where log = $1 and sequence > greatest($2, first - 1)
                    and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
-           where bytes_before < ${PAGE_BYTES}) end)::text as json
-       from ${s}.logs where name = $1`,
+           where bytes_before < ${PAGE_BYTES}) end)::text as json, ${REQUIRE_PRIMARY}
+       from (select) as always left join ${s}.logs on name = $1`,
       [after],
     );
-    return page;
+    return page as Page;
   }
 
-  /** Deletes the records before a sequence, unless the log no longer has the record at `read`. */
+  /** Hides the records before a sequence, unless the log no longer has the record at `read`. `prune` deletes them. */
   async truncate(sequence: number, read: Position): Promise<void> {
     const s = this.#database.schema;
     await this.#run(
-      `with head as (
-         update ${s}.logs set first = $2 where name = $1 and first < $2
-           and exists (select from ${s}.log_records where log = $1 and sequence = $3 and stamp = $4)
-         returning first)
-       delete from ${s}.log_records where log = $1 and sequence < (select first from head)`,
+      `update ${s}.logs set first = $2 where name = $1 and first < $2
+         and exists (select from ${s}.log_records where log = $1 and sequence = $3 and stamp = $4)`,
       [sequence, read.sequence, read.stamp],
     );
+  }
+
+  /** Deletes one batch of hidden records, without a lock that appends wait for. Returns whether more are left. */
+  async prune(): Promise<boolean> {
+    const s = this.#database.schema;
+    const [hasMore] = await this.#run<boolean>(
+      `with head as (select first from ${s}.logs where name = $1),
+       batch as (
+         select min(sequence) as low, max(sequence) as high
+         from (select sequence, sum(length(record)) over (order by sequence) - length(record) as bytes_before
+               from ${s}.log_records where log = $1 and sequence < (select first from head)
+               order by sequence limit ${PAGE_RECORDS_MAX}) as r
+         where bytes_before < ${PRUNE_BYTES}),
+       deleted as (
+         delete from ${s}.log_records
+         where log = $1 and sequence between (select low from batch) and (select high from batch))
+       select to_json(coalesce(high < first - 1, false))::text as json from batch, head`,
+      [],
+    );
+    return hasMore === true;
   }
 
   #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {

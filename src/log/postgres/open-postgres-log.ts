@@ -1,13 +1,13 @@
 /**
- * One reader and writer of a log in PostgreSQL. It runs one statement at a time: an append if records wait, else a
- * truncation, else a read.
+ * One reader and writer of a log in PostgreSQL. It runs one statement at a time.
  *
  * PL1. Records that directly follow the reader's position are delivered from memory once they are committed.
  * PL2. Before it delivers more, it checks that the latest record that it delivered is still stored (L8).
  * PL3. Records whose append failed are dropped. Their writer sends them again (LG1).
+ * PL4. Truncated records are deleted in batches that take turns with appends, so a large log delays no heartbeat.
  */
 import { sleep } from "../../async/sleep.js";
-import { toError } from "../../mishaps.js";
+import { surface, toError } from "../../mishaps.js";
 import { isOutage } from "../../postgres/errors.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -15,15 +15,25 @@ import type { LogReader, OpenLog } from "../log.js";
 import type { LogTable, Page, Position } from "./log-table.js";
 
 export interface OpenPostgresLogOptions {
+  readonly name: string;
   readonly table: LogTable;
   readonly reader: LogReader;
   readonly silenceMs: number;
   readonly pollMs: number;
 }
 
+interface Outage {
+  readonly sinceMs: number;
+  /** A read does not end such an outage: a full or read-only database still answers reads. */
+  hasFailedWrites: boolean;
+  isReported: boolean;
+}
+
 const START: Position = { sequence: 0, stamp: "" };
 const APPEND_BYTES = 4 * 1_048_576;
 const RETRY_MS = 250;
+/** An outage becomes a warning after so many times `silenceMs`. */
+const QUIET_SILENCES = 3;
 
 export class OpenPostgresLog implements OpenLog {
   /** Resolves when the log is closed and its last statement has ended. */
@@ -32,6 +42,9 @@ export class OpenPostgresLog implements OpenLog {
   #position = START;
   #waiting: Uint8Array[] = [];
   #truncateBefore = 0;
+  #needsPruning = false;
+  #isAppending = false;
+  #outage: Outage | null = null;
   #isCaughtUp = false;
   /** There may be records that the reader has not got. */
   #isBehind = true;
@@ -47,6 +60,7 @@ export class OpenPostgresLog implements OpenLog {
   }
 
   append(record: Uint8Array): void {
+    if (this.#isClosed) return;
     this.#waiting.push(record);
     this.#wake();
   }
@@ -85,8 +99,9 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#resetReason !== null) return this.#reset(this.#resetReason);
     if (this.#isBehind) return this.#read();
     if (this.#truncateBefore > 0) return this.#truncate();
-    if (this.#waiting.length > 0) return this.#append();
-    return this.#idle();
+    if (this.#waiting.length === 0 && !this.#needsPruning) return this.#idle();
+    if (this.#waiting.length > 0) await this.#append();
+    if (this.#needsPruning) await this.#prune(); // PL4
   }
 
   /** A leader reads with each of its heartbeats, so it need not poll as often as a standby. */
@@ -107,7 +122,10 @@ export class OpenPostgresLog implements OpenLog {
     const count = this.#waiting.findIndex((record) => (bytes += record.length) > APPEND_BYTES);
     const records = this.#waiting.splice(0, count === -1 ? Infinity : Math.max(1, count)); // PL3
     const stamp = randomId(Math.random, 12);
+    this.#isAppending = true;
     const before = await this.#options.table.append(records, stamp);
+    this.#isAppending = false;
+    this.#outage = null;
     if (before.sequence !== this.#position.sequence || before.stamp !== this.#position.stamp) return this.check();
     for (const record of records) this.#deliver(record, { sequence: this.#position.sequence + 1, stamp }); // PL1
   }
@@ -116,29 +134,46 @@ export class OpenPostgresLog implements OpenLog {
     const sequence = this.#truncateBefore;
     this.#truncateBefore = 0;
     await this.#options.table.truncate(sequence, this.#position);
+    this.#needsPruning = true;
+  }
+
+  /** After a failure, the rest is left to the next truncation. */
+  async #prune(): Promise<void> {
+    this.#needsPruning = false;
+    this.#needsPruning = await this.#options.table.prune();
   }
 
   async #read(): Promise<void> {
-    const page = await this.#options.table.read(this.#position.sequence);
-    if (!this.#mayDeliver || !this.#isStillStored(page)) return;
-    if (this.#position === START && (page?.first ?? 1) > 1) this.#options.reader.shortened?.();
+    // Before the statement, so that a `check` while it runs leads to another one.
     this.#isBehind = false;
-    for (const [sequence, stamp, base64] of page?.records ?? []) {
+    const page = await this.#options.table.read(this.#position.sequence);
+    if (this.#outage?.hasFailedWrites === false) this.#outage = null;
+    if (!this.#mayDeliver || !this.#isStillStored(page)) return;
+    if (this.#position === START && page.first > 1) this.#options.reader.shortened?.();
+    for (const [sequence, stamp, base64] of page.records) {
       this.#deliver(Buffer.from(base64, "base64"), { sequence, stamp });
     }
-    if (page !== null && page.records.length > 0 && this.#position.sequence < page.last) this.#isBehind = true;
+    if (page.records.length > 0 && this.#position.sequence < page.last) this.#isBehind = true;
     else if (!this.#isCaughtUp && this.#mayDeliver) this.#catchUp();
   }
 
   /** PL2 */
-  #isStillStored(page: Page | null): boolean {
+  #isStillStored(page: Page): boolean {
     const { sequence, stamp } = this.#position;
-    if (sequence === 0 || page?.stamp === stamp) return true;
-    const wasRemoved = page !== null && page.first > sequence;
-    // The leader of the lost records may not have noticed yet.
-    if (!wasRemoved) this.#doubtMs = this.#options.silenceMs;
-    this.reread(wasRemoved ? "records were removed before they were read" : "the database has lost records");
+    if (sequence === 0 || page.stamp === stamp) return true;
+    if (page.first > sequence) this.reread("records were removed before they were read");
+    else this.#lost();
     return false;
+  }
+
+  #lost(): void {
+    const { name, silenceMs } = this.#options;
+    // The leader of the lost records may not have noticed yet.
+    this.#doubtMs = silenceMs;
+    const what = "the database was restored, or failed over to a standby that lacked commits";
+    const error = new Error(`${what}; the log continues from what is left, so check what was decided last`);
+    surface(error, `the log ${name} has lost records`);
+    this.reread("the database has lost records");
   }
 
   get #mayDeliver(): boolean {
@@ -172,7 +207,18 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#isClosed) return;
     this.#waiting = []; // PL3
     this.#isBehind = true;
-    if (!isOutage(error)) this.#options.reader.failed(toError(error));
+    if (isOutage(error)) this.#noteOutage(error);
+    else this.#options.reader.failed(toError(error));
+    this.#isAppending = false;
     await sleep(realClock, RETRY_MS);
+  }
+
+  #noteOutage(error: unknown): void {
+    const { name, silenceMs } = this.#options;
+    const outage = (this.#outage ??= { sinceMs: realClock.now(), hasFailedWrites: false, isReported: false });
+    outage.hasFailedWrites ||= this.#isAppending;
+    if (outage.isReported || realClock.now() - outage.sinceMs < QUIET_SILENCES * silenceMs) return;
+    outage.isReported = true;
+    surface(error, `the log ${name} waits for PostgreSQL`);
   }
 }

@@ -1,7 +1,7 @@
 /** Logs in PostgreSQL. */
-import { InvalidOptionError } from "../../errors.js";
-import { atLeast, delay, known, record } from "../../option-checks.js";
+import { atLeast, delay } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { checkOptionNames } from "../../postgres/option-names.js";
 import { assertPath } from "../../protocol/path.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
@@ -42,13 +42,11 @@ const STATEMENT_TIMEOUT_MIN_MS = 5_000;
  * ```
  */
 export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
-  // The error must not quote a connection string.
-  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
-  known("options", record("options", options), OPTIONS);
+  checkOptionNames(options, OPTIONS);
   const { silenceMs = 3_000, leaseMs = 10_000, ...address } = options;
   atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
   const timeoutMs = Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs);
-  const database = new Database(address, LOG_LEDGER, timeoutMs);
+  const database = new Database(address, LOG_LEDGER, timeoutMs, timeoutMs);
   const opened = new Set<OpenLog>();
   const close = async (): Promise<void> => {
     await Promise.all(Array.from(opened, (log) => log.close()));
@@ -61,7 +59,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     open: (name, reader) => {
       assertPath("name", name);
       const table = new LogTable(database, name, timeoutMs);
-      const log = new OpenPostgresLog({ table, reader, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
+      const log = new OpenPostgresLog({ name, table, reader, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
       opened.add(log);
       void log.ended.then(() => opened.delete(log));
       return log;

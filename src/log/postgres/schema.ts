@@ -4,7 +4,8 @@ import type { Ledger } from "../../postgres/migrations.js";
 /**
  * `logs` has one row for each log. An append locks it, so records become visible in the order of their sequences.
  * `stamp` is a random number of the latest append, which its records carry too. A reader that finds another stamp than
- * the one it has read knows that the database has lost records.
+ * the one it has read knows that the database has lost records. Records before `first` are no part of the log, and
+ * are deleted later.
  */
 export const LOG_LEDGER: Ledger = {
   table: "log_migrations",
