@@ -15,16 +15,20 @@ const byPool = new WeakMap<SqlPool, ConnectionLimit>();
 /** Returns the limit that all users of the application's pool share, or a new one for a pool of our own. */
 export function limitOf(pool: SqlPool | undefined): ConnectionLimit {
   if (pool === undefined) return new ConnectionLimit(POOL_SIZE - 1);
-  const size = Number(propertyOf(propertyOf(pool, "options"), "max")) || POOL_SIZE;
-  const limit = byPool.get(pool) ?? new ConnectionLimit(Math.max(1, size - 1));
+  const limit = byPool.get(pool) ?? new ConnectionLimit(Math.max(1, sizeOf(pool) - 1));
   byPool.set(pool, limit);
   return limit;
+}
+
+export function sizeOf(pool: SqlPool): number {
+  return Number(propertyOf(propertyOf(pool, "options"), "max")) || POOL_SIZE;
 }
 
 export class ConnectionLimit {
   readonly max: number;
   readonly #waiters = new Set<Waiter>();
   #taken = 0;
+  #reserved = 0;
 
   constructor(max: number) {
     this.max = max;
@@ -32,14 +36,24 @@ export class ConnectionLimit {
 
   /** Resolves when the caller may check out a connection. Call `release` afterwards. */
   async acquire(): Promise<void> {
-    if (this.#taken < this.max) this.#taken += 1;
+    if (this.#taken < this.#capacity) this.#taken += 1;
     else await new Promise<void>((resolve, reject) => this.#waiters.add({ resolve, reject }));
   }
 
   release(): void {
     const [next] = this.#waiters;
-    if (next === undefined) this.#taken -= 1;
+    if (next === undefined || this.#taken > this.#capacity) this.#taken -= 1;
     else if (this.#waiters.delete(next)) next.resolve();
+  }
+
+  /** Takes a connection that is kept, such as one that listens, from work's share, until the result is called. */
+  reserve(): () => void {
+    this.#reserved += 1;
+    return () => void (this.#reserved -= 1);
+  }
+
+  get #capacity(): number {
+    return Math.max(1, this.max - this.#reserved);
   }
 
   /** Fails all waiting callers, so that an outage costs them one connect timeout and not one each. */

@@ -1,21 +1,35 @@
 /** Opens connections that their user keeps, such as one that listens. `Database` lends connections for one statement. */
-import type { StateManagerError } from "../errors.js";
+import { InvalidOptionError, type StateManagerError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import { Checkout } from "./checkout.js";
+import { limitOf, sizeOf } from "./connection-limit.js";
 import { checkAddress, createPool, type DatabaseOptions } from "./database.js";
 import { secretsIn, toStateError } from "./errors.js";
 import type { SqlPool } from "./session.js";
 
 export type Address = Pick<DatabaseOptions, "connectionString" | "pool">;
 
+/** One connection is kept, and everything else needs another. */
+const POOL_SIZE_MIN = 2;
+
 export class Connections {
   readonly #address: Address;
+  /** Without the reservation, the kept connection would be the one that work leaves free for heartbeats. */
+  readonly #endReservation: () => void;
   #ownPool: Promise<SqlPool> | null = null;
 
   /** @throws InvalidOptionError */
   constructor(address: Address) {
     checkAddress(address);
+    const { pool } = address;
+    if (pool !== undefined && sizeOf(pool) < POOL_SIZE_MIN)
+      throw new InvalidOptionError(
+        "pool.max",
+        sizeOf(pool),
+        `at least ${POOL_SIZE_MIN}, because one connection listens`,
+      );
     this.#address = address;
+    this.#endReservation = limitOf(pool).reserve();
   }
 
   /** End the connection with `release(true)`: it has session state that a pool's next user must not get. */
@@ -30,7 +44,9 @@ export class Connections {
     return toStateError(error, secretsIn(connectionString));
   }
 
+  /** Call it once. */
   async close(): Promise<void> {
+    this.#endReservation();
     await this.#ownPool?.then((pool) => pool.end()).catch(() => {});
   }
 }

@@ -2,8 +2,9 @@
  * One connection that listens on a transport's channels and sends its notifications. It is never reconnected: after
  * `lost`, open another.
  *
- * NL1. One statement is in flight. What is sent meanwhile shares the next one, in its order.
+ * NL1. One statement is in flight. What is sent meanwhile shares the next ones, in its order, and each has a bounded size.
  * NL2. The statement only notifies. Such transactions commit one at a time, so none may also wait for the disk.
+ * NL3. The server ends the session of a frozen process, which would keep it from trimming its queue of notifications.
  */
 import type { Checkout } from "../../postgres/checkout.js";
 import type { Connections } from "../../postgres/connections.js";
@@ -27,19 +28,24 @@ interface Listener {
 interface Run {
   readonly channel: string;
   readonly messages: Message[];
+  bytes: number;
 }
 
 /** A server that owes an answer for this long counts as lost, in milliseconds. */
 export const SILENCE_MS = 5_000;
-/** Beyond this, messages are dropped. The sessions above send them again. */
 const WAITING_BYTES_MAX = 32 * 1_048_576;
+/** A run takes no more messages beyond this size, and a statement no more runs. */
+const BATCH_BYTES = 1_048_576;
+/** In milliseconds. Servers before version 14 lack the second setting. */
+const LIMIT_SESSION = `select set_config(name, '30000', false) from pg_settings
+  where name in ('tcp_user_timeout', 'idle_session_timeout')`;
 const NOTIFY = "select count(pg_notify(channel, piece)) from unnest($1::text[], $2::text[]) as t (channel, piece)";
 
 export class NotifyLink {
   readonly #port: NotifyLinkPort;
   readonly #checkout: Checkout;
   readonly #writer: PacketWriter;
-  #runs: Run[] = [];
+  readonly #runs: Run[] = [];
   /** The runs that a message can join without overtaking an earlier one for the same receiver, by channel. */
   readonly #openRuns = new Map<string, Run>();
   #waitingBytes = 0;
@@ -62,7 +68,9 @@ export class NotifyLink {
   static async open(connections: Connections, port: NotifyLinkPort): Promise<NotifyLink> {
     const checkout = await connections.open(SILENCE_MS);
     try {
-      await checkout.query(`listen ${port.sharedChannel}; listen ${port.ownChannel}`);
+      await checkout.query(`listen ${port.sharedChannel}; listen ${port.ownChannel}; ${LIMIT_SESSION}`); // NL3
+      // A link that can listen but not notify is of no use. Readers ignore this piece.
+      await checkout.query(NOTIFY, [[port.ownChannel], [""]]);
     } catch (error) {
       checkout.release(true);
       throw error;
@@ -70,11 +78,18 @@ export class NotifyLink {
     return new NotifyLink(checkout, port);
   }
 
+  /** Whether so much waits that the caller should drop what it can. */
+  get isFull(): boolean {
+    return this.#waitingBytes > WAITING_BYTES_MAX;
+  }
+
   /** The message must not change afterwards. */
   send(channel: string, message: Message): void {
-    if (this.#isEnded || this.#waitingBytes > WAITING_BYTES_MAX) return;
-    this.#waitingBytes += message.subject.length + message.payload.length;
-    this.#runOf(channel).messages.push(message);
+    if (this.#isEnded) return;
+    const [run, bytes] = [this.#runOf(channel), message.subject.length + message.payload.length];
+    run.messages.push(message);
+    run.bytes += bytes;
+    this.#waitingBytes += bytes;
     this.#sending ??= this.#sendAll();
   }
 
@@ -86,10 +101,10 @@ export class NotifyLink {
 
   #runOf(channel: string): Run {
     const open = this.#openRuns.get(channel);
-    if (open !== undefined) return open;
+    if (open !== undefined && open.bytes < BATCH_BYTES) return open;
     if (channel === this.#port.sharedChannel) this.#openRuns.clear();
     else this.#openRuns.delete(this.#port.sharedChannel);
-    const run: Run = { channel, messages: [] };
+    const run: Run = { channel, messages: [], bytes: 0 };
     this.#openRuns.set(channel, run);
     this.#runs.push(run);
     return run;
@@ -109,15 +124,16 @@ export class NotifyLink {
 
   #takeRuns(): [channels: string[], pieces: string[]] {
     const [channels, pieces]: [string[], string[]] = [[], []];
-    for (const { channel, messages } of this.#runs) {
+    let bytes = 0;
+    const last = this.#runs.findIndex((run) => (bytes += run.bytes) >= BATCH_BYTES);
+    for (const { channel, messages } of this.#runs.splice(0, last === -1 ? Infinity : last + 1)) {
       for (const piece of this.#writer.write(messages)) {
         channels.push(channel);
         pieces.push(piece);
       }
     }
-    this.#runs = [];
     this.#openRuns.clear();
-    this.#waitingBytes = 0;
+    this.#waitingBytes -= bytes;
     return [channels, pieces];
   }
 

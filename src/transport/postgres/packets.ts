@@ -19,7 +19,7 @@ export interface Packet {
 const FORMAT = "1";
 const HEADER_BYTES = 6;
 const PIECE_LENGTH = 7_900;
-const PIECE = new RegExp(String.raw`^${FORMAT} ([a-z\d]{1,16}) (\d{1,15}) (\d{1,6}) `);
+const PIECE = new RegExp(String.raw`^${FORMAT} ([a-z\d]{1,16}) (\d{1,15}) (\d{1,4}) `);
 
 export class PacketWriter {
   readonly #sender: string;

@@ -35,10 +35,6 @@ export class Peers {
     this.#peers.delete(id);
   }
 
-  clear(): void {
-    this.#peers.clear();
-  }
-
   /** Call it at each heartbeat of this process. */
   age(): void {
     for (const [id, peer] of this.#peers) if (++peer.silentBeats > SILENT_BEATS_MAX) this.#peers.delete(id);

@@ -4,14 +4,17 @@
  * PT1. Each transport listens on a channel of its own, and announces its subscriptions on a channel that all share. A
  *      message goes to the channels of those that want it, so one that only this process wants stays in the process.
  * PT2. A message without any known subscriber goes to the shared channel, because an announcement may be on its way.
- * PT3. Nothing is sent to a peer that has been silent for several heartbeats, until it is heard again.
+ * PT3. Nothing is sent to the channel of a peer that has been silent for several heartbeats, until it is heard again.
+ *      Time without a connection does not count.
+ * PT4. Under overload, messages are dropped and their sessions send them again. Announcements are never dropped.
  */
 import { createHash } from "node:crypto";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../../errors.js";
-import { callUser, surface } from "../../mishaps.js";
-import { callable, known, record } from "../../option-checks.js";
+import { callUser, codeOf, surface } from "../../mishaps.js";
+import { callable } from "../../option-checks.js";
 import { type Address, Connections } from "../../postgres/connections.js";
+import { checkOptionNames } from "../../postgres/option-names.js";
 import { assertToken } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -29,7 +32,7 @@ export interface PostgresTransportOptions extends Address {
   readonly tree: string;
   /** The first token of every subject. @default "ft" */
   readonly namespace?: string;
-  /** Receives the reason why the connection was lost, once for each outage. @default nothing */
+  /** Receives the reason why the connection was lost, and each other reason why it cannot be opened again. @default nothing */
   readonly onError?: (error: Error) => void;
 }
 
@@ -37,6 +40,8 @@ export interface PostgresTransportOptions extends Address {
 const PAYLOAD_BYTES_MAX = 1_048_576;
 const BEAT_MS = 2_000;
 const RECONNECT_MS = 250;
+/** At three bytes for a character, this still fits the length field of a packet. */
+const SUBJECT_LENGTH_MAX = 16_384;
 
 /** The transports' own messages. Their subjects contain a space, which no subscription can. */
 const CONTROL = {
@@ -60,13 +65,13 @@ const CONTROL = {
  * ```
  */
 export async function postgresTransport(options: PostgresTransportOptions): Promise<Transport> {
-  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
-  known("options", record("options", options), ["connectionString", "pool", "tree", "namespace", "onError"]);
+  checkOptionNames(options, ["connectionString", "pool", "tree", "namespace", "onError"]);
   const { tree, namespace = "ft", onError = () => {}, ...address } = options;
   assertToken("tree", tree);
   assertToken("namespace", namespace);
+  callable("onError", onError);
   const connections = new Connections(address);
-  const transport = new PostgresTransport(connections, { tree, namespace, onError: callable("onError", onError) });
+  const transport = new PostgresTransport(connections, { tree, namespace, onError });
   try {
     await probeListen(connections);
     await transport.start();
@@ -79,7 +84,7 @@ export async function postgresTransport(options: PostgresTransportOptions): Prom
 
 type Settings = Required<Omit<PostgresTransportOptions, keyof Address>>;
 
-class PostgresTransport implements Transport {
+export class PostgresTransport implements Transport {
   readonly namespace: string;
   readonly tree: string;
   readonly maxPayloadBytes = PAYLOAD_BYTES_MAX;
@@ -98,6 +103,7 @@ class PostgresTransport implements Transport {
   /** Messages for this process's own subscribers, delivered at the end of the event-loop iteration. */
   #local: (Message & { readonly stamp: number })[] = [];
   #link: NotifyLink | null = null;
+  #connectedAtMs = 0;
   #closing: Promise<void> | null = null;
 
   constructor(connections: Connections, { namespace, tree, onError }: Settings) {
@@ -109,9 +115,9 @@ class PostgresTransport implements Transport {
     this.#sharedChannel = `ft_${createHash("sha256").update(`${namespace}.${tree}`).digest("hex").slice(0, 32)}`;
   }
 
-  async start(): Promise<void> {
+  async start(beatMs: number = BEAT_MS): Promise<void> {
     await this.#connect();
-    void this.#beat();
+    void this.#beat(beatMs);
   }
 
   get connected(): boolean {
@@ -121,6 +127,12 @@ class PostgresTransport implements Transport {
   publish(subject: string, payload: Uint8Array, { ttlMs = 0 }: PublishOptions = {}): void {
     if (this.#closed.signal.aborted) throw new TransportClosedError();
     if (payload.length > PAYLOAD_BYTES_MAX) throw new PayloadTooLargeError(payload.length, PAYLOAD_BYTES_MAX);
+    if (subject.startsWith(" ") || subject.length > SUBJECT_LENGTH_MAX)
+      throw new InvalidOptionError(
+        "subject",
+        subject,
+        `tokens joined by dots, at most ${SUBJECT_LENGTH_MAX} characters`,
+      );
     const message = { subject, payload: Buffer.from(payload) };
     if (this.#link !== null) this.#route(this.#link, message);
     else if (ttlMs > 0) this.#outbox.add({ ...message, expiresAtMs: realClock.now() + ttlMs });
@@ -159,10 +171,11 @@ class PostgresTransport implements Transport {
     const patterns = patternsOf(message.subject);
     const peers = this.#peers.wanting(patterns);
     const isWantedHere = patterns.some((pattern) => this.#subscriptions.get(pattern) !== undefined);
-    for (const peer of peers) link.send(this.#channelOf(peer), message); // PT1
+    const hasRoom = !link.isFull; // PT4
+    if (hasRoom) for (const peer of peers) link.send(this.#channelOf(peer), message); // PT1
     if (isWantedHere)
       this.#deliverLater(peers.length > 0 ? { ...message, payload: Buffer.from(message.payload) } : message);
-    else if (peers.length === 0) link.send(this.#sharedChannel, message); // PT2
+    else if (hasRoom && peers.length === 0) link.send(this.#sharedChannel, message); // PT2
   }
 
   #deliverLater(message: Message): void {
@@ -205,11 +218,11 @@ class PostgresTransport implements Transport {
     return `${this.#sharedChannel}_${id}`;
   }
 
-  async #beat(): Promise<void> {
+  async #beat(beatMs: number): Promise<void> {
     const { signal } = this.#closed;
     while (!signal.aborted) {
-      await sleep(realClock, BEAT_MS, signal);
-      this.#peers.age(); // PT3
+      await sleep(realClock, beatMs, signal);
+      if (this.connected) this.#peers.age(); // PT3
       this.check();
     }
   }
@@ -224,7 +237,7 @@ class PostgresTransport implements Transport {
     });
     if (this.#closed.signal.aborted) return link.close();
     this.#link = link;
-    this.#peers.clear();
+    this.#connectedAtMs = realClock.now();
     this.#sendList(this.#sharedChannel);
     this.#control(this.#sharedChannel, CONTROL.askForList);
     this.#outbox.flush(realClock.now(), (message) => this.#route(link, message));
@@ -236,10 +249,25 @@ class PostgresTransport implements Transport {
     if (signal.aborted) return;
     this.#link = null;
     this.#connectionListeners.notify(false);
-    const failed = (thrown: unknown): void => surface(thrown, "onError of a PostgreSQL transport failed");
-    callUser(this.#onError, this.#connections.explain(cause), failed);
+    const reported = new Set<string>();
+    this.#report(cause, reported);
+    const pause = (): Promise<void> => sleep(realClock, RECONNECT_MS * (1 + Math.random()), signal);
+    // A server that ends each connection at once must not cause a busy loop.
+    if (realClock.now() - this.#connectedAtMs < RECONNECT_MS) await pause();
     while (!signal.aborted && !this.connected) {
-      await this.#connect().catch(() => sleep(realClock, RECONNECT_MS * (1 + Math.random()), signal));
+      await this.#connect().catch((error: unknown) => {
+        this.#report(error, reported);
+        return pause();
+      });
     }
+  }
+
+  /** Reports each code once, because a message may name another port or process at each attempt. */
+  #report(cause: unknown, reported: Set<string>): void {
+    const error = this.#connections.explain(cause);
+    const code = codeOf(error.cause);
+    if (this.#closed.signal.aborted || reported.has(code)) return;
+    reported.add(code);
+    callUser(this.#onError, error, (thrown) => surface(thrown, "onError of a PostgreSQL transport failed"));
   }
 }
