@@ -157,10 +157,9 @@ export class OpenPostgresLog implements OpenLog {
     else if (!this.#isCaughtUp && this.#mayDeliver) this.#catchUp();
   }
 
-  /** PL2 */
   #isStillStored(page: Page): boolean {
     const { sequence, stamp } = this.#position;
-    if (sequence === 0 || page.stamp === stamp) return true;
+    if (sequence === 0 || page.stamp === stamp) return true; // PL2
     if (page.first > sequence) this.reread("records were removed before they were read");
     else this.#lost();
     return false;

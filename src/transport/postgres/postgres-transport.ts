@@ -1,12 +1,12 @@
 /**
  * The transport over PostgreSQL's `LISTEN` and `NOTIFY`.
  *
- * PT1. Each transport listens on a channel of its own, and announces its subscriptions on a channel that all share. A
+ * PX1. Each transport listens on a channel of its own, and announces its subscriptions on a channel that all share. A
  *      message goes to the channels of those that want it, so one that only this process wants stays in the process.
- * PT2. A message without any known subscriber goes to the shared channel, because an announcement may be on its way.
- * PT3. Nothing is sent to the channel of a peer that has been silent for several heartbeats, until it is heard again.
+ * PX2. A message without any known subscriber goes to the shared channel, because an announcement may be on its way.
+ * PX3. Nothing is sent to the channel of a peer that has been silent for several heartbeats, until it is heard again.
  *      Time without a connection does not count.
- * PT4. Under overload, messages are dropped and their sessions send them again. Announcements are never dropped.
+ * PX4. Under overload, messages are dropped and their sessions send them again. Announcements are never dropped.
  */
 import { createHash } from "node:crypto";
 import { sleep } from "../../async/sleep.js";
@@ -96,7 +96,7 @@ export class PostgresTransport implements Transport {
   readonly #outbox = new Outbox({ messagesMax: 1_024, bytesMax: 8_388_608 });
   readonly #connectionListeners = new ConnectionListeners();
   readonly #subscriptions = new SubscriptionTable({
-    opened: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.subscribe, subject), // PT1
+    opened: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.subscribe, subject), // PX1
     closed: ({ subject }) => this.#control(this.#sharedChannel, CONTROL.unsubscribe, subject),
   });
   readonly #closed = new AbortController();
@@ -171,11 +171,11 @@ export class PostgresTransport implements Transport {
     const patterns = patternsOf(message.subject);
     const peers = this.#peers.wanting(patterns);
     const isWantedHere = patterns.some((pattern) => this.#subscriptions.get(pattern) !== undefined);
-    const hasRoom = !link.isFull; // PT4
-    if (hasRoom) for (const peer of peers) link.send(this.#channelOf(peer), message); // PT1
+    const hasRoom = !link.isFull; // PX4
+    if (hasRoom) for (const peer of peers) link.send(this.#channelOf(peer), message); // PX1
     if (isWantedHere)
       this.#deliverLater(peers.length > 0 ? { ...message, payload: Buffer.from(message.payload) } : message);
-    else if (hasRoom && peers.length === 0) link.send(this.#sharedChannel, message); // PT2
+    else if (hasRoom && peers.length === 0) link.send(this.#sharedChannel, message); // PX2
   }
 
   #deliverLater(message: Message): void {
@@ -191,7 +191,7 @@ export class PostgresTransport implements Transport {
 
   #received({ sender, messages }: Packet): void {
     if (sender === this.#id) return;
-    if (this.#peers.heard(sender)) this.#control(this.#channelOf(sender), CONTROL.askForList); // PT3
+    if (this.#peers.heard(sender)) this.#control(this.#channelOf(sender), CONTROL.askForList); // PX3
     for (const message of messages) {
       if (message.subject.startsWith(" ")) this.#obey(sender, message.subject, Buffer.from(message.payload).toString());
       else this.#deliver(message, this.#subscriptions.stamp());
@@ -222,7 +222,7 @@ export class PostgresTransport implements Transport {
     const { signal } = this.#closed;
     while (!signal.aborted) {
       await sleep(realClock, beatMs, signal);
-      if (this.connected) this.#peers.age(); // PT3
+      if (this.connected) this.#peers.age(); // PX3
       this.check();
     }
   }
