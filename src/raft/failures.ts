@@ -48,6 +48,12 @@ export const failures = {
       "wrongFolder",
       `${dir} holds no data, and this member may not create a cluster; check that its disk is mounted, restore a backup, or run "fractal-tree raft init" for a first start`,
     ),
+  unfinishedRestore: ({ member, dir }: Whose) =>
+    new RaftMemberError(
+      member,
+      "wrongFolder",
+      `a restore into ${dir} has not finished; run "fractal-tree restore" again, or use a new folder to do without the backup`,
+    ),
   /** `winner` is null at a later start. */
   superseded: ({ member, dir }: Whose, winner: string | null) =>
     new RaftMemberError(

@@ -51,7 +51,8 @@ export async function initRaftCluster(options: InitRaftOptions): Promise<Require
 
 /**
  * Restores backups, one for each log, into an empty folder. That folder is a log of its own, or the first member of a new
- * cluster if `members` is given. The folder receives everything or nothing. `restoreLog` describes tokens and leases.
+ * cluster if `members` is given. The folder receives everything or nothing, and no member starts in it while the restore is
+ * unfinished. `restoreLog` describes tokens and leases.
  *
  * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_INCOMPLETE`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE` or `LOG_NOT_EMPTY`
  * @throws RaftMemberError, InvalidOptionError, InvalidPathError, WaitTimeoutError
@@ -80,16 +81,19 @@ export async function restoreRaftFolder(
   const totalBytes = blocks.reduce((bytes, { length }) => bytes + length, 0);
   const folder = new Folder({ member: settings.member, dir });
   try {
-    const wal = await folder.open();
+    // Without backups this is `raft init`, which must not take the place of an unfinished restore.
+    const isRestore = images.length > 0;
+    const wal = await (isRestore ? folder.openForRestore() : folder.open());
     const found = wal === null ? null : contentsOf(wal, dir);
     if (found !== null && !isBlank(found)) {
       const owner = `member ${found.identity.member} of ${describeCluster(clusterOf(found.identity))}`;
       const message = `${dir} holds a member's data, and was left as it is; start it as ${owner}, or use a new folder`;
       throw new RequestRefusedError({ code: "LOG_NOT_EMPTY", message });
     }
+    if (isRestore) await folder.beginRestore();
     operation.report({ phase: "writing", bytes: 0, totalBytes });
     operation.deadline.signal.throwIfAborted();
-    await folder.replace(blocks);
+    await (isRestore ? folder.finishRestore(blocks) : folder.replace(blocks));
     operation.report({ phase: "writing", bytes: totalBytes, totalBytes });
   } finally {
     await folder.close();

@@ -1,6 +1,9 @@
-/** A member's folder: the file `wal`, a lock, and the file `tree`, which names the tree that the data belongs to. */
-import { constants, fstatSync } from "node:fs";
-import { type FileHandle, mkdir, open, readFile, rename, rm } from "node:fs/promises";
+/**
+ * A member's folder: the file `wal`, a lock, and the file `tree`, which names the tree that the data belongs to. A restore writes
+ * `wal.restoring` and renames it to `wal`, so that file exists exactly while a restore is unfinished.
+ */
+import { constants, existsSync, fstatSync } from "node:fs";
+import { type FileHandle, mkdir, open, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncFolder, writeAtomically } from "../../log/backup/atomic-file.js";
 import { codeOf } from "../../mishaps.js";
@@ -9,6 +12,7 @@ import { decodeText } from "../../text-input.js";
 import { failures, type Whose } from "../failures.js";
 import type { Disk } from "./disk.js";
 import { lockFolder, type Unlock } from "./folder-lock.js";
+import { isBlank, recover } from "./wal-format.js";
 
 /** The file grows by so many zeros at a time: a write that changes its size has to wait for the file system's journal, too. */
 const GROWTH_BYTES = 262_144;
@@ -20,6 +24,7 @@ export class Folder implements Disk {
   readonly #whose: Whose;
   readonly #path: string;
   readonly #draft: string;
+  readonly #restoring: string;
   readonly #tree: string | null;
   #unlock: Unlock | null = null;
   #file: FileHandle | null = null;
@@ -32,17 +37,36 @@ export class Folder implements Disk {
     this.#whose = whose;
     this.#path = join(whose.dir, "wal");
     this.#draft = join(whose.dir, "wal.new");
+    this.#restoring = join(whose.dir, "wal.restoring");
   }
 
   async open(): Promise<Uint8Array | null> {
+    const wal = await this.openForRestore();
+    // An earlier release ignores the file, and may have filled the folder since.
+    if (existsSync(this.#restoring) && (wal === null || isBlank(recover(wal, this.#whose))))
+      throw failures.unfinishedRestore(this.#whose);
+    if (this.#tree !== null) await this.#claim(this.#tree, wal !== null);
+    return wal;
+  }
+
+  /** Locks the folder and returns its write-ahead log, also if a restore is unfinished. */
+  async openForRestore(): Promise<Uint8Array | null> {
     const { dir } = this.#whose;
     await makeFolder(dir);
     this.#unlock = await lockFolder(dir);
     if (this.#unlock === null) throw failures.inUse(this.#whose);
     await rm(this.#draft, { force: true });
-    const wal = await readIfThere(this.#path);
-    if (this.#tree !== null) await this.#claim(this.#tree, wal !== null);
-    return wal;
+    return readIfThere(this.#path);
+  }
+
+  /** Keeps members from starting in the folder until `finishRestore` has succeeded. */
+  async beginRestore(): Promise<void> {
+    await writeFile(this.#restoring, "", { mode: 0o600 });
+    await syncFolder(this.#whose.dir);
+  }
+
+  finishRestore(parts: Iterable<Uint8Array>): Promise<void> {
+    return this.#replaceThrough(this.#restoring, parts);
   }
 
   /** A folder without the mark, as earlier releases wrote it, belongs to the first tree that opens it. */
@@ -73,8 +97,12 @@ export class Folder implements Disk {
     this.#end += bytes.length;
   }
 
-  async replace(parts: Iterable<Uint8Array>): Promise<void> {
-    const draft = await open(this.#draft, "w", 0o600);
+  replace(parts: Iterable<Uint8Array>): Promise<void> {
+    return this.#replaceThrough(this.#draft, parts);
+  }
+
+  async #replaceThrough(draftPath: string, parts: Iterable<Uint8Array>): Promise<void> {
+    const draft = await open(draftPath, "w", 0o600);
     let length = 0;
     try {
       for (const part of parts) length = await writeAt(draft, part, length);
@@ -83,7 +111,7 @@ export class Folder implements Disk {
       await draft.close();
     }
     await this.#file?.close();
-    await rename(this.#draft, this.#path);
+    await rename(draftPath, this.#path);
     await this.keep(length);
   }
 
