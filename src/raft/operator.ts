@@ -58,6 +58,9 @@ interface Answer {
 /** For a question and its answer, milliseconds. */
 const ROUND_TRIP_MS = 2_000;
 
+/** Once every known member has reported its status, the members of a second cluster get this long, in milliseconds. */
+const OTHER_CLUSTERS_MS = 250;
+
 /** A request for a part of a backup is sent this many times, and each waits this long, in milliseconds. */
 const [BACKUP_ATTEMPTS, BACKUP_ANSWER_MS] = [4, 5_000];
 
@@ -76,7 +79,8 @@ export function raftOperator(transport: Transport): RaftOperator {
   assertTransport(transport);
   return {
     ...operationsBy((order) => sendOrder(transport, order)),
-    status: (options = {}) => gather(transport, { timeoutMs: ROUND_TRIP_MS, ...options }, areAll),
+    status: (options = {}) =>
+      gather(transport, { timeoutMs: ROUND_TRIP_MS, ...options, lingerMs: OTHER_CLUSTERS_MS }, areAll),
   };
 }
 
@@ -137,7 +141,11 @@ export async function askForBackup(
   throw new WaitTimeoutError(`an answer of Raft member ${member}`, BACKUP_ATTEMPTS * BACKUP_ANSWER_MS, why);
 }
 
-type Wait = RaftWaitOptions & { readonly timeoutMs: number };
+type Wait = RaftWaitOptions & {
+  readonly timeoutMs: number;
+  /** How long further answers are collected once there are enough, within `timeoutMs`. */
+  readonly lingerMs?: number;
+};
 
 const viewsIn = (answers: readonly Answer[]): readonly RaftStatus[] => answers.flatMap(({ status }) => status ?? []);
 
@@ -162,22 +170,25 @@ async function gather(
 async function ask(
   transport: Transport,
   question: Question,
-  { signal, timeoutMs, isEnough }: Wait & { readonly isEnough: (answers: readonly Answer[]) => boolean },
+  { signal, timeoutMs, lingerMs, isEnough }: Wait & { readonly isEnough: (answers: readonly Answer[]) => boolean },
 ): Promise<readonly Answer[]> {
   if (signal !== undefined) abortSignal("signal", signal).throwIfAborted();
   const id = randomId(Math.random, 12);
   const answers: Answer[] = [];
   const undos: (() => void)[] = [];
   await new Promise<void>((resolve) => {
+    const resolveAfter = (ms: number): void => {
+      const timer = realClock.setTimeout(resolve, ms);
+      undos.push(() => realClock.clearTimeout(timer));
+    };
     const subscription = transport.subscribe(raftAnswerSubject(transport, id), (bytes) => {
       answers.push(fromJson(bytes) as Answer);
-      if (isEnough(answers)) resolve();
+      if (!isEnough(answers)) return;
+      if (lingerMs === undefined) resolve();
+      else resolveAfter(lingerMs);
     });
-    const timer = realClock.setTimeout(resolve, timeoutMs);
-    undos.push(
-      () => subscription.unsubscribe(),
-      () => realClock.clearTimeout(timer),
-    );
+    undos.push(() => subscription.unsubscribe());
+    resolveAfter(timeoutMs);
     if (signal !== undefined) undos.push(onAbort(signal, () => resolve()));
     transport.publish(raftOrderSubject(transport, id), toJson(question));
   }).finally(() => undos.forEach((undo) => undo()));

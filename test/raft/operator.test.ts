@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { memoryTransport } from "../../src/index.js";
 import { raftLog } from "../../src/raft.js";
@@ -25,4 +26,22 @@ it("an order goes to another member when the first one ends over it", async () =
   }
   await raftOperator(transport).remove("b");
   expect(asked).toEqual(["a", "c"]);
+});
+
+it("reports a second cluster that answers after all members of the first", async () => {
+  using folder = scratchFolder();
+  await using log = raftLog({ dir: folder.path });
+  const [transport, view] = [memoryTransport(), await log.status()];
+  const answer = (cluster: string, ready: () => Promise<unknown>) =>
+    answerOperators(transport, {
+      member: view.member,
+      cluster,
+      readBackup: async () => null,
+      status: () => ready().then(() => ({ ...view, cluster })),
+      carryOut: async () => {},
+    });
+  answer("first", async () => {});
+  answer("second", () => setImmediate().then(() => setImmediate()));
+  const views = await raftOperator(transport).status();
+  expect(views.map(({ cluster }) => cluster).toSorted()).toEqual(["first", "second"]);
 });
