@@ -89,9 +89,17 @@ function haveSeveralLeaders(members: readonly RaftStatus[]): boolean {
 
 /** A member that has received nothing has no history yet. */
 function areOfOneCluster(one: RaftStatus, other: RaftStatus): boolean {
+  if (leadSeparately(one, other)) return false;
   return (
     one.cluster === other.cluster && (one.history === other.history || one.lastIndex === 0 || other.lastIndex === 0)
   );
+}
+
+/** Clusters that formed from empty folders have no id or history. Two leaders of one cluster differ in name and term. */
+function leadSeparately(one: RaftStatus, other: RaftStatus): boolean {
+  if (one === other || one.role !== "leader" || other.role !== "leader") return false;
+  const shareVoter = one.voters.some((name) => other.voters.includes(name));
+  return one.member === other.member || one.raftTerm === other.raftTerm || !shareVoter;
 }
 
 function toText(all: readonly RaftStatus[], shown: RaftStatus): string {
