@@ -159,10 +159,10 @@ describe("the tarball", () => {
     expect((await Promise.all(targets)).flat().filter(({ target }) => !isPacked(target))).toEqual([]);
   });
 
-  it("runs the README's example in a folder that npm init -y made", async () => {
+  it("runs the README's example twice in a folder that npm init -y made", async () => {
     await writeFile(join(project, "shop.mts"), await inPage("README.md", /## Example\n[\s\S]*?```ts\n([\s\S]*?)```/));
-    const { stdout } = await inProject(tool("tsx"), "shop.mts");
-    expect(stdout).toBe("paid\n");
+    expect(await inProject(tool("tsx"), "shop.mts")).toMatchObject({ stdout: "unpaid\n" });
+    expect(await inProject(tool("tsx"), "shop.mts")).toMatchObject({ stdout: "paid\n" });
   });
 
   it("runs as one bundle, with the banner that the setup guide gives", async () => {
