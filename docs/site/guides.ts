@@ -11,7 +11,7 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
     title: "Guides",
     first: "setup choosing-a-tool calls supervision pools clients locks elections barriers store tasks workflows",
   },
-  { folder: "operations", title: "Operations", first: "deploying operating credentials nats" },
+  { folder: "operations", title: "Operations", first: "production deploying operating credentials nats" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },
   { folder: "reference", title: "Reference", first: "glossary errors" },
   { folder: "internals", title: "Internals", first: "architecture" },

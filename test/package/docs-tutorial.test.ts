@@ -1,14 +1,17 @@
-/** Follows docs/getting-started.md as a reader would: saves its files, runs its commands and compares their output. */
+/** Follows the tutorials as a reader would: saves their files, runs their commands and compares their output. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { parse } from "yaml";
 import { type CodeBlock, codeBlocksIn } from "../../docs/site/code-blocks.js";
 import { signalChild, startNatsServer } from "../support/nats-server.js";
+import { freePort } from "../support/ports.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
 
 const ROOT = join(import.meta.dirname, "../..");
-const BLOCKS = codeBlocksIn(readFileSync(join(ROOT, "docs/getting-started.md"), "utf8"));
+const blocksOf = (page: string): readonly CodeBlock[] => codeBlocksIn(readFileSync(join(ROOT, "docs", page), "utf8"));
 
 type Launch = (command: string) => Program;
 
@@ -21,25 +24,30 @@ interface Program {
 }
 
 /** Saves the tutorial's files inside the package, so that they can import it by its name. */
-function saveFiles(): string {
+function saveFiles(blocks: readonly CodeBlock[]): string {
   mkdirSync(join(ROOT, ".vitest-cache"), { recursive: true });
   const folder = mkdtempSync(join(ROOT, ".vitest-cache/tutorial-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const { file, code } of BLOCKS) if (file !== null) writeFileSync(join(folder, file), code);
+  for (const { file, code } of blocks) if (file !== null) writeFileSync(join(folder, file), code);
   return folder;
+}
+
+function run(cwd: string, command: string, variables: NodeJS.ProcessEnv, expected = ""): Program {
+  const { NATS_URL: _nats, ...inherited } = process.env;
+  const env = { ...inherited, ...variables };
+  const child = spawn(process.execPath, ["--import", "tsx", ...command.split(" ")], { cwd, env });
+  onTestFinished(() => signalChild(child, "SIGKILL", true));
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
+  return { child, expected, output: () => output, closed: once(child, "close") };
 }
 
 /** Each launch consumes the next of the tutorial's `console` blocks, which must show the same command. */
 function launcher(cwd: string, natsUrl: string, remaining: CodeBlock[]): Launch {
-  const env = { ...process.env, NATS_URL: natsUrl };
   return (command) => {
     const [prompt, ...lines] = remaining.shift()?.code.split("\n") ?? [];
     if (prompt !== `$ npx tsx ${command}`) throw new Error(`expected the tutorial to run ${command}, got ${prompt}`);
-    const child = spawn(process.execPath, ["--import", "tsx", ...command.split(" ")], { cwd, env });
-    onTestFinished(() => signalChild(child, "SIGKILL", true));
-    let output = "";
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
-    return { child, expected: lines.join("\n"), output: () => output, closed: once(child, "close") };
+    return run(cwd, command, { NATS_URL: natsUrl }, lines.join("\n"));
   };
 }
 
@@ -63,10 +71,11 @@ async function pressCtrlC(program: Program): Promise<void> {
 /** Either replica may get the first call. */
 const inAnyOrder = (output: string): readonly string[] => output.split(/ at |\n/).toSorted();
 
-test("the tutorial's programs print what it shows", async () => {
+test("the programs of the tutorial on nodes print what it shows", async () => {
   await using server = await startNatsServer({ jetstream: true });
-  const remaining = BLOCKS.filter(({ language }) => language === "console");
-  const launch = launcher(saveFiles(), server.url, remaining);
+  const blocks = blocksOf("nodes-tutorial.md");
+  const remaining = blocks.filter(({ language }) => language === "console");
+  const launch = launcher(saveFiles(blocks), server.url, remaining);
   await finished(launch("one-process.ts"));
   await finished(launch("supervisor.ts"));
 
@@ -84,4 +93,82 @@ test("the tutorial's programs print what it shows", async () => {
 
   for (const each of [worker, green, secondRoot]) await pressCtrlC(each);
   expect(remaining).toEqual([]);
+});
+
+test("the first tutorial's server runs on a folder, on PostgreSQL and with NATS", async () => {
+  await using nats = await startNatsServer();
+  await using postgres = await startPostgres(await findPostgres());
+  const blocks = blocksOf("getting-started.md");
+  const cwd = saveFiles(blocks);
+  const ports: Record<string, number> = { 3000: await freePort(), 3001: await freePort() };
+  const servers: Record<string, string> = {
+    $DATABASE_URL: postgres.connectionString,
+    "nats://127.0.0.1:4333": nats.url,
+  };
+  const remaining = blocks
+    .filter(({ language }) => language === "console")
+    .map(({ code }) => code.replaceAll(/\b300[01]\b/g, (port) => String(ports[port])));
+
+  const serve = (): Promise<Program> => {
+    const block = remaining.shift() ?? "";
+    const [, settings = "", expected] = /^\$ (.+) npx tsx server\.ts\n(.+\n)$/.exec(block) ?? expect.fail(block);
+    const env: NodeJS.ProcessEnv = { PORT: String(ports[3000]) };
+    for (const [, name = "", value = ""] of settings.matchAll(/(\w+)=(\S+)/g)) env[name] = servers[value] ?? value;
+    return ready(run(cwd, "server.ts", env, expected));
+  };
+  const curl = async (): Promise<void> => {
+    const block = remaining.shift() ?? "";
+    let transcript = "";
+    for (const [command, method = "GET", path] of block.matchAll(/^\$ curl (?:-X (\w+) )?localhost(\S+)\n/gm))
+      transcript += command + (await (await fetch(`http://127.0.0.1${path}`, { method })).text());
+    expect(transcript).toBe(block);
+  };
+  const receipts = (...programs: readonly Program[]): readonly string[] =>
+    programs.flatMap(({ output }) => output().match(/(?<=sent the receipt for )\S+/g) ?? []);
+  const stop = (program: Program): Promise<void> => {
+    program.child.kill("SIGINT");
+    return finished(program, (output) => output.replace(/^sent the receipt .*\n/m, ""));
+  };
+
+  const first = await serve();
+  await curl();
+  await expect.poll(() => receipts(first)).toEqual(["o-1"]);
+  await stop(first);
+  const second = await serve();
+  await curl();
+  await stop(second);
+
+  const [blue, green] = [await serve(), await serve()];
+  await curl();
+  await expect.poll(() => receipts(blue, green)).toEqual(["o-2"]);
+  await stop(blue);
+  await curl();
+  await stop(green);
+
+  const onNats = [await serve(), await serve()];
+  await curl();
+  for (const replica of onNats) await stop(replica);
+  expect(receipts(first, second, blue, green, ...onNats)).toEqual(["o-1", "o-2"]);
+  expect(remaining).toEqual([]);
+});
+
+test("the first tutorial's test passes in virtual time", async () => {
+  const program = run(saveFiles(blocksOf("getting-started.md")), "--test --test-reporter=tap shop.test.ts", {});
+  const [code] = await program.closed;
+  expect({ code, output: program.output() }).toEqual({ code: 0, output: expect.stringContaining("# pass 1\n") });
+});
+
+test("the checklist's server answers its Deployment's probes, has metrics and a dashboard, and stops", async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const blocks = blocksOf("operations/production.md");
+  const manifests = blocks.filter(({ language }) => language === "yaml").map(({ code }): unknown => parse(code));
+  const probes = JSON.stringify(manifests).match(/(?<="path":")[^"]+/g) ?? [];
+  expect(probes).toHaveLength(3);
+  const [HOST, PORT, DASHBOARD_TOKEN] = ["127.0.0.1", String(await freePort()), "a-token-for-all-replicas-of-the-shop"];
+  const env = { HOST, PORT, DASHBOARD_TOKEN, DATABASE_URL: postgres.connectionString };
+  const server = run(saveFiles(blocks), "server.ts", env);
+  for (const path of [...probes, "/metrics", "/ops"])
+    await expect.poll(async () => (await fetch(`http://${HOST}:${PORT}${path}`)).status).toBe(200);
+  server.child.kill("SIGTERM");
+  await finished(server);
 });
