@@ -1,10 +1,9 @@
 // A durable actor for each order follows the carrier's scans, and reports a parcel that has not moved for two days.
-import { actorKind, attemptOf } from "fractal-tree/actors";
+import { actorKind, attemptOf } from "fractal-tree/app";
 import { createMachine, fromPromise } from "xstate";
 import { z } from "zod";
+import { DAY } from "./order.js";
 import { provider } from "./provider.js";
-
-const DAY = 86_400_000;
 
 /** What the carrier's webhook sends. */
 export const Scan = z.object({ id: z.string().min(1).max(64), type: z.enum(["scanned", "delivered"]) });

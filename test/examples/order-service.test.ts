@@ -8,7 +8,7 @@ import { transform } from "esbuild";
 import { Client } from "pg";
 import { expect, inject, onTestFailed, onTestFinished, test } from "vitest";
 import { listen } from "../../src/dashboard/listen.js";
-import { MAIN, runCli } from "../cli/run-cli.js";
+import { runCli } from "../cli/run-cli.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { PATIENCE_MS } from "../support/patience.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
@@ -97,8 +97,8 @@ function sorted(values: readonly unknown[]): string[] {
   return values.map((value) => JSON.stringify(value)).toSorted();
 }
 
-test("service.ts has fewer than 130 lines", () => {
-  expect(SOURCES.get("service.ts")?.trimEnd().split("\n").length).toBeLessThan(130);
+test("service.ts has fewer than 110 lines", () => {
+  expect(SOURCES.get("service.ts")?.trimEnd().split("\n").length).toBeLessThan(110);
 });
 
 test("runs without any server", async () => {
@@ -132,13 +132,12 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
   await using nats = await startNatsServer({ jetstream: true });
   await using postgres = await startPostgres(await findPostgres());
   const provider = await startProvider();
-  const treeEnv = { NATS_URL: nats.url, FRACTAL_TREE_NAME: "shop", FRACTAL_TREE_HTTP_PORT: "0" };
+  const treeEnv = { NATS_URL: nats.url, FRACTAL_TREE_NAME: "shop" };
   const env = { ...treeEnv, DATABASE_URL: postgres.connectionString, PROVIDER_URL: provider.url };
   const [v1, v2] = [
     await release("v1", SHORT_TIMER, DISTANT_TICK),
     await release("v2", SHORT_TIMER, DISTANT_TICK, NEW_STEP),
   ];
-  const root = start([MAIN, "serve"], treeEnv);
   let service = await startService(v1, env);
 
   const placed: { id: string; email: string; cents: number; fate: string; to: string }[] = [];
@@ -163,7 +162,7 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
     service = await startService(file, env);
     expect(await stop(old, "SIGTERM")).toBe(0);
   };
-  /** Kills the service after a provider has acted, and before the service has its answer. */
+  /** Kills the only replica, which is also the root, after a provider has acted and before its answer arrives. */
   const crashAt = async (path: string, cause: () => Promise<unknown>): Promise<void> => {
     provider.hanging.add(path);
     await cause();
@@ -187,10 +186,6 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
   await crashAt("/charges", () => place("crashed"));
   await crashAt("/refunds", () => decide("rolled-back"));
   await crashAt("/emails", () => decide("crashed"));
-  await stop(root, "SIGKILL");
-  await place("rootless");
-  await decide("rootless");
-  start([MAIN, "serve"], treeEnv);
   await runCli(["schedule", "run", "nightly-report", "--timeout-ms", String(PATIENCE_MS)], { env: treeEnv });
 
   const [shipped, refunded] = [
@@ -202,7 +197,7 @@ test("charges, refunds, ships and mails each order once", { timeout: 5 * PATIENC
     await expect.poll(async () => (await service.explain(id)).status, { interval: 250 }).toBe(STATUS[fate]);
   const emails = [
     ...shipped.map(({ to }) => ({ to, text: "Your order has shipped" })),
-    { to: "owner@example.org", text: "15 orders" },
+    { to: "owner@example.org", text: "12 orders" },
   ];
   await expect.poll(() => sorted(provider.at("/emails"))).toEqual(sorted(emails));
   expect(sorted(provider.at("/charges"))).toEqual(sorted(placed.map(({ id, cents }) => ({ order: id, cents }))));
