@@ -8,7 +8,7 @@
  */
 import { InvalidOptionError, StateManagerError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
-import { flag } from "../option-checks.js";
+import { DELAY_MAX_MS, flag } from "../option-checks.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
@@ -34,7 +34,6 @@ type Work<Result> = (session: Checkout) => Promise<Result>;
 
 const CONNECT_MS = 10_000;
 const SILENCE_MIN_MS = 30_000;
-const TIMER_MAX_MS = 2 ** 31 - 1;
 
 const ignore = (): void => {};
 
@@ -62,7 +61,7 @@ export class Database {
     const { schema = "fractal_tree", autoMigrate = true } = options;
     checkAddress(options);
     this.schema = quotedSchema(schema);
-    this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), TIMER_MAX_MS);
+    this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), DELAY_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };
     this.#ledger = ledger;
     this.#limit = limitOf(options.pool);
@@ -151,7 +150,7 @@ export class Database {
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
-        "call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema",
+        'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema',
       );
     if (missing > 0) await this.#migrate(session);
     const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
@@ -161,7 +160,7 @@ export class Database {
 
   /** A user's pool is the way to migrate a table whose index takes longer to build than `silenceMs`. */
   #migrate(checkout: Checkout): Promise<void> {
-    const limitMs = this.#options.pool === undefined ? Math.max(SILENCE_MIN_MS, this.silenceMs) : TIMER_MAX_MS;
+    const limitMs = this.#options.pool === undefined ? Math.max(SILENCE_MIN_MS, this.silenceMs) : DELAY_MAX_MS;
     return migrate(checkout, this.schema, this.#ledger, checkout.limitedTo(limitMs));
   }
 

@@ -150,7 +150,7 @@ it("ends a lease in time that was renewed while the server's clock was ahead", a
 
 it("migrates once, however many try; works beside a newer version, unless that forbids it", async () => {
   const state = (autoMigrate = true) => postgresState({ pool, schema: "ledger", autoMigrate });
-  await expect(state(false).initialize()).rejects.toThrow("2 migrations behind; call migrate()");
+  await expect(state(false).initialize()).rejects.toThrow(/2 migrations behind; .*call migrate\(\)/);
   await Promise.all([state(false).migrate(), state().initialize(), state().initialize()]);
   const { flows } = orchestrator({ pool, schema: "ledger", autoMigrate: false }, { executors: { a: () => 1 } });
   await flows.run(parallel("a"));
