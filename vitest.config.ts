@@ -11,6 +11,7 @@ const RELEASE = [
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
   "test/{nats,postgres}/app.test.ts",
+  "test/cli/application.test.ts",
   "test/compat/{previous-examples,rolling-deploy,stored-data,surface}.test.ts",
   "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
 ];

@@ -12,7 +12,7 @@ export const counter = actorKind(
   }),
 );
 export const double = task("double", operation<number, number>());
-export const greet = stepType("greet", operation<string, string>());
+const greet = stepType("greet", operation<string, string>());
 export const welcome = workflow("welcome", operation<{ name: string }, { text: string }>())
   .step("hello", greet, ({ variable }) => ({ input: variable("name") }))
   .returns(({ resultOf }) => ({ text: resultOf("hello") }));

@@ -152,7 +152,7 @@ it("keeps one of three folders that were all recovered, and the others join it w
   const outcomes = await Promise.allSettled(logs.map((log) => log.ready()));
   const losers = members.filter((_, place) => outcomes[place]?.status === "rejected");
   expect(losers).toHaveLength(2);
-  await Promise.all(losers.map((member) => logs[members.indexOf(member)]?.ended));
+  await Promise.all(losers.map(async (member) => logs[members.indexOf(member)]?.ended));
   for (const member of losers) expect((await inspectRaftFolder(path(member))).logs).toHaveLength(2);
   const [joined] = losers.map((member) => start(member, { cluster: "two", dir: path(`new-${member}`) })) as [RaftLog];
   await allVote(joined);

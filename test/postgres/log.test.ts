@@ -198,7 +198,7 @@ it("is backed up and restored, also from and to another backend", async () => {
 it("works on a user's pool of one connection with replaced type parsers, and leaves it open", async () => {
   const TEXT = 25;
   const getTypeParser = (oid: number) => (text: string) => (oid === TEXT ? text : "replaced");
-  const pool = poolWith({ max: 1, types: { getTypeParser } as NonNullable<PoolConfig["types"]> });
+  const pool = poolWith({ max: 1, types: { getTypeParser } });
   const log = logIn("parsers", { pool });
   await store(log, "k", new Uint8Array([0, 255]));
   expect(await rowsOf(log)).toEqual([["k", new Uint8Array([0, 255])]]);

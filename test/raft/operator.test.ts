@@ -43,5 +43,5 @@ it("reports a second cluster that answers after all members of the first", async
   answer("first", async () => {});
   answer("second", () => setImmediate().then(() => setImmediate()));
   const views = await raftOperator(transport).status();
-  expect(views.map(({ cluster }) => cluster).toSorted()).toEqual(["first", "second"]);
+  expect(views.map(({ cluster = "" }) => cluster).toSorted()).toEqual(["first", "second"]);
 });

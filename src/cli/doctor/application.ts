@@ -35,7 +35,8 @@ export async function* examineApplication(plan: AppExamination): AsyncIterable<F
   try {
     name = await applicationName(storage, { tree: plan.tree }, timeoutMs);
   } catch (error) {
-    return yield { check: "application", status: "fail", found: textOf(error), cure: STORAGE_CURE };
+    yield { check: "application", status: "fail", found: textOf(error), cure: STORAGE_CURE };
+    return;
   }
   yield judged("application", `the schema ${storage.schema} belongs to ${name}`);
   for await (const finding of natsOf === null ? examineNotifications(plan, name) : examineNats(natsOf(name))) {
@@ -52,7 +53,8 @@ async function* examineNotifications(plan: AppExamination, name: string): AsyncI
     opened = await openNotifications(storage, name);
   } catch (error) {
     const cure = "give --storage a URL that bypasses any pooler, or give the application's NATS address by --servers";
-    return yield { check: "notify", status: "fail", found: textOf(error), cure };
+    yield { check: "notify", status: "fail", found: textOf(error), cure };
+    return;
   }
   await using transport = opened;
   yield judged("notify", "notifications arrive, so PostgreSQL can carry the replicas' messages");

@@ -18,8 +18,8 @@ interface Measured {
 }
 
 /** The least that a list of step ids takes as JSON. */
-export function bytesOfIds(ids: readonly string[]): number {
-  return ids.reduce((sum, id) => sum + String(id).length + 3, 0);
+export function bytesOfIds(ids: readonly unknown[]): number {
+  return ids.reduce<number>((sum, id) => sum + String(id).length + 3, 0);
 }
 
 /** @throws InvalidOptionError if dependencies of this size cannot be stored */
@@ -77,7 +77,7 @@ class Measurer {
 
   #list(ids: unknown): number | null {
     if (Array.isArray(ids) && !this.#lists.has(ids))
-      this.#lists.set(ids, ids.every((id) => typeof id === "string") ? bytesOfIds(ids as string[]) : null);
+      this.#lists.set(ids, ids.every((id) => typeof id === "string") ? bytesOfIds(ids) : null);
     return this.#lists.get(ids) ?? null;
   }
 }
