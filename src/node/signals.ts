@@ -38,7 +38,7 @@ const OPTIONS = ["signals", "before", "beforeTimeoutMs", "timeoutMs", "reason"] 
  * @throws InvalidOptionError
  */
 export function stopOnSignals(
-  node: Pick<Node, "stop"> & { readonly ended: Promise<unknown> },
+  node: Pick<Node, "stop"> & { readonly ended: Promise<string> },
   options: StopOnSignalsOptions = {},
 ): () => void {
   withMethods("node", node, ["stop"]);
