@@ -11,10 +11,12 @@ import { startNatsServer } from "../support/nats-server.js";
 const PROGRAM = `
 import { backupLog, childProcess, createNode, memoryLog, memoryTransport, restoreLog, runChild, workerThread } from "fractal-tree";
 import { actorKind, actors, logActors } from "fractal-tree/actors";
+import { startApp } from "fractal-tree/app";
 import { dashboard } from "fractal-tree/dashboard";
 import { coordinationMachine } from "fractal-tree/machines";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { openTelemetryMetrics } from "fractal-tree/opentelemetry";
+import { postgresLog } from "fractal-tree/postgres";
 import { prometheusMetrics } from "fractal-tree/prometheus";
 import { raftLog, recoverRaftCluster } from "fractal-tree/raft";
 import { hosting, stores } from "fractal-tree/services";
@@ -56,6 +58,11 @@ else {
   await shop.stop();
   await log.close();
   seen.recovered = (await recoverRaftCluster("data")).member;
+
+  const app = await startApp({ name: "till", storage: "file:till", actors: [order] });
+  seen.app = (await app.actors.of(order).create("o-2")).revision;
+  await app.stop();
+  seen.withoutPg = await postgresLog().migrate().catch((error) => error.message.split("; ").at(-1));
 
   const world = new SimulatedWorld({ seed: 1 });
   world.process("shop", (here) => createNode({ path: "shop", ...here }));
@@ -102,6 +109,8 @@ it("runs every entry point in one bundle", async () => {
     metrics: true,
     restored: "shop",
     recovered: "a",
+    app: 1,
+    withoutPg: "run npm install pg",
     simulated: true,
     machine: "coordination",
   });
