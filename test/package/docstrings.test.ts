@@ -25,6 +25,8 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, logActors, postgresActors } from "fractal-tree/actors";
+import { startApp } from "fractal-tree/app";
+import { postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { SkippingClock } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
