@@ -65,11 +65,11 @@ function nodeLogger({ name, logger }: ResolvedAppOptions): Logger {
     event === "pool.short"
       ? path === `${name}.${REPLICAS}`
       : event === "parent.missing" && String(path).startsWith(`${name}.${REPLICAS}.`);
-  return {
-    debug: (fields, message) => logger.debug(fields, message),
-    info: (fields, message) => logger.info(fields, message),
-    warn: (fields, message) =>
-      logger[isRoutine(propertyOf(fields, "event"), propertyOf(fields, "path")) ? "info" : "warn"](fields, message),
-    error: (fields, message) => logger.error(fields, message),
-  };
+  const at =
+    (level: keyof Logger): Logger[keyof Logger] =>
+    (fields, message) => {
+      const isDemoted = level === "warn" && isRoutine(propertyOf(fields, "event"), propertyOf(fields, "path"));
+      logger[isDemoted ? "info" : level](fields, message);
+    };
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }

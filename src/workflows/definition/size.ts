@@ -10,7 +10,7 @@ import { between } from "./fields.js";
 /** A definition is stored as one JSON string, and V8 has no longer strings. */
 const DEPENDENCY_BYTES_MAX = 2 ** 29;
 /** Deeper than any definition that can be copied. */
-const DEPTH_MAX = 100;
+const NESTING_MAX = 100;
 
 interface Measured {
   readonly outline: unknown;
@@ -51,7 +51,7 @@ class Measurer {
     const steps = Array.isArray(workflow) ? workflow : propertyOf(workflow, "steps");
     const unmeasured = { outline: workflow, dependencyBytes: 0 };
     const known = this.#workflows.get(workflow);
-    if (known !== undefined || !Array.isArray(steps) || depth > DEPTH_MAX) return known ?? unmeasured;
+    if (known !== undefined || !Array.isArray(steps) || depth > NESTING_MAX) return known ?? unmeasured;
     if (steps.length > STEPS_MAX) between(1, STEPS_MAX)(`${option}.steps.length`, steps.length as never);
     // A workflow that contains itself is rejected when it is copied.
     this.#workflows.set(workflow, unmeasured);
