@@ -41,6 +41,9 @@ export const DELETED_BACKLOG: Scenario = {
       if (sender === "a") effects.failures.set(`message ${workload.lastOp}.1`, 4);
     }
     await stage.finishWork();
+    // The creation must overtake the read of the parked messages.
+    stage.storage.slownessMs = stage.pick([10, 80]);
+    await stage.endPauses();
   },
 };
 
