@@ -50,7 +50,7 @@ export interface Proposal<Request> {
 /** What the host knows and a machine must not find out by itself. */
 export interface Facts {
   /**
-   * The latest time that any host's clock has shown, in milliseconds since 1970. It never goes back, so it stands still
+   * The latest time that any host's clock has shown, in milliseconds since 1970. It never goes back, so it pauses
    * after a clock that was ahead has been corrected.
    */
   readonly nowMs: number;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { SweepRest, TaskAnswer } from "../../../machines/tasks/requests.js";
 import { TaskBoard } from "./kit.js";
 
-test("a bulk cancel whose next task has ended goes on with older tasks, although the log's time stands still", () => {
+test("a bulk cancel whose next task has ended goes on with older tasks, although the log's time is paused", () => {
   const board = new TaskBoard();
   const sweep = (rest: SweepRest | null) => {
     const request = { type: "task.sweep", action: "cancel", filter: { state: null }, limit: 1, reason: "" } as const;
