@@ -7,3 +7,7 @@ it("undoes each completed step once, in reverse order, with 150 seeds", () => {
     expect(() => (undosStarted += runSaga(seed)), `seed ${seed}`).not.toThrow();
   expect(undosStarted).toBeGreaterThan(150);
 });
+
+it.each([392, 434])("leaves a completed child alone when its step has an undo of its own (seed %i)", (seed) => {
+  expect(runSaga(seed)).toBeGreaterThan(0);
+});

@@ -241,8 +241,10 @@ function assertUndone(world: SagaWorld, run: Run): void {
     if (step.record.status !== "completed" || step.isGroup || step.undone !== null) continue;
     const undo = run.steps.byId.get(`${step.id}[undo]`)?.record;
     const { definition, record } = step;
-    if (definition.undo !== undefined)
-      assert.match(undo?.status ?? "missing", /completed|skipped/, `the undo of ${step.id}`);
+    if (definition.undo !== undefined) {
+      assert.match(undo?.status ?? "missing", /completed|skipped/, `the undo of ${run.summary.id} ${step.id}`);
+      continue; // a step's own undo replaces that of its child
+    }
     const child = definition.workflow === undefined ? undefined : world.childOf(run, step.child);
     if (child !== undefined && record.by === undefined && undo?.by === undefined) assertUndone(world, child.run);
   }
