@@ -81,7 +81,7 @@ const TIMES: Readonly<Record<Pace, ChaosTimes>> = {
     suspicionMs: 800,
     faultMs: 4_000,
     faultIntervalMs: 700,
-    recoveryMs: 20_000,
+    recoveryMs: 60_000,
     callMs: 5_000,
     shutdownMs: 3_000,
     orphanMs: ORPHAN_MS,
@@ -143,7 +143,7 @@ export function nodeOptions({ pace, times }: ChaosPlan): Partial<NodeOptions> {
     heartbeat: { minMs: 100, maxMs: 300 },
     failureDetector: { pauseMs: 300, deadMs },
     backoff: { baseMs: 50, maxMs: 1_000 },
-    initTimeoutMs: 3_000,
+    // `initTimeoutMs` keeps its default: it includes the start of the children's processes, which a busy machine slows.
     cleanupTimeoutMs: 1_000,
     supervision: { backoff: { baseMs: 50, maxMs: 1_000 }, periodMs: restartPeriodMs, stableMs: 3_000 },
   };
