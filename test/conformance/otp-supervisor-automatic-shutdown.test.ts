@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), "Automatic Shutdown", and Design Principles, "Automatic Shutdown" with "Manual stopping
- * versus Automatic Shutdown". One test for each sentence; what differs on purpose is in docs/concepts/otp.md.
+ * versus Automatic Shutdown". One test for each sentence; what differs on purpose is in docs/reference/otp.md.
  *
  * Not applicable: the warnings about OTP before 24 and about top supervisors of applications.
  */

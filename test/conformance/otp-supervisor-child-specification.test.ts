@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), "Child specification", and Design Principles, "Child Specification". One test for each
- * sentence; what differs on purpose is in docs/concepts/otp.md.
+ * sentence; what differs on purpose is in docs/reference/otp.md.
  *
  * Not applicable: the tuple format, `{M,F,A}` and `apply` (a start is a function or a starter), `ignore` and `Info`,
  * `modules` and release handling (a new version is a new process), links and exit signals (a starter confirms the end).

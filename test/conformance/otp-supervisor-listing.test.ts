@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), `get_childspec/2`, `which_children/1`, `count_children/1` and `check_childspecs/1,2`. One test for each
- * sentence; what differs on purpose is in docs/concepts/otp.md.
+ * sentence; what differs on purpose is in docs/reference/otp.md.
  *
  * `{error, Reason}` is a rejection here: not_found is CHILD_NOT_FOUND, already_present and already_started CHILD_EXISTS,
  * running and restarting CHILD_RUNNING. Not applicable: `SupRef` and its names, `Modules`.

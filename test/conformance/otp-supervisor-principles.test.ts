@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), "Supervision Principles" and `start_link/3`; Design Principles, "Supervision Principles",
- * "Starting a Supervisor" and "Stopping". One test for each sentence; what differs on purpose is in docs/concepts/otp.md.
+ * "Starting a Supervisor" and "Stopping". One test for each sentence; what differs on purpose is in docs/reference/otp.md.
  *
  * Not applicable: callback modules and `init/1` (a node takes its options at `createNode`), registration and `SupName`
  * (a node is its path), pids (a path and an epoch), `ignore` (a start is a child or a failure), code upgrades.

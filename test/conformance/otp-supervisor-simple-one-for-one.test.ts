@@ -1,7 +1,7 @@
 /**
  * OTP, `supervisor` (STDLIB), "simple_one_for_one" and what its functions say of it; Design Principles, "Simplified
  * one_for_one Supervisors". Its place is taken by `supervision.template`. One test for each sentence; what differs on
- * purpose is in docs/concepts/otp.md.
+ * purpose is in docs/reference/otp.md.
  */
 import { describe, expect, test } from "vitest";
 import { Cast, ENDS, type FamilyOptions, idsOf, type Part, running } from "./kit.js";

@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), `start_child/2` and `restart_child/2`; Design Principles, "Adding a Child Process". One test for each
- * sentence; what differs on purpose is in docs/concepts/otp.md.
+ * sentence; what differs on purpose is in docs/reference/otp.md.
  *
  * `{error, Reason}` is a rejection here: not_found is CHILD_NOT_FOUND, already_present and already_started CHILD_EXISTS,
  * running and restarting CHILD_RUNNING. Not applicable: `SupRef` and its names, `ignore`.

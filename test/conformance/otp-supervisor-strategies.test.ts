@@ -1,6 +1,6 @@
 /**
  * OTP, `supervisor` (STDLIB), "Restart Strategies", and Design Principles, "Restart Strategy". `simple_one_for_one` has
- * its own file. One test for each sentence; what differs on purpose is in docs/concepts/otp.md.
+ * its own file. One test for each sentence; what differs on purpose is in docs/reference/otp.md.
  */
 import { describe, expect, test } from "vitest";
 import { Cast, ENDS, family, idsOf, running } from "./kit.js";

@@ -89,8 +89,8 @@ describe("natsPermissions", () => {
   });
 });
 
-test("docs/concepts/security.md shows what formatNatsPermissions writes", () => {
-  const text = readFileSync(new URL("../../docs/concepts/security.md", import.meta.url), "utf8");
+test("docs/reference/operations-details.md shows what formatNatsPermissions writes", () => {
+  const text = readFileSync(new URL("../../docs/reference/operations-details.md", import.meta.url), "utf8");
   expect(text).toContain(formatNatsPermissions(natsPermissions("shop.orders", { tree: "prod" })));
 });
 
