@@ -271,6 +271,10 @@ export interface ActorFilter {
   readonly states?: readonly string[];
   readonly tags?: readonly string[];
   readonly index?: Readonly<Record<string, IndexValue>>;
+  /** The lowest `updatedAtMs`. */
+  readonly updatedSinceMs?: number;
+  /** Above the highest `updatedAtMs`. */
+  readonly updatedBeforeMs?: number;
 }
 
 export interface PageQuery extends ActorFilter {

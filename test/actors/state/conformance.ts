@@ -182,7 +182,7 @@ export function conformsToActorState(stateOf: StateOf): void {
     const { kind, shard, elsewhere } = await stage();
     const a = actor("a", { states: ["paid", "paid.shipped"], tags: ["x", "y"], index: { n: 1, sku: "A" } });
     const b = actor("b", { states: ["paid"], tags: ["x"], index: { n: "1", none: null }, version: "2" });
-    const c = actor("c", { status: "done" });
+    const c = actor("c", { status: "done", updatedAtMs: a.updatedAtMs + 1 });
     await shard.commit({ actors: [c, a], deadLetters: [deadLetter("old", 1), deadLetter("new", 3)] });
     await (await kind.claim(1)).commit({ actors: [b], deadLetters: [deadLetter("between", 2)] });
     const reader = await elsewhere();
@@ -195,6 +195,9 @@ export function conformsToActorState(stateOf: StateOf): void {
       [{ index: { none: null } }, "b"],
       [{ status: "done" }, "c"],
       [{ version: "2", tags: ["x"] }, "b"],
+      [{ updatedSinceMs: c.updatedAtMs }, "c"],
+      [{ updatedSinceMs: 0, updatedBeforeMs: c.updatedAtMs }, "ab"],
+      [{ updatedBeforeMs: 0 }, ""],
       [{ shards: [0] }, "ac"],
       [{ shards: [] }, ""],
     ];

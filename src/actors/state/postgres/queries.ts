@@ -81,7 +81,8 @@ class Conditions {
   readonly values: unknown[] = [];
   readonly #parts: string[] = [];
 
-  constructor(kind: string, { shards, status, version, states = [], tags = [], index = {} }: ActorFilter) {
+  constructor(kind: string, filter: ActorFilter) {
+    const { shards, status, version, states = [], tags = [], index = {}, updatedSinceMs, updatedBeforeMs } = filter;
     this.add("kind = ?", kind);
     if (shards !== undefined) this.add("shard = any (?::integer[])", `{${shards.join(",")}}`);
     if (status !== undefined) this.add("status = ?", toText(status));
@@ -89,6 +90,8 @@ class Conditions {
     if (states.length > 0) this.add("states @> ?::jsonb", toJson(states));
     if (tags.length > 0) this.add("tags @> ?::jsonb", toJson(tags));
     if (Object.keys(index).length > 0) this.add("fields @> ?::jsonb", toJson(index));
+    if (updatedSinceMs !== undefined) this.add("updated_at_ms >= ?::bigint", updatedSinceMs);
+    if (updatedBeforeMs !== undefined) this.add("updated_at_ms < ?::bigint", updatedBeforeMs);
   }
 
   get text(): string {

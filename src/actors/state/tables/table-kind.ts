@@ -1,5 +1,6 @@
 /** A kind whose shards are tables in memory. Its queries scan them. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
+import { matches } from "../filter.js";
 import { assertShard, compareIds } from "../names.js";
 import type {
   ActorCounts,
@@ -108,14 +109,4 @@ function actorOf([id, entry]: readonly [string, unknown]): StoredActor {
 
 function summaryOf({ format: _format, snapshot: _snapshot, ...summary }: StoredActor): ActorSummary {
   return summary;
-}
-
-function matches(actor: ActorSummary, { status, version, states = [], tags = [], index = {} }: ActorFilter): boolean {
-  return (
-    (status === undefined || actor.status === status) &&
-    (version === undefined || actor.version === version) &&
-    states.every((state) => actor.states.includes(state)) &&
-    tags.every((tag) => actor.tags.includes(tag)) &&
-    Object.entries(index).every(([field, value]) => actor.index[field] === value)
-  );
 }
