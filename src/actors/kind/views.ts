@@ -127,6 +127,11 @@ export interface DryRunReport {
   readonly checked: number;
   /** How many actors `migrate` would convert. */
   readonly migrated: number;
+  /**
+   * True if `migrate` gives a sleeping actor a timer or an invocation that it would not wake for. Call `migrateAll` after
+   * the deploy. `warnings` says how many actors are affected.
+   */
+  readonly needsMigrateAll: boolean;
   /** How many actors would be paused or stuck, or were written by a newer version. */
   readonly failed: number;
   /** The first of the failed actors. */

@@ -1,5 +1,6 @@
 /** Checks all stored actors of a kind against a machine, as their next activation would. It writes nothing. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { textOf } from "../../mishaps.js";
 import type { Finding } from "../../statechart/missed-transitions.js";
 import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
@@ -7,9 +8,9 @@ import { upgradeFindings } from "../../statechart/upgrade-findings.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
-import { activate, snapshotBytesMax, type Surroundings, tooNewReason } from "./activation.js";
+import { activate, snapshotBytesMax, type Stepped, type Surroundings, tooNewReason } from "./activation.js";
 import { shortened } from "./checks.js";
-import { fromRow } from "./record.js";
+import { type ActorRecord, fromRow } from "./record.js";
 
 export interface DryRunOptions {
   readonly signal?: AbortSignal | undefined;
@@ -25,6 +26,8 @@ interface Verdict {
 }
 
 const PAGE_SIZE = 500;
+const OVERSLEEPS =
+  "migrate adds a timer or an invocation that a sleeping actor misses; call migrateAll after the deploy";
 
 export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunOptions = {}): Promise<DryRunReport> {
   const around = { kind, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
@@ -41,11 +44,12 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
     }
     for (const reason of new Set(verdict.warnings.map((each) => shortened(each)))) {
       const { id, count } = warnings.get(reason) ?? { id: row.id, count: 0 };
-      if (count > 0 || warnings.size < maxProblems) warnings.set(reason, { id, count: count + 1, reason });
+      if (count > 0 || warnings.size < maxProblems || reason === OVERSLEEPS)
+        warnings.set(reason, { id, count: count + 1, reason });
     }
   }
   const all = [...versionWarnings(kind.version), ...warnings.values()];
-  return { ok: counts.failed === 0, ...counts, problems, warnings: all };
+  return { ok: counts.failed === 0, ...counts, needsMigrateAll: warnings.has(OVERSLEEPS), problems, warnings: all };
 }
 
 /** Warns of a version that `compareVersions` orders otherwise than its author probably expects. */
@@ -85,10 +89,17 @@ function verdictOn(around: Surroundings, row: StoredActor): Verdict {
   if (activation.actor === null) return { problem: activation.reason, warnings: [] };
   try {
     const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
+    if (oversleeps(row, record, activation.migrated)) findings.push({ severity: "warning", reason: OVERSLEEPS });
     return verdictFrom(findings, row.version !== kind.version || kind.version === "");
   } catch (thrown) {
     return { problem: `the restored snapshot cannot be stored again: ${textOf(thrown)}`, warnings: [] };
   }
+}
+
+/** Whether the migrated actor has to wake before the time at which its stored row would wake it. */
+function oversleeps(row: StoredActor, record: ActorRecord, migrated: Stepped | null): boolean {
+  if (migrated === null) return false;
+  return (storedWakeAtMs({ ...record, ...migrated }, null) ?? Infinity) < (row.wakeAtMs ?? Infinity);
 }
 
 function verdictFrom(findings: readonly Finding[], mayHaveChanged: boolean): Verdict {
