@@ -22,6 +22,7 @@ export type {
   KindHostInfo,
   KindInfo,
 } from "./actors/cluster/api.js";
+export type { ActorBulkOptions, ActorBulkResult } from "./actors/cluster/bulk-api.js";
 export type { ActorHost, ActorHostOptions } from "./actors/cluster/host.js";
 export type { HostedKindStatus } from "./actors/cluster/kind-host.js";
 export type { ActorCount, ListedActor } from "./actors/cluster/queries.js";

@@ -2,13 +2,13 @@
 import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
-import { ActorError, InvalidOptionError, UnsupportedPayloadError } from "../../errors.js";
-import { flag, known, list, oneOf, positiveInteger, record } from "../../option-checks.js";
+import { ActorError, UnsupportedPayloadError } from "../../errors.js";
+import { flag, known, positiveInteger, record } from "../../option-checks.js";
 import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
-import type { ActorFilter } from "../state/state.js";
+import { encodeImport } from "../shard/import.js";
 import type { ActorCalls } from "./actor-calls.js";
 import type {
   ActorCallOptions,
@@ -19,7 +19,10 @@ import type {
   ActorsOf,
   ActorWriteOptions,
 } from "./api.js";
-import { type Goal, statesOf, untilState, watchActor } from "./following.js";
+import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
+import { type BulkPort, deleteMany, migrateAll, resumeMany } from "./bulk.js";
+import { FILTER_FIELDS, filterOf, text } from "./filters.js";
+import { type Goal, untilState, watchActor } from "./following.js";
 import type { ActorOperation } from "./messages.js";
 import type { ActorCall } from "./pending-call.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
@@ -42,7 +45,7 @@ const COPY_BYTES_MAX = 1_024;
 const WAIT = ["timeoutMs", "signal"];
 const WRITE = ["idempotencyKey", ...WAIT];
 const RESUME = ["discard", ...WRITE];
-const FILTER = ["state", "status", "version", "tags", "index", ...WAIT];
+const FILTER = [...FILTER_FIELDS, ...WAIT];
 
 export class KindHandle implements ActorsOf {
   readonly kind: string;
@@ -58,6 +61,12 @@ export class KindHandle implements ActorsOf {
   async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
     checkCall(id, options, WRITE);
     return await this.#write("create", id, this.#encode(id, input, "input"), options);
+  }
+
+  async import(id: string, snapshot: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
+    checkCall(id, options, WRITE);
+    const data = encodePayload(encodeImport(this.kind, id, snapshot), "snapshot");
+    return await this.#write("import", id, data, options);
   }
 
   send(id: string, event: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
@@ -126,6 +135,18 @@ export class KindHandle implements ActorsOf {
     return await this.#write("delete", id, NOTHING, options);
   }
 
+  resumeMany(filter: ActorCountOptions, options: ActorBulkOptions = {}): Promise<ActorBulkResult> {
+    return resumeMany(this.#bulkPort(), filter, options);
+  }
+
+  deleteMany(filter: ActorCountOptions, options: ActorBulkOptions = {}): Promise<ActorBulkResult> {
+    return deleteMany(this.#bulkPort(), filter, options);
+  }
+
+  migrateAll(options: ActorBulkOptions = {}): Promise<ActorBulkResult> {
+    return migrateAll(this.#bulkPort(), options);
+  }
+
   async deadLetters(options: ActorCallOptions & { readonly limit?: number } = {}): Promise<readonly ActorDeadLetter[]> {
     known("options", record("options", options), ["limit", ...WAIT]);
     const { router } = this.#client;
@@ -139,6 +160,15 @@ export class KindHandle implements ActorsOf {
     return await withinWait(router, options, (signal) =>
       untilAnswered(router, 0, "describe", { takesParts: true }, signal),
     );
+  }
+
+  #bulkPort(): BulkPort {
+    return {
+      router: this.#client.router,
+      actors: this,
+      version: this.#client.machine?.version ?? "",
+      write: (operation, id, request, wait) => this.#write(operation, id, encodePayload(request, "filter"), wait),
+    };
   }
 
   #write<Value>(operation: ActorOperation, id: string, data: Payload, options: ActorWriteOptions): Promise<Value> {
@@ -188,27 +218,4 @@ function asFirst(answer: ActorAnswer): ActorAnswer {
 function checkCall(id: string, options: object, names: readonly string[]): void {
   checkId(id);
   known("options", record("options", options), names);
-}
-
-function filterOf({ state, status, version, tags, index }: ActorCountOptions): ActorFilter {
-  return {
-    ...(state !== undefined && { states: statesOf(state).map((path) => text("state", path)) }),
-    ...(status !== undefined && { status: oneOf("status", status, ["active", "paused", "done"]) }),
-    ...(version !== undefined && { version: text("version", version) }),
-    ...(tags !== undefined && { tags: list("tags", tags).map((tag) => text("tags", tag)) }),
-    ...(index !== undefined && { index: checkIndex(index) }),
-  };
-}
-
-function checkIndex(index: NonNullable<ActorFilter["index"]>): NonNullable<ActorFilter["index"]> {
-  for (const [name, value] of Object.entries(record("index", index))) {
-    const isValid = value === null || typeof value === "boolean" || typeof value === "string" || Number.isFinite(value);
-    if (!isValid) throw new InvalidOptionError(`index.${name}`, value, "a string, a finite number, a boolean or null");
-  }
-  return { ...index };
-}
-
-function text(option: string, value: string): string {
-  if (typeof value === "string" && value.isWellFormed() && !value.includes("\0")) return value;
-  throw new InvalidOptionError(option, value, "a well-formed string without NUL");
 }

@@ -13,6 +13,7 @@ import type {
   DryRunReport,
 } from "../kind/views.js";
 import type { ActorState, IndexValue } from "../state/state.js";
+import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
 import type { ActorHost, ActorHostOptions } from "./host.js";
 import type { ActorCount, ListedActor } from "./queries.js";
 
@@ -100,6 +101,10 @@ export interface ActorCountOptions<Machine extends AnyStateMachine = AnyStateMac
   readonly tags?: readonly string[];
   /** Values of the fields that the kind's `index` option returns. */
   readonly index?: Readonly<Record<string, IndexValue>>;
+  /** Actors whose `updatedAtMs` is this time or later, in milliseconds since 1970. */
+  readonly updatedSinceMs?: number;
+  /** Actors whose `updatedAtMs` is earlier than this time, in milliseconds since 1970. */
+  readonly updatedBeforeMs?: number;
 }
 
 export interface ActorListOptions<
@@ -127,6 +132,13 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;
   /** Creates an actor, and resolves after the commit. If the actor exists, it is returned unchanged. */
   create(id: string, ...rest: CreateArguments<ActorInput<Machine>>): Promise<ActorAnswer<Machine>>;
+  /**
+   * Creates an actor from what plain XState's `getPersistedSnapshot()` returned. It runs no entry action, starts each
+   * active `after` from zero, and starts the active invocations again. If the actor exists, it is returned unchanged.
+   *
+   * @throws ActorError (`ACTOR_INVALID_SNAPSHOT`) if the snapshot does not fit the machine
+   */
+  import(id: string, snapshot: unknown, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
   /** Applies an event exactly once, and resolves with the actor's state after the commit. */
   send(id: string, event: ActorEvent<Machine>, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
   /** Returns the committed state of an actor, or null if there is no such actor. */
@@ -163,6 +175,30 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * @throws ActorError (`ACTOR_KEY_REUSED`) if the actor exists, and another kind of call has used the idempotency key
    */
   delete(id: string, options?: ActorWriteOptions): Promise<boolean>;
+  /**
+   * Resumes every paused actor that matches the filter when its turn comes. An actor that fails is reported in the
+   * result, and holds up no other. `discard` is as for `resume`.
+   *
+   * @throws InvalidOptionError if the filter has no condition; `{ status: "paused" }` resumes all
+   */
+  resumeMany(
+    filter: ActorCountOptions<Machine>,
+    options?: ActorBulkOptions & Pick<ActorResumeOptions, "discard">,
+  ): Promise<ActorBulkResult>;
+  /**
+   * Deletes every actor that matches the filter when its turn comes. An actor that fails is reported in the result,
+   * and holds up no other.
+   *
+   * @throws InvalidOptionError if the filter has no condition
+   */
+  deleteMany(filter: ActorCountOptions<Machine>, options?: ActorBulkOptions): Promise<ActorBulkResult>;
+  /**
+   * Migrates every unfinished actor of an older `version` to the newest version that a host runs. The timers and
+   * invocations that `migrate` adds then start for sleeping actors too.
+   *
+   * @throws WrongStateError if `of` was given a kind that is newer than that of every host
+   */
+  migrateAll(options?: ActorBulkOptions): Promise<ActorBulkResult>;
   /** Lists the messages that this kind's shards have given up, the newest first, up to 32 MiB for each host. @default at most 100 */
   deadLetters(options?: ActorCallOptions & { readonly limit?: number }): Promise<readonly ActorDeadLetter[]>;
   /** Returns the statechart of the machine that one of the kind's hosts runs. */

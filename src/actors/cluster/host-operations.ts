@@ -12,6 +12,7 @@ import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { MessageBatch, Shard } from "../shard/ports.js";
 import type { SentEvent } from "../shard/steps.js";
+import { isKnownFilter } from "../state/filter.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
 import { type OtherGeneration, otherGeneration } from "./generations.js";
@@ -19,6 +20,7 @@ import { HeldAnswers, isPartRequest } from "./large-answers.js";
 import type {
   ActorOperation,
   ActorRequest,
+  FilteredRequest,
   HostOperation,
   ItemResult,
   Query,
@@ -47,10 +49,13 @@ type Apply = (shard: Shard, id: string, call: SentEvent) => Promise<unknown>;
 
 const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
   create: (shard, id, { event: input, key, meta }) => shard.create(id, input, key, meta),
+  import: (shard, id, { event: snapshot, key, meta }) => shard.import(id, snapshot as Uint8Array, key, meta),
   get: (shard, id) => shard.get(id),
   explain: (shard, id) => shard.explain(id),
   resume: (shard, id, { event: discard, key, meta }) => shard.resume(id, { discard: discard === true }, key, meta),
   delete: (shard, id, { key }) => shard.delete(id, key),
+  resumeMatching: (shard, id, call) => shard.ifMatching("resume", id, filtered("resumeMatching", call)),
+  deleteMatching: (shard, id, call) => shard.ifMatching("delete", id, filtered("deleteMatching", call)),
 };
 
 export class HostOperations implements LocalHost {
@@ -204,6 +209,12 @@ function start(
 ): readonly Promise<unknown>[] {
   if (operation === "send") return shard.sendAll(id, calls);
   return calls.map((call) => APPLY[operation](shard, id, call));
+}
+
+function filtered(operation: HostOperation, call: SentEvent): SentEvent {
+  const { filter, discard } = (call.event ?? {}) as Partial<FilteredRequest>;
+  if (!isKnownFilter(filter)) throw malformed(operation);
+  return { ...call, event: discard, filter };
 }
 
 function malformed(operation: HostOperation): InvalidInput {

@@ -20,6 +20,7 @@ import { withinGeneration } from "./generations.js";
 import { HostOperations } from "./host-operations.js";
 import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "./messages.js";
+import { openEnvelope } from "./older-hosts.js";
 import type { Router } from "./router.js";
 import { ShardKeeper } from "./shard-keeper.js";
 
@@ -138,7 +139,7 @@ export class KindHost {
     const handlerOf = (operation: HostOperation): PreparedHandler => {
       return (input, invocation) => {
         if (operation === "watch") executor.park(invocation.id);
-        return this.#operations.answer(operation, input, invocation);
+        return this.#operations.answer(...openEnvelope(operation, input), invocation);
       };
     };
     const handlers = new Map(HOST_OPERATIONS.map((each) => [actorOperation(kind.name, each), handlerOf(each)]));

@@ -4,15 +4,24 @@ import type { Meta } from "../../protocol/messages.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
-const ACTOR_OPERATIONS = ["create", "send", "get", "explain", "resume", "delete"] as const;
-export type ActorOperation = (typeof ACTOR_OPERATIONS)[number];
+const ACTOR_OPERATIONS = ["create", "import", "send", "get", "explain", "resume", "delete"] as const;
+export type ActorOperation = (typeof ACTOR_OPERATIONS)[number] | FilteredOperation;
+
+/** Variants of `resume` and `delete`, under whose names they travel. They answer false if the actor does not match. */
+export type FilteredOperation = "resumeMatching" | "deleteMatching";
+
+/** The `data` of an item of a `FilteredOperation`. */
+export interface FilteredRequest {
+  readonly filter: ActorFilter;
+  readonly discard?: boolean;
+}
 
 /** The operations that read many shards. They take a `Query`, and answer with a `QueryAnswer`. */
 const QUERY_OPERATIONS = ["list", "count", "deadLetters"] as const;
 export type QueryOperation = (typeof QUERY_OPERATIONS)[number];
 
 export const HOST_OPERATIONS = [...ACTOR_OPERATIONS, ...QUERY_OPERATIONS, "watch", "deliver", "describe"] as const;
-export type HostOperation = (typeof HOST_OPERATIONS)[number];
+export type HostOperation = (typeof HOST_OPERATIONS)[number] | FilteredOperation;
 
 /** A host's answer. A rejection means that the call changed nothing, and `owner` is where to try next. */
 export type Reply<Value> = { readonly value: Value } | { readonly owner: string | null; readonly why: string };

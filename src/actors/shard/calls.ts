@@ -62,12 +62,13 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   const kind = context.kind.name;
   const { head } = stepper;
   const rejection = (code: ActorErrorCode, reason: string): ActorError => new ActorError({ code, kind, id, reason });
-  const checked = (what: string, change: Change | StepFailure): Change | ActorError =>
+  const checked = (what: string, change: Change | StepFailure | ActorError): Change | ActorError =>
     change instanceof StepFailure ? failureError(kind, id, what, change) : change;
   if (call.after?.hasFailed === true)
     return unavailable(kind, id, "an earlier event of the same call failed", "notStarted");
   if (call.type === "get" || call.type === "explain") return {};
-  if (call.type === "create") return head === null ? checked("its creation", creation(stepper, call)) : {};
+  if (call.type === "create" || call.type === "import")
+    return head === null ? checked("its creation", creation(stepper, call)) : {};
   if (call.type === "delete") return head === null ? {} : stepper.deletion();
   if (head === null) return notFound(kind, id);
   if (call.type === "resume") {
@@ -82,11 +83,11 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, cause));
 }
 
-function creation(stepper: Stepper, { argument, meta }: Call): Change | StepFailure {
+function creation(stepper: Stepper, { type, argument, meta }: Call): Change | StepFailure | ActorError {
   try {
-    return stepper.creation(argument, meta);
+    return stepper.creation(argument, meta, type === "import");
   } catch (thrown) {
-    return toFailure(thrown);
+    return type === "import" && thrown instanceof ActorError ? thrown : toFailure(thrown);
   }
 }
 
@@ -124,7 +125,9 @@ function answerOf(
   content: Content | undefined,
 ): ActorView {
   if (type === "explain") return explanationOf(kind.name, record);
-  return type === "create" || type === "send" ? actorAnswerOf(record, isDuplicate, content) : viewOf(record, content);
+  return type === "send" || type === "create" || type === "import"
+    ? actorAnswerOf(record, isDuplicate, content)
+    : viewOf(record, content);
 }
 
 /** An event that fails now may have been applied earlier under the same key. Its caller then gets a duplicate's answer. */

@@ -21,6 +21,8 @@ export interface Shard {
   /** Resolves when the shard has stopped and its claim is released. Never rejects. */
   readonly ended: Promise<ShardEnd>;
   create(id: string, input: unknown, key?: string, meta?: Meta): Promise<ActorAnswer>;
+  /** As `create`, from the result of `encodeImport`. */
+  import(id: string, snapshot: Uint8Array, key?: string, meta?: Meta): Promise<ActorAnswer>;
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer>;
   /**
    * Sends events that must not overtake each other. Once one has failed, the later ones are not applied, and reject with
@@ -36,6 +38,8 @@ export interface Shard {
   resume(id: string, options?: { readonly discard?: boolean }, key?: string, meta?: Meta): Promise<ActorView>;
   /** Resolves with whether the actor existed. */
   delete(id: string, key?: string): Promise<boolean>;
+  /** Resumes or deletes the actor if it matches the call's `filter`. Resolves with false if it does not. */
+  ifMatching(type: "resume" | "delete", id: string, call: SentEvent): Promise<ActorView | boolean>;
   /** Stores the first messages of a batch, at least one. Resolves with the highest number now stored from that source. */
   receive(batch: MessageBatch): Promise<number>;
   /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
@@ -93,7 +97,7 @@ export interface MessagePort {
 export interface StepReport extends ActorAddress {
   readonly revision: number;
   readonly source: StepSource;
-  /** For the source `create` it is `{ type: "xstate.init", input }`. */
+  /** For the source `create` it is `{ type: "xstate.init", input }`, or `{ type: "imported" }`. */
   readonly event: EventObject;
   readonly key: string | undefined;
   readonly atMs: number;

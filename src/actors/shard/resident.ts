@@ -9,6 +9,7 @@ import type { StoredActor } from "../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
+import { takeFilteredCall } from "./filtered-calls.js";
 import { Inbox } from "./inbox.js";
 import { withoutOwnMarks, withRestartsMarked } from "./crash-marks.js";
 import { Invocations } from "./invocations.js";
@@ -156,6 +157,7 @@ export class Resident implements StepOwner, Callee {
     const { stepper } = this;
     if (this.tooNew !== null) return this.#standBack(input, this.tooNew);
     if (input?.type === "amend") return stepper.amend(input);
+    if (isCall(input) && input.filter !== undefined) return takeFilteredCall(this.#context, this, input, input.filter);
     stepper.advance();
     if (input === undefined || input.type === "wake") return;
     if (isCall(input)) takeCall(this.#context, this, input);

@@ -84,6 +84,10 @@ class OwnedShard implements Shard {
     return this.#ask(id, "create", { event: input, key, meta });
   }
 
+  import(id: string, snapshot: Uint8Array, key?: string, meta?: Meta): Promise<ActorAnswer> {
+    return this.#ask(id, "import", { event: snapshot, key, meta });
+  }
+
   send(id: string, event: unknown, key?: string): Promise<ActorAnswer> {
     return this.#ask(id, "send", { event, key });
   }
@@ -117,6 +121,10 @@ class OwnedShard implements Shard {
 
   delete(id: string, key?: string): Promise<boolean> {
     return this.#ask(id, "delete", { event: undefined, key });
+  }
+
+  ifMatching(type: "resume" | "delete", id: string, call: SentEvent): Promise<ActorView | boolean> {
+    return this.#ask(id, type, call);
   }
 
   async receive(batch: MessageBatch): Promise<number> {

@@ -27,6 +27,7 @@ import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
+import { restoreImport } from "./import.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
@@ -96,12 +97,15 @@ export class Stepper {
     this.#restartInvocations(nowMs);
   }
 
-  /** Takes the initial step. The caller adds the change. @throws StepFailure */
-  creation(input: unknown, meta: Meta | undefined): Change {
+  /** Takes the initial step, or imports `input`. The caller adds the change. @throws StepFailure, ActorError */
+  creation(input: unknown, meta: Meta | undefined, isImport = false): Change {
     const incarnation = randomId(this.#context.random, 20);
     const actor = newActor(this.#context, this.#id, incarnation, this.#publisher);
     const atMs = wholeNowMs(this.#context);
-    const result = actor.create(input, this.#context.clock.wallNow());
+    const nowMs = this.#context.clock.wallNow();
+    const result = isImport
+      ? restoreImport(this.#context, this.#id, actor, input as Uint8Array, nowMs)
+      : actor.create(input, nowMs);
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = {
       ...blank,
@@ -112,7 +116,7 @@ export class Stepper {
     };
     const change = this.#changeOf(base, base, result, {
       source: "create",
-      event: { type: "xstate.init", input },
+      event: isImport ? { type: "imported" } : { type: "xstate.init", input },
       meta,
     });
     this.#actor = actor;

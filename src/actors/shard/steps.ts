@@ -5,6 +5,7 @@ import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { StepSource } from "../kind/views.js";
+import type { ActorFilter } from "../state/state.js";
 import type { Validated } from "./checks.js";
 import type { CheckedMessage, EncodedMessage, Undeliverable } from "./messages.js";
 import type { ActorRecord } from "./record.js";
@@ -15,9 +16,11 @@ export interface SentEvent {
   readonly key?: string | undefined;
   /** The headers of the caller's trace. */
   readonly meta?: Meta | undefined;
+  /** What the actor must match for a `resume` or `delete` to apply. */
+  readonly filter?: ActorFilter | undefined;
 }
 
-export type CallType = "create" | "send" | "get" | "explain" | "resume" | "delete";
+export type CallType = "create" | "import" | "send" | "get" | "explain" | "resume" | "delete";
 
 /** Takes the outcome of a call. */
 export interface Answered {
@@ -38,11 +41,12 @@ export class PromisedAnswer<Answer> implements Answered {
 /** A caller's request. */
 export class Call {
   readonly type: CallType;
-  /** The input of `create`, the event of `send` as `Validated`, or whether `resume` discards. */
+  /** The input of `create`, the snapshot of `import`, the event of `send` as `Validated`, or whether `resume` discards. */
   argument: unknown;
   readonly key: string | undefined;
   /** The headers of the caller's trace. */
   readonly meta: Meta | undefined;
+  readonly filter: ActorFilter | undefined;
   /** It is applied only if this call has not failed. */
   readonly after: Call | undefined;
   /** An asynchronous schema has not answered yet. */
@@ -54,11 +58,12 @@ export class Call {
   /** Null once it has its outcome. */
   #caller: Answered | null;
 
-  constructor(type: CallType, { event, key, meta }: SentEvent, caller: Answered, after?: Call) {
+  constructor(type: CallType, { event, key, meta, filter }: SentEvent, caller: Answered, after?: Call) {
     this.type = type;
     this.argument = event;
     this.key = key;
     this.meta = meta;
+    this.filter = filter;
     this.after = after;
     this.#caller = caller;
   }

@@ -1,0 +1,37 @@
+/** Checks the filters of `list`, `count` and the bulk calls, as users give them. */
+import { InvalidOptionError } from "../../errors.js";
+import { instant, list, oneOf, record } from "../../option-checks.js";
+import type { ActorFilter } from "../state/state.js";
+import type { ActorCountOptions } from "./api.js";
+import { statesOf } from "./following.js";
+
+export const FILTER_FIELDS = ["state", "status", "version", "tags", "index", "updatedSinceMs", "updatedBeforeMs"];
+
+/** @throws InvalidOptionError */
+export function filterOf(options: ActorCountOptions): ActorFilter {
+  const { state, status, version, tags, index, updatedSinceMs: since, updatedBeforeMs: before } = options;
+  return {
+    ...(state !== undefined && { states: statesOf(state).map((path) => text("state", path)) }),
+    ...(status !== undefined && { status: oneOf("status", status, ["active", "paused", "done"]) }),
+    ...(version !== undefined && { version: text("version", version) }),
+    ...(tags !== undefined && { tags: list("tags", tags).map((tag) => text("tags", tag)) }),
+    ...(index !== undefined && { index: checkIndex(index) }),
+    // Stored times are whole, so rounding up keeps both comparisons exact.
+    ...(since !== undefined && { updatedSinceMs: Math.ceil(instant("updatedSinceMs", since)) }),
+    ...(before !== undefined && { updatedBeforeMs: Math.ceil(instant("updatedBeforeMs", before)) }),
+  };
+}
+
+function checkIndex(index: NonNullable<ActorFilter["index"]>): NonNullable<ActorFilter["index"]> {
+  for (const [name, value] of Object.entries(record("index", index))) {
+    const isValid = value === null || typeof value === "boolean" || typeof value === "string" || Number.isFinite(value);
+    if (!isValid) throw new InvalidOptionError(`index.${name}`, value, "a string, a finite number, a boolean or null");
+  }
+  return { ...index };
+}
+
+/** @throws InvalidOptionError */
+export function text(option: string, value: string): string {
+  if (typeof value === "string" && value.isWellFormed() && !value.includes("\0")) return value;
+  throw new InvalidOptionError(option, value, "a well-formed string without NUL");
+}
