@@ -63,7 +63,7 @@ const OPERATING: Commands = {
     load: async () => (await import("./terminal/machine.js")).machine,
   },
   actor: {
-    summary: "lists, explains and resumes durable actors, and sends them events",
+    summary: "lists, explains, resumes, deletes and migrates durable actors, and sends them events",
     load: async () => (await import("./terminal/actor.js")).actor,
   },
   serve: {

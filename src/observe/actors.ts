@@ -7,6 +7,7 @@ import { WrongStateError } from "../errors.js";
 import { textOf } from "../mishaps.js";
 import { sourceName } from "../statechart/describe.js";
 import { activeStates } from "../statechart/view.js";
+import { ACTOR_FILTER, countOptionsOf } from "./actor-filter.js";
 import { eventText, handledEvents, innermostText, sentText, stateText } from "./charts.js";
 import { EVENT, eventOf } from "./machines.js";
 import { param, WINDOW } from "./params.js";
@@ -15,7 +16,6 @@ import { reading, serviceAction, type Source } from "./source.js";
 
 const KIND = { kind: param.text };
 const ACTOR = { ...KIND, id: param.text };
-const STATUSES: readonly ActorView["status"][] = ["active", "paused", "done"];
 const DISCARDABLE: ReadonlySet<ActorPause["cause"]> = new Set(["timer", "message"]);
 
 /** A count is kept for a millisecond per so many actors, so a kind with a million is counted every ten seconds. */
@@ -39,13 +39,12 @@ export const ACTOR_READINGS = {
   actors: reading(
     {
       ...KIND,
-      state: param.optional(param.text),
-      status: param.optional(param.oneOf(STATUSES)),
+      ...ACTOR_FILTER,
       after: param.optional(param.text),
       limit: WINDOW.limit,
     },
-    async (source, { kind, limit, state, status, after }) => {
-      const filter = { ...(state && { state }), ...(status && { status }), ...(after && { after }) };
+    async (source, { kind, limit, after, ...given }) => {
+      const filter = { ...countOptionsOf(given), ...(after && { after }) };
       const listed = await ifHosted(source, kind, (handle) =>
         handle.list({ ...filter, ...source.within, limit: limit + 1 }),
       );
@@ -55,6 +54,7 @@ export const ACTOR_READINGS = {
         state: innermostText(actor.states),
         version: actor.version,
         updatedAtMs: actor.updatedAtMs,
+        index: Object.keys(actor.index).length === 0 ? null : payload(actor.index),
       }));
       return { items, next: listed.length > limit ? (items.at(-1)?.id ?? null) : null };
     },
@@ -143,7 +143,7 @@ export const ACTOR_ACTIONS = {
   ),
 };
 
-function handleOf({ endpoint }: Source, kind: string): ActorsOf {
+export function handleOf({ endpoint }: Source, kind: string): ActorsOf {
   return actors(endpoint).of(kind);
 }
 
@@ -157,7 +157,11 @@ async function existing(source: Source, kind: string, id: string): Promise<Actor
  * A call to a kind without a host would wait until its deadline, so the root's list of kinds may end it sooner. The
  * call does not depend on that list, because hosts answer while the root is down.
  */
-function ifHosted<Value>(source: Source, kind: string, call: (handle: ActorsOf) => Promise<Value>): Promise<Value> {
+export function ifHosted<Value>(
+  source: Source,
+  kind: string,
+  call: (handle: ActorsOf) => Promise<Value>,
+): Promise<Value> {
   const answer = call(handleOf(source, kind));
   const listed = actors(source.endpoint).kinds(source.within);
   const checked = listed.then(

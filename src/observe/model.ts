@@ -1,6 +1,7 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
+import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
 import { BULK_RUN_ACTIONS } from "./bulk-runs.js";
 import { EXPLANATION_READINGS } from "./explanations.js";
 import { MACHINE_ACTIONS, MACHINE_READINGS } from "./machines.js";
@@ -21,6 +22,7 @@ export const READINGS = {
   ...NODE_READINGS,
   ...MACHINE_READINGS,
   ...ACTOR_READINGS,
+  ...BULK_ACTOR_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
 };
@@ -29,6 +31,7 @@ export const ACTIONS = {
   ...NODE_ACTIONS,
   ...MACHINE_ACTIONS,
   ...ACTOR_ACTIONS,
+  ...BULK_ACTOR_ACTIONS,
   ...TASK_ACTIONS,
   ...GROUP_ACTIONS,
   ...RUN_ACTIONS,

@@ -33,7 +33,10 @@ const machine = createMachine({
     expired: {},
   },
 });
-const order = actorKind("order", machine, { retry: { maxAttempts: 1 } });
+const order = actorKind("order", machine, {
+  retry: { maxAttempts: 1 },
+  index: ({ context }) => ({ cents: context.cents }),
+});
 const fail = assign(() => {
   throw new Error("out of tape");
 });
@@ -133,6 +136,21 @@ test("dead-letters lists a message without a receiver, and one that resume has d
   expect(JSON.parse(await cli("actor dead-letters parcel --limit 1 --json"))).toMatchObject([
     { to: { kind: "parcel", id: "receiver" }, event: { value: { type: "bad" } } },
   ]);
+});
+
+test("actor resumes and deletes all that match a filter, and rejects an empty one", async () => {
+  const orders = actors(shop).of(order);
+  isBankDown = true;
+  for (const id of ["o-110", "o-111"]) await orders.send(id, { type: "debit" });
+  await expect.poll(() => orders.list({ status: "paused" })).toHaveLength(2);
+  isBankDown = false;
+  expect(await cli("actor resume order --all --state bank")).toBe("2 order actors resumed (state bank)\n");
+  expect(await cli("actor list order --index cents=5 --updated-since 2020-01-01")).toMatch(/^ACTOR .*\no-100 .*\n$/);
+  expect(await cli("actor delete order --all", 2)).toContain("at least one of state, status, index");
+  expect(await cli("actor delete order --all --status active --updated-before=", 2)).toContain("must not be empty");
+  expect(await cli("actor delete order --all --index cents=5")).toBe("1 order actor deleted (index cents)\n");
+  expect(await cli("actor migrate order")).toBe("0 order actors migrated\n");
+  expect((await orders.count()).total).toBe(203);
 });
 
 // These waited for their whole timeout, and then blamed the root.

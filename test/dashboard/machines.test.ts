@@ -1,8 +1,9 @@
 /** Users' machines in a real browser. */
 import { hostname } from "node:os";
 import { beforeAll, expect, test } from "vitest";
-import { createMachine } from "xstate";
+import { createMachine, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
+import { memoryActors } from "../../src/actors/state/memory.js";
 import { startApp } from "../../src/app.js";
 import { dashboard } from "../../src/dashboard.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
@@ -180,6 +181,54 @@ test("a read-only dashboard sends no event and shows no context", async () => {
   stage.mount();
   expect(await post("machine.send", { path: PATH, type: "halt" }, "another-token-of-some-length")).toBe(401);
   expect((await machineAt(stage.client, PATH).get()).value).toHaveProperty("running");
+});
+
+test("actors are filtered by their index, and migrated, resumed and deleted in bulk", async () => {
+  let isDown = true;
+  const charge = fromPromise(() => (isDown ? Promise.reject(new Error("the bank is down")) : Promise.resolve()));
+  const kindOf = (version: string) => {
+    const machine = createMachine({
+      version,
+      context: ({ input }) => ({ region: String(input) }),
+      initial: "charging",
+      states: { charging: { invoke: { src: charge, onDone: "paid" } }, paid: {} },
+    });
+    return actorKind("payment", machine, { retry: { maxAttempts: 1 }, index: ({ context }) => context });
+  };
+  const [hosts, state] = [actors(stage.node("shop.orders.eu-1")), memoryActors()];
+  const payments = actors(stage.client).of("payment");
+  const first = await hosts.host([kindOf("1")], { state });
+  await Promise.all(["north", "south", "north", "west"].map((region, place) => payments.create(`p-${place}`, region)));
+  await expect.poll(() => payments.list({ status: "paused" })).toHaveLength(4);
+  await first.stop();
+  await using _ = await hosts.host([kindOf("2")], { state });
+  isDown = false;
+  const press = (name: string) => stage.page.locator("main").getByRole("button", { name }).click();
+  const filterBy = async (index: string): Promise<void> => {
+    await stage.page.getByLabel("Filter by index").fill(index);
+    await stage.page.keyboard.press("Enter");
+  };
+
+  await stage.open("actors/payment");
+  await press("Migrate all");
+  expect(await stage.confirm()).toBe("4 payment actors migrated");
+  expect(await stage.page.getByRole("button", { name: "Delete all" }).count()).toBe(0);
+  await stage.open("actors/payment?status=paused");
+  await filterBy("region");
+  await stage.sees(/index must be pairs of a name and a value/, "Actors");
+  await filterBy("region=north");
+  await stage.sees(/^(?!.*p-[13]).*p-0.*"region":"north".*p-2/s, "Actors");
+  await stage.look("actors-filtered", "dark", "Actors");
+  await press("Resume all");
+  expect(await stage.confirm()).toBe("2 payment actors resumed (status paused, index region)");
+  await filterBy("region=south");
+  await stage.page.getByLabel("Changed since").fill("2020-01-01");
+  await press("Delete all");
+  await expect.poll(() => stage.page.locator("dialog").innerText()).toMatch(/region=south.*2020-01-01.*list: 1/s);
+  await stage.look("actors-delete");
+  expect(await stage.confirm()).toMatch(/^1 payment actor deleted/);
+  const left = async () => (await payments.list()).map(({ id, states }) => `${id} ${states.join()}`);
+  await expect.poll(left).toEqual(["p-0 paid", "p-2 paid", "p-3 charging"]);
 });
 
 test("the first page of an application lists its replicas by host name, and what needs attention", async () => {

@@ -1,44 +1,56 @@
 /** `fractal-tree actor` */
-import type { Read } from "../../observe/model.js";
+import type { Read, ReadingParams } from "../../observe/model.js";
 import { counted } from "../../observe/words.js";
-import { parseArguments } from "../usage.js";
+import { parseArguments, UsageError } from "../usage.js";
+import { actOnMany, BULK_OPTIONS, FILTER_OPTIONS, filterOf } from "./actor-bulk.js";
 import { read, timeOf } from "./list-page.js";
 import { countText, eventData, historyLines, payloadLines } from "./machine-text.js";
-import { type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
+import { checkSelection, type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
 import { printLines, toJson } from "./text.js";
 import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE =
-  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID | dead-letters KIND";
+  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND --all | migrate KIND | dead-letters KIND";
 const HELP = `Lists and controls durable actors.
 
   kinds                the kinds, with their hosts and the number of actors in each state
   list KIND            the actors that match the filter, sorted by id
   explain KIND ID      the actor's state, context, timers and recent events, and why it is paused
   send KIND ID TYPE    sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
-  resume KIND ID       continues a paused actor
+  resume KIND ID|--all continues a paused actor, or all paused actors that match the filter
+  delete KIND --all    deletes all actors that match the filter, for good
+  migrate KIND         migrates all unfinished actors of older versions now, so that added timers fire
   dead-letters KIND    the messages between actors that were given up, newest first; at most 200
 
   --state STATE        filter: such as unpaid or paid.packing
   --status STATUS      filter: active, paused or done
+  --index NAME=VALUE   filter: a field of the kind's index. Repeat it for more fields
+  --updated-since TIME   filter: last changed at or after this time, such as 2026-03-01 or 2026-03-01T08:00Z
+  --updated-before TIME  filter: last changed before this time
+  --all                acts on every actor that matches the filter, which must not be empty
+  --per-second-max N   with --all and migrate: how many actors are changed in a second. Default: 1000
   --limit N            how many to list. Default: 50
   --discard            with resume: drops the timer or message that paused the actor
-  --reason TEXT        recorded with resume`;
+  --reason TEXT        recorded with resume, delete and migrate`;
 const TEXT = { type: "string" } as const;
 const OPTIONS = {
   ...VISIT_OPTIONS,
-  state: TEXT,
-  status: TEXT,
+  ...FILTER_OPTIONS,
+  ...BULK_OPTIONS,
   limit: TEXT,
   reason: TEXT,
   discard: { type: "boolean" },
 } as const;
+const FILTER = Object.keys(FILTER_OPTIONS);
+const OF_MANY = [...FILTER, ...Object.keys(BULK_OPTIONS), "reason"];
 const VERBS = {
   kinds: { words: [], flags: [] },
-  list: { words: ["KIND"], flags: ["state", "status", "limit"] },
+  list: { words: ["KIND"], flags: [...FILTER, "limit"] },
   explain: { words: ["KIND", "ID"], flags: [] },
   send: { words: ["KIND", "ID", "TYPE", "[INPUT]"], flags: [] },
-  resume: { words: ["KIND", "ID"], flags: ["discard", "reason"] },
+  resume: { words: ["KIND", "[ID]"], flags: [...OF_MANY, "discard"] },
+  delete: { words: ["KIND"], flags: OF_MANY },
+  migrate: { words: ["KIND"], flags: ["per-second-max", "reason"] },
   "dead-letters": { words: ["KIND"], flags: ["limit"] },
 };
 
@@ -72,12 +84,17 @@ export async function actor(args: readonly string[]): Promise<number> {
   if (flags.help === true) return printHelp(USAGE, HELP);
   const verb = verbOf(VERBS, { flags, words }, USAGE);
   const [, kind = "", id = "", type = "", input] = words;
-  const { state, status, discard, reason } = flags;
+  const { all, discard, reason } = flags;
+  const filter = filterOf(flags);
+  if (verb === "delete" && all !== true) throw new UsageError("give --all with a filter", USAGE);
+  if (verb === "resume") checkSelection(words[2], all, filter, USAGE);
+  if (verb === "migrate" || verb === "delete" || (verb === "resume" && all === true))
+    return actOnMany(verb, kind, flags, USAGE);
   const limit = limitOf(flags, USAGE);
   const data = await eventData(input, USAGE);
   return visit({ flags, usage: USAGE }, async (here) => {
     if (verb === "kinds") return printRows(flags, await read(here, "actorKinds", {}), KIND_COLUMNS);
-    if (verb === "list") return printList({ ...flags, limit }, pagesOf(here, { kind, state, status }), ACTOR_COLUMNS);
+    if (verb === "list") return printList({ ...flags, limit }, pagesOf(here, { kind, ...filter }), ACTOR_COLUMNS);
     if (verb === "send") return printAction(here, flags, "actor.send", { kind, id, type, data });
     if (verb === "resume") return printAction(here, flags, "actor.resume", { kind, id, discard, reason });
     if (verb === "dead-letters")
@@ -88,7 +105,7 @@ export async function actor(args: readonly string[]): Promise<number> {
 }
 
 /** Actors are paged by the last id. Each call of the returned function reads the next page. */
-function pagesOf(here: Visit, filter: { kind: string; state: string | undefined; status: string | undefined }) {
+function pagesOf(here: Visit, filter: ReadingParams<"actors">) {
   let after: string | undefined;
   return async (range: { readonly offset: number; readonly limit: number }) => {
     const { items, next } = await read(here, "actors", { ...filter, after, limit: range.limit });

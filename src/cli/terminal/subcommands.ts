@@ -1,6 +1,6 @@
 /** Runs a command of the form `fractal-tree NOUN VERB …`, such as `task retry`. */
 import type { Window } from "../../observe/lists.js";
-import type { ActionName, ActionParams } from "../../observe/model.js";
+import type { ActionName, ActionParams, Done } from "../../observe/model.js";
 import { LIMIT_MAX } from "../../observe/params.js";
 import type { Source } from "../../observe/source.js";
 import { formatTable } from "../format.js";
@@ -64,10 +64,12 @@ export async function printAction<Name extends ActionName>(
   { json }: Output,
   action: Name,
   params: ActionParams<Name>,
-): Promise<void> {
+): Promise<Done<Name>> {
   const onProgress = progressPrinter({ json });
-  const done: { readonly effect: string } = await observer.act(action, params, { who, onProgress });
-  printLines([json === true ? toJson({ action, by: who, ...done }) : done.effect]);
+  const done = await observer.act(action, params, { who, onProgress });
+  const shown: { readonly effect: string } = done;
+  printLines([json === true ? toJson({ action, by: who, ...shown }) : shown.effect]);
+  return done;
 }
 
 /** Prints a line to stderr for each tenth of a bulk action, except the last. */

@@ -58,7 +58,7 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
 Without --storage, runs are read from the tree's store, or FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.
 With it, the schema names the tree, and messages travel by PostgreSQL unless --servers or NATS_URL is given.`;
 
-type Flags = ConnectionFlags &
+export type Flags = ConnectionFlags &
   StorageFlags &
   ClientFlags & {
     readonly "timeout-ms"?: string | undefined;
@@ -104,7 +104,7 @@ export function wholeNumber(flag: string, text: string, usage: string): number {
 }
 
 /** Resolves to the exit code. @throws UsageError */
-export async function visit(plan: Plan, act: (visit: Visit) => Promise<void>): Promise<number> {
+export async function visit(plan: Plan, act: (visit: Visit) => Promise<unknown>): Promise<number> {
   const { signal, exitCode, end } = interruptible();
   const unread = new AbortController();
   process.stdout.on("error", () => unread.abort());
@@ -118,7 +118,7 @@ export async function visit(plan: Plan, act: (visit: Visit) => Promise<void>): P
   }
 }
 
-async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<void>) {
+async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: (visit: Visit) => Promise<unknown>) {
   const timeoutMs = wholeNumber("timeout-ms", flags["timeout-ms"] ?? "10000", usage);
   if (path !== undefined) assertPath("PATH", path);
   const { database, application, ...target } = await openTarget(flags, usage, timeoutMs);

@@ -3,6 +3,7 @@ import type { Read } from "../../../observe/model.js";
 import { payloadText } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count } from "../format.js";
+import { actorFilter, BulkActors, FilterInputs, MigrateAll } from "../parts/bulk-actors.js";
 import { Badge, Card, Heading, NodeLink, Table, Time } from "../parts/layout.js";
 import { hrefWith, OpenById, StateFilter, useSteady } from "../parts/lists.js";
 import { MachineChartCard } from "../parts/machine-chart.js";
@@ -32,7 +33,7 @@ function Details({ of }: { of: Kind }) {
     <>
       <StateFilter counts={counts.byStatus} name="status" list="after" />
       <MachineChartCard chart={chart} active={[...byState.keys()]} tone="active" counts={byState} />
-      <Actors kind={kind} byState={byState} />
+      <Actors kind={kind} byState={byState} hasOlder={hasOlderActors(of)} />
       <div class="columns">
         <Card title="Hosts">
           <Table
@@ -55,9 +56,22 @@ function Details({ of }: { of: Kind }) {
   );
 }
 
-function Actors({ kind, byState }: { kind: string; byState: ReadonlyMap<string, number> }) {
-  const { state = "", status, after } = route.value.query;
-  const live = useSteady("actors", { kind, state, status, after, limit: 25 });
+function hasOlderActors({ counts, hosts }: Kind): boolean {
+  return Object.keys(counts.byVersion).some((stored) => hosts.some(({ version }) => version !== stored));
+}
+
+function Actors({
+  kind,
+  byState,
+  hasOlder,
+}: {
+  kind: string;
+  byState: ReadonlyMap<string, number>;
+  hasOlder: boolean;
+}) {
+  const { state = "", after } = route.value.query;
+  const filter = actorFilter();
+  const live = useSteady("actors", { kind, ...filter, after, limit: 25 });
   const next = live.value?.next;
   const tools = (
     <>
@@ -76,12 +90,15 @@ function Actors({ kind, byState }: { kind: string; byState: ReadonlyMap<string, 
             </option>
           ))}
       </select>
+      <BulkActors kind={kind} filter={filter} />
+      {hasOlder && <MigrateAll kind={kind} />}
       {after && <a href={hrefWith({ after: "" })}>First page</a>}
       {next && <a href={hrefWith({ after: next })}>Next page</a>}
     </>
   );
   return (
     <Card title="Actors" tools={tools}>
+      <FilterInputs />
       <Loaded live={live}>
         {({ items }) => (
           <Table
@@ -93,6 +110,9 @@ function Actors({ kind, byState }: { kind: string; byState: ReadonlyMap<string, 
               Status: (actor) => <Status of={actor.status} />,
               State: (actor) => <Prose>{actor.state}</Prose>,
               Version: ({ version }) => <Name of={version} />,
+              ...(items.some(({ index }) => index?.kind === "shown") && {
+                Index: ({ index }) => <Prose>{payloadText(index)}</Prose>,
+              }),
               Changed: ({ updatedAtMs }) => <span class="muted">{age(updatedAtMs)} ago</span>,
             }}
           />
