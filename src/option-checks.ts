@@ -107,13 +107,17 @@ export function known(option: string, value: object, names: readonly string[]): 
   const unknown = Object.keys(value).find((name) => !names.includes(name));
   if (unknown === undefined) return;
   const name = option === "options" ? unknown : `${option}.${unknown}`;
-  throw new InvalidOptionError(
-    name,
-    (value as Record<string, unknown>)[unknown],
-    `one of the options ${names.join(", ")}`,
-    // The value is left out: under a misspelt name, it may be a password.
-    `got an unknown name${suggestionFor(unknown, names)}`,
-  );
+  const problem = `got an unknown name${suggestionFor(unknown, names)}`;
+  // The value is left out: under a misspelt name, it may be a password.
+  throw new InvalidOptionError(name, undefined, `one of the options ${names.join(", ")}`, problem);
+}
+
+/** As `known`, for a function that may be called with an address, and its password, in place of its options. */
+export function knownOptions(options: unknown, names: readonly string[]): void {
+  if (typeof options === "object" && options !== null && !Array.isArray(options) && !(options instanceof URL))
+    return known("options", options, names);
+  const [rule, problem] = [`an object with the options ${names.join(", ")}`, "got another kind of value"];
+  throw new InvalidOptionError("options", undefined, rule, problem);
 }
 
 /** Suggests the name that differs only in case, the order of letters, or a suffix such as a unit. */

@@ -7,7 +7,18 @@ import { WARNING_NAME } from "../mishaps.js";
 import type { NodeExtension } from "../node/node.js";
 import { GuardedLogger } from "../node/options/guarded.js";
 import type { Logger, NodeOptions } from "../node/options/options.js";
-import { abortSignal, atLeast, callable, delay, flag, known, list, record, withMethods } from "../option-checks.js";
+import {
+  abortSignal,
+  atLeast,
+  callable,
+  delay,
+  flag,
+  known,
+  knownOptions,
+  list,
+  record,
+  withMethods,
+} from "../option-checks.js";
 import type { SqlPool } from "../postgres/session.js";
 import { assertToken } from "../protocol/path.js";
 import type { HostingOptions } from "../services/host/hosting-options.js";
@@ -114,11 +125,7 @@ const FAILOVER_MIN_MS = 3_000;
 
 /** @throws InvalidOptionError, InvalidPathError */
 export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
-  // The error must not quote a connection string.
-  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { name, storage }");
-  // The error keeps the value of an unknown option, which may be a URL with a password.
-  const types = Object.entries(record("options", options)).map(([name, value]) => [name, typeof value] as const);
-  known("options", Object.fromEntries(types), OPTIONS);
+  knownOptions(options, OPTIONS);
   assertToken("name", options.name);
   const address = storageAddressOf(options);
   const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000, startTimeoutMs = 60_000 } = options;

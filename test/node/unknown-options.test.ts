@@ -1,5 +1,6 @@
+import { inspect } from "node:util";
 import { expect, test, vi } from "vitest";
-import { known } from "../../src/option-checks.js";
+import { known, knownOptions } from "../../src/option-checks.js";
 import { World } from "./kit.js";
 
 test.for([
@@ -11,6 +12,17 @@ test.for([
   expect(check).toThrow(`got an unknown name; did you mean ${meant}?`);
   expect(check).not.toThrow("hunter2");
 });
+
+const ADDRESS = "postgresql://ada:hunter2@db/shop";
+
+test.for([[{ url: ADDRESS }], [ADDRESS], [new URL(ADDRESS)], [[ADDRESS]]])(
+  "the error for wrong options keeps their password in none of its fields (%#)",
+  ([options]) => {
+    const check = (): void => knownOptions(options, ["connectionString"]);
+    expect(check).toThrow(expect.objectContaining({ code: "INVALID_OPTION", value: undefined }));
+    expect(check).toThrow(expect.toSatisfy((error) => !inspect(error).includes("hunter2")));
+  },
+);
 
 test("until() warns about an unknown option, and still waits", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});

@@ -1,7 +1,6 @@
 /** Logs in PostgreSQL. */
-import { atLeast, delay } from "../../option-checks.js";
+import { atLeast, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
-import { checkOptionNames } from "../../postgres/option-names.js";
 import { assertPath } from "../../protocol/path.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
@@ -42,7 +41,7 @@ const STATEMENT_TIMEOUT_MIN_MS = 5_000;
  * ```
  */
 export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
-  checkOptionNames(options, OPTIONS);
+  knownOptions(options, OPTIONS);
   const { silenceMs = 3_000, leaseMs = 10_000, ...address } = options;
   atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
   const timeoutMs = Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs);

@@ -12,9 +12,8 @@ import { createHash } from "node:crypto";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../../errors.js";
 import { callUser, codeOf, surface } from "../../mishaps.js";
-import { callable } from "../../option-checks.js";
+import { callable, knownOptions } from "../../option-checks.js";
 import { type Address, Connections } from "../../postgres/connections.js";
-import { checkOptionNames } from "../../postgres/option-names.js";
 import { assertToken } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -65,7 +64,7 @@ const CONTROL = {
  * ```
  */
 export async function postgresTransport(options: PostgresTransportOptions): Promise<Transport> {
-  checkOptionNames(options, ["connectionString", "pool", "tree", "namespace", "onError"]);
+  knownOptions(options, ["connectionString", "pool", "tree", "namespace", "onError"]);
   const { tree, namespace = "ft", onError = () => {}, ...address } = options;
   assertToken("tree", tree);
   assertToken("namespace", namespace);

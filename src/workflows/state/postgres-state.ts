@@ -6,7 +6,7 @@ import type { WorkflowName } from "../../../machines/workflows/definition.js";
 import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
-import { atLeast, delay, known, record } from "../../option-checks.js";
+import { atLeast, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { isLockTimeout } from "../../postgres/errors.js";
 import { GENERATION } from "../../postgres/generation.js";
@@ -61,16 +61,7 @@ export interface PostgresState extends StateManager, AsyncDisposable {
  * ```
  */
 export function postgresState(options: PostgresStateOptions = {}): PostgresState {
-  // The error must not quote a connection string.
-  if (typeof options === "string") throw new InvalidOptionError("options", "string", "an object: { connectionString }");
-  known("options", record("options", options), [
-    "connectionString",
-    "pool",
-    "schema",
-    "autoMigrate",
-    "leaseMs",
-    "writeTimeoutMs",
-  ]);
+  knownOptions(options, ["connectionString", "pool", "schema", "autoMigrate", "leaseMs", "writeTimeoutMs"]);
   const leaseMs = Math.ceil(delay("leaseMs", options.leaseMs ?? 10_000));
   atLeast("leaseMs", leaseMs, "what a few statements take", 100);
   const writeTimeoutMs = Math.ceil(delay("writeTimeoutMs", options.writeTimeoutMs ?? 20_000));

@@ -1,6 +1,6 @@
 /** Durable actors in PostgreSQL. */
 import { withDeadline } from "../../../async/deadline.js";
-import { delay, known, positiveInteger, record } from "../../../option-checks.js";
+import { delay, knownOptions, positiveInteger } from "../../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../../postgres/database.js";
 import { assertToken } from "../../../protocol/path.js";
 import { randomId } from "../../../time/clock.js";
@@ -44,8 +44,7 @@ const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", 
  * ```
  */
 export function postgresActors(options: PostgresActorsOptions = {}): PostgresActorState {
-  // A connection string in place of the options must not be quoted in the error: it may contain the password.
-  known("options", record("options", typeof options === "string" ? (typeof options as never) : options), OPTIONS);
+  knownOptions(options, OPTIONS);
   const { shards = 64, concurrency = 3, statementTimeoutMs = 30_000, ...address } = options;
   shardCount(shards);
   positiveInteger("concurrency", concurrency);
