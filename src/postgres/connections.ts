@@ -1,10 +1,8 @@
 /** Opens connections that their user keeps, such as one that listens. `Database` lends connections for one statement. */
 import { InvalidOptionError, type StateManagerError } from "../errors.js";
-import { propertyOf } from "../mishaps.js";
 import { Checkout } from "./checkout.js";
 import { limitOf, sizeOf } from "./connection-limit.js";
-import { checkAddress, createPool, type DatabaseOptions } from "./database.js";
-import { secretsIn, toStateError } from "./errors.js";
+import { checkAddress, createPool, type DatabaseOptions, explainError } from "./database.js";
 import type { SqlPool } from "./session.js";
 
 export type Address = Pick<DatabaseOptions, "connectionString" | "pool">;
@@ -40,8 +38,7 @@ export class Connections {
 
   /** Returns the error with a remedy and without the password. */
   explain(error: unknown): StateManagerError {
-    const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = this.#address;
-    return toStateError(error, secretsIn(connectionString));
+    return explainError(error, this.#address);
   }
 
   /** Call it once. */

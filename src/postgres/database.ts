@@ -208,7 +208,7 @@ export class Database {
       return result;
     } catch (error) {
       checkout.release(true); // PG3
-      throw this.#explain(error);
+      throw explainError(error, this.#options);
     } finally {
       this.#connections -= 1;
     }
@@ -223,16 +223,17 @@ export class Database {
         this.#options.pool ?? (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max)));
       return await Checkout.from(pool, this.silenceMs, signal);
     } catch (thrown) {
-      const error = this.#explain(thrown);
+      const error = explainError(thrown, this.#options);
       if (this.#connections === 0) this.#limit.rejectWaiting(error);
       throw error;
     }
   }
+}
 
-  #explain(error: unknown): StateManagerError {
-    const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = this.#options;
-    return toStateError(error, secretsIn(connectionString));
-  }
+/** Returns the error with a remedy and without the password of the address. */
+export function explainError(error: unknown, address: DatabaseOptions): StateManagerError {
+  const { pool, connectionString = propertyOf(propertyOf(pool, "options"), "connectionString") } = address;
+  return toStateError(error, secretsIn(connectionString));
 }
 
 /** Loads `pg` only now, so that programs without PostgreSQL need not install it. */
