@@ -1,14 +1,15 @@
 /** Connects an application to NATS. */
-import { codeOf, propertyOf, textOf } from "../mishaps.js";
+import { codeOf, propertyOf } from "../mishaps.js";
 import type { Transport } from "../transport/transport.js";
 import type { Closers } from "./closers.js";
 import type { ResolvedAppOptions } from "./options.js";
+import { transportErrorLogger } from "./transport-errors.js";
 import { untilReachable } from "./waiting.js";
 
 export async function openNats(options: ResolvedAppOptions, closers: Closers, signal: AbortSignal): Promise<Transport> {
-  const { name, nats = "", logger } = options;
+  const { name, nats = "" } = options;
   const { connectNats } = await import("../transport/connect-nats.js");
-  const onError = (err: Error): void => logger.warn({ event: "app.transportError", app: name, err }, textOf(err));
+  const onError = transportErrorLogger(options);
   const given = typeof nats === "string" ? { servers: nats } : nats;
   const connect = async (): Promise<Transport> => closers.add(await connectNats({ onError, ...given, tree: name }));
   return untilReachable(connect, isUnreachable, options, signal);

@@ -15,6 +15,7 @@ import type { ResolvedAppOptions } from "./options.js";
 import { Registration } from "./registration.js";
 import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
+import { transportErrorLogger } from "./transport-errors.js";
 import { untilReachable } from "./waiting.js";
 
 /** Actors and workflows share one pool. The log and the transport have a connection each beside it. */
@@ -58,9 +59,9 @@ async function openTransport(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<Transport> {
-  const { name, nats, listenUrl, schema, logger } = options;
+  const { name, nats, listenUrl, schema } = options;
   if (nats !== undefined) return openNats(options, closers, signal);
-  const onError = (err: Error): void => logger.warn({ event: "app.transportError", app: name, err }, textOf(err));
+  const onError = transportErrorLogger(options);
   const listening = listenUrl === undefined ? address : { connectionString: listenUrl };
   const connect = async (): Promise<Transport> =>
     closers.add(await postgresTransport({ ...listening, tree: name, namespace: schema, onError }));
