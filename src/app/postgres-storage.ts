@@ -2,6 +2,7 @@
 import { postgresActors } from "../actors/state/postgres/postgres-actors.js";
 import { postgresLog } from "../log/postgres/postgres-log.js";
 import { codeOf, propertyOf, textOf } from "../mishaps.js";
+import { POOL_SIZE } from "../postgres/connection-limit.js";
 import type { Address } from "../postgres/connections.js";
 import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
@@ -18,8 +19,6 @@ import { timeoutsOf } from "./timeouts.js";
 import { transportErrorLogger } from "./transport-errors.js";
 import { untilReachable } from "./waiting.js";
 
-/** Actors and workflows share one pool. The log and the transport have a connection each beside it. */
-const POOL_SIZE = 10;
 const STATEMENT_TIMEOUT_MS = 30_000;
 const READ_ONLY = "25006";
 
@@ -31,6 +30,7 @@ export async function openPostgres(
 ): Promise<AppStorage> {
   const { name, schema = "fractal_tree", autoMigrate = true } = options;
   const { silenceMs, leaseMs } = timeoutsOf(options);
+  // Actors and workflows share one pool. The log and the transport have a connection each beside it.
   const pool = address.pool ?? (await createPool(address.connectionString, POOL_SIZE));
   if (address.pool === undefined) closers.add({ close: () => pool.end() });
   const shared = { pool, schema, autoMigrate };

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { InvalidOptionError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import { flag } from "../option-checks.js";
-import { limitOf } from "../postgres/connection-limit.js";
+import { sizeOf } from "../postgres/connection-limit.js";
 import type { Address } from "../postgres/connections.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import type { SqlPool } from "../postgres/session.js";
@@ -52,8 +52,7 @@ function isNatsAddress(nats: unknown): boolean {
 function checkPool(pool: SqlPool): SqlPool {
   if (propertyOf(pool, "connectionParameters") !== undefined)
     throw new InvalidOptionError("storage", "object", RULE, "got a Client of pg");
-  const size = limitOf(pool).max + 1;
-  if (size >= POOL_SIZE_MIN) return pool;
+  if (sizeOf(pool) >= POOL_SIZE_MIN) return pool;
   throw new InvalidOptionError("storage", "object", `a pool with max >= ${POOL_SIZE_MIN}`, "got a smaller one");
 }
 

@@ -2,8 +2,8 @@
 import { propertyOf } from "../mishaps.js";
 import type { SqlPool } from "./session.js";
 
-/** The default of `pg`, also assumed for a pool that does not reveal its size. */
-const POOL_SIZE = 10;
+/** The default of `pg`. It is the size of our own pools, and is assumed for a pool that does not reveal its size. */
+export const POOL_SIZE = 10;
 
 interface Waiter {
   readonly resolve: () => void;
