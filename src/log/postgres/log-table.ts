@@ -31,12 +31,10 @@ const REQUIRE_PRIMARY = "case when pg_is_in_recovery() then txid_current() end";
 export class LogTable {
   readonly #database: Database;
   readonly #name: string;
-  readonly #timeoutMs: number;
 
-  constructor(database: Database, name: string, timeoutMs: number) {
+  constructor(database: Database, name: string) {
     this.#database = database;
     this.#name = name;
-    this.#timeoutMs = timeoutMs;
   }
 
   /** Appends the records, and returns the position that they follow. */
@@ -109,6 +107,6 @@ export class LogTable {
   }
 
   #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {
-    return this.#database.heartbeat(statement, [this.#name, ...values], this.#timeoutMs);
+    return this.#database.heartbeat(statement, [this.#name, ...values]);
   }
 }

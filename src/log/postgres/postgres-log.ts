@@ -44,8 +44,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
   knownOptions(options, OPTIONS);
   const { silenceMs = 3_000, leaseMs = 10_000, ...address } = options;
   atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
-  const timeoutMs = Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs);
-  const database = new Database(address, LOG_LEDGER, timeoutMs, timeoutMs);
+  const database = new Database(address, LOG_LEDGER, 0, Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs));
   const opened = new Set<OpenLog>();
   const close = async (): Promise<void> => {
     await Promise.all(Array.from(opened, (log) => log.close()));
@@ -57,7 +56,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     recordBytesMax: RECORD_BYTES_MAX,
     open: (name, reader) => {
       assertPath("name", name);
-      const table = new LogTable(database, name, timeoutMs);
+      const table = new LogTable(database, name);
       const log = new OpenPostgresLog({ name, table, reader, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
       opened.add(log);
       void log.ended.then(() => opened.delete(log));
