@@ -96,19 +96,32 @@ export async function applicationName(storage: Storage, { tree }: StorageFlags, 
   );
 }
 
-/** Whether the application's messages travel by NATS, which is so if a NATS address is given. @throws UsageError */
-export function usesNats(flags: ConnectionFlags, usage: string): boolean {
+/** @throws UsageError */
+export function hasNatsAddress(flags: ConnectionFlags, usage: string): boolean {
   if ((flags.servers ?? environment("NATS_URL")) !== undefined) return true;
   const stray = Object.keys(CONNECTION_OPTIONS).find((flag) => flag !== "tree" && flag in flags);
   if (stray !== undefined) throw new UsageError(`--${stray} needs --servers (or NATS_URL) beside --storage`, usage);
   return false;
 }
 
-/** What to check if the root does not answer: the command may listen where the replicas do not talk. */
+/**
+ * Whether the messages of the running replicas travel by NATS. While none runs, a NATS address selects NATS.
+ *
+ * @throws StateManagerError, also if they use NATS and there is no address
+ */
+export async function usesNats(storage: Storage, hasAddress: boolean, timeoutMs: number): Promise<boolean> {
+  const statement = `select to_json(transport = 'nats')::text as json from ${quotedSchema(storage.schema)}.replicas
+    where renewed_at between now() - lease and now() + lease limit 1`;
+  const [isOnNats = hasAddress] = await withSession(storage, timeoutMs, (session) =>
+    queryJson<boolean>(session, statement),
+  );
+  if (hasAddress || !isOnNats) return isOnNats;
+  throw new StateManagerError("the replicas have the option nats", "give that address by --servers or NATS_URL");
+}
+
+/** What to check if the root does not answer. */
 export function silentRootAdvice(isOnNats: boolean): string {
-  return isOnNats
-    ? "start a replica; if the application has no option nats, leave out --servers and unset NATS_URL"
-    : "start a replica; if the application has the option nats, give that address by --servers or NATS_URL";
+  return `start a replica${isOnNats ? ", and check that --servers or NATS_URL is the application's option nats" : ""}`;
 }
 
 /** Joins the replicas' messages in PostgreSQL; disposing closes the transport. @throws StateManagerError */

@@ -124,7 +124,7 @@ test("the dashboard shows the runs in the database, and ends at a signal", async
   expect(await ended).toMatchObject({ code: 143, stderr: "" });
 });
 
-test("beside a NATS address, messages travel by NATS and runs are read from the database", async () => {
+test("messages travel as those of the replicas do, and runs are read from the database", async () => {
   await using nats = await startNatsServer();
   await using app = await start({ ...HOSTED, name: "fleet", schema: "fleet", nats: nats.url });
   await app.workflows.start("approval", { id: "by-nats" });
@@ -133,7 +133,11 @@ test("beside a NATS address, messages travel by NATS and runs are read from the 
   const findings = await cli(`doctor --servers ${nats.url}`, env);
   expect(findings).toMatch(/^exit 0\n.*ok +server.*ok +tree.*ok +runs +PostgreSQL/s);
   expect(findings).not.toMatch(/JetStream|notify/);
-  await expect.poll(() => cli("tree --timeout-ms 500", env)).toMatch(/^exit 1\n.*give that address by --servers/);
+  for (const command of ["tree", "doctor"])
+    expect(await cli(command, env)).toMatch(/^exit 1\n.*give that address by --servers/s);
+  const withStrayAddress = { FRACTAL_TREE_STORAGE: urlOf(), NATS_URL: nats.url };
+  expect(await cli("tree", withStrayAddress)).toMatch(/^exit 0\n.*\nshop /);
+  expect(await cli("doctor", withStrayAddress)).toMatch(/ok +notify.*ok +tree/s);
   expect(await cli(`tree --tree fleet --servers ${nats.url}`)).toMatch(/^exit 0\n.*\nfleet /);
 });
 

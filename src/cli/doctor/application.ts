@@ -2,7 +2,14 @@
 import { textOf } from "../../mishaps.js";
 import type { Transport } from "../../transport/transport.js";
 import { postgresState } from "../../workflows/state/postgres-state.js";
-import { applicationName, openNotifications, silentRootAdvice, type Storage, withSession } from "../storage.js";
+import {
+  applicationName,
+  openNotifications,
+  silentRootAdvice,
+  type Storage,
+  usesNats,
+  withSession,
+} from "../storage.js";
 import { checkDatabase, checkTables } from "./database.js";
 import { attempt, type Examination, examineNats } from "./examination.js";
 import { type Finding, judged } from "./finding.js";
@@ -17,7 +24,7 @@ export interface AppExamination {
   readonly timeoutMs: number;
   /** As whom to look at the application of this name. */
   readonly clientOf: (name: string) => { readonly root: string; readonly name: string; readonly treeId: string };
-  /** The checks of NATS for the application of this name; null if PostgreSQL carries its messages. */
+  /** The checks of NATS for the application of this name; null if no NATS address is given. */
   readonly natsOf: ((name: string) => Examination) | null;
 }
 
@@ -32,14 +39,17 @@ export async function* examineApplication(plan: AppExamination): AsyncIterable<F
   const readTables = () => withSession(storage, timeoutMs, (session) => checkTables(session, storage.schema));
   yield* await attempt("tables", readTables, STORAGE_CURE);
   let name: string;
+  let isOnNats: boolean;
   try {
     name = await applicationName(storage, { tree: plan.tree }, timeoutMs);
+    isOnNats = await usesNats(storage, natsOf !== null, timeoutMs);
   } catch (error) {
     yield { check: "application", status: "fail", found: textOf(error), cure: STORAGE_CURE };
     return;
   }
   yield judged("application", `the schema ${storage.schema} belongs to ${name}`);
-  for await (const finding of natsOf === null ? examineNotifications(plan, name) : examineNats(natsOf(name))) {
+  const findings = isOnNats && natsOf !== null ? examineNats(natsOf(name)) : examineNotifications(plan, name);
+  for await (const finding of findings) {
     // An application's runs are in its tables. The store matters only if a restored log has left stuck runs in it.
     if (finding.check !== "runs" || finding.status !== "ok") yield finding;
   }

@@ -5,7 +5,7 @@ import { clientPermissions, natsPermissions } from "../../transport/nats-permiss
 import { rejectFlags } from "../backup/shared.js";
 import { CLIENT_OPTIONS, CONNECTION_HELP, CONNECTION_OPTIONS, identityOf, natsOptionsOf } from "../connection.js";
 import { environment, present, visitedDatabase } from "../environment.js";
-import { type Storage, STORAGE_HELP, STORAGE_OPTIONS, storageOf, usesNats } from "../storage.js";
+import { hasNatsAddress, type Storage, STORAGE_HELP, STORAGE_OPTIONS, storageOf } from "../storage.js";
 import { printable, toJson } from "../terminal/text.js";
 import { parseOptions, UsageError } from "../usage.js";
 import { type AppExamination, examineApplication } from "./application.js";
@@ -97,16 +97,16 @@ function timeoutOf({ "timeout-ms": timeout = "5000" }: Flags): number {
 }
 
 function appPlanOf(flags: Flags, storage: Storage): AppExamination {
-  const isOnNats = usesNats(flags, USAGE);
+  const hasAddress = hasNatsAddress(flags, USAGE);
   rejectFlags(flags, ["root", "js-domain", "js-api-prefix"], "with --storage", USAGE);
   const ofNats = ["node", "monitor", "direct", "direct-to", ...Object.keys(OF_NODE)];
-  if (!isOnNats) rejectFlags(flags, ofNats, "with --storage and no NATS address", USAGE);
+  if (!hasAddress) rejectFlags(flags, ofNats, "with --storage and no NATS address", USAGE);
   return {
     storage,
     tree: flags.tree,
     timeoutMs: timeoutOf(flags),
     clientOf: (name) => identityOf({ ...flags, root: name }, name),
-    natsOf: isOnNats ? (name) => ({ ...planOf({ ...flags, tree: name, root: name }), apiPrefix: null }) : null,
+    natsOf: hasAddress ? (name) => ({ ...planOf({ ...flags, tree: name, root: name }), apiPrefix: null }) : null,
   };
 }
 

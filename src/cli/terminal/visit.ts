@@ -29,6 +29,7 @@ import { environment, visitedDatabase } from "../environment.js";
 import { interruptible } from "../interruption.js";
 import {
   applicationName,
+  hasNatsAddress,
   openNotifications,
   silentRootAdvice,
   STORAGE_HELP,
@@ -56,7 +57,7 @@ const VISIT_HELP = `  --json               JSON, one value on each line; a failu
   --tree-id ID         the nodes' option treeId, if they have one
 
 Without --storage, runs are read from the tree's store, or FRACTAL_TREE_POSTGRES_URL and FRACTAL_TREE_POSTGRES_SCHEMA.
-With it, the schema names the tree, and messages travel by PostgreSQL unless --servers or NATS_URL is given.`;
+With it, the schema names the tree, and --servers or NATS_URL is used if the replicas have the option nats.`;
 
 export type Flags = ConnectionFlags &
   StorageFlags &
@@ -167,8 +168,9 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
 async function openTarget(flags: Flags, usage: string, timeoutMs: number): Promise<Target> {
   const storage = storageOf(flags, usage);
   if (storage === undefined) return { transport: await openTransport(flags, usage), database: visitedDatabase() };
-  const isOnNats = usesNats(flags, usage);
+  const hasAddress = hasNatsAddress(flags, usage);
   const tree = await applicationName(storage, flags, timeoutMs);
+  const isOnNats = await usesNats(storage, hasAddress, timeoutMs);
   return {
     transport: await (isOnNats ? openTransport({ ...flags, tree }, usage) : openNotifications(storage, tree)),
     database: { ...storage, autoMigrate: false },
