@@ -34,6 +34,22 @@ it("lists the unexpired records of the kind's other hosts, and no claim sees the
   expect((await kind.claim(0)).counters.size).toBe(0);
 });
 
+it("gives each of the records that are written together the others of its own kind", async () => {
+  const state = postgresActors({ pool: admin });
+  const [cart, user] = [await state.open("cart"), await state.open("user")];
+  const wanted = [
+    [cart, "a"],
+    [user, "b\0"],
+    [cart, "c"],
+    [cart, "c"],
+    [user, "d"],
+  ] as const;
+  const announceAll = () => Promise.all(wanted.map(async ([kind, name]) => kind.announce?.(name, 600_000)));
+  await announceAll();
+  const names = (await announceAll()).map((records) => records?.map(({ name }) => name));
+  expect(names).toEqual([["c"], ["d"], ["a"], ["a"], ["b\0"]]);
+});
+
 it("host() rejects on a read-only connection", async () => {
   const readOnly = `${connectionString}&options=${encodeURIComponent("-c default_transaction_read_only=on")}`;
   await expect(hostAt(readOnly)).rejects.toThrow("connect to the primary");

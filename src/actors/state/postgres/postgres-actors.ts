@@ -2,13 +2,15 @@
 import { withDeadline } from "../../../async/deadline.js";
 import { delay, knownOptions, positiveInteger } from "../../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../../postgres/database.js";
+import { GroupCommit } from "../../../postgres/group-commit.js";
 import { assertToken } from "../../../protocol/path.js";
 import { randomId } from "../../../time/clock.js";
 import { realClock } from "../../../time/real-clock.js";
 import { shardCount } from "../names.js";
-import type { ActorState, KindStore, OpenKindOptions, ShardStore } from "../state.js";
+import type { ActorState, KindStore, OpenKindOptions, PresenceRecord, ShardStore } from "../state.js";
 import { ClaimStatements } from "./claim-statements.js";
 import { PostgresKind } from "./postgres-kind.js";
+import { announce, type Announcement } from "./presence.js";
 import { LEDGER } from "./schema.js";
 import { Statements } from "./statements.js";
 
@@ -32,6 +34,8 @@ interface KindRow {
 }
 
 const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "shards", "concurrency", "statementTimeoutMs"];
+/** Of one statement. */
+const ANNOUNCEMENTS_MAX = 100;
 
 /**
  * Stores durable actors in PostgreSQL 12 or newer, through the `pg` package. A sleeping actor takes no memory in its host.
@@ -51,6 +55,11 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
   const database = new Database(address, LEDGER, delay("statementTimeoutMs", statementTimeoutMs));
   const sql = new Statements(database, statementTimeoutMs);
   const lanes = Math.min(concurrency, database.connectionsMax);
+  const announcements = new GroupCommit<Announcement, readonly PresenceRecord[]>({
+    lanes,
+    shareOf: () => 1 / ANNOUNCEMENTS_MAX,
+    write: (group) => announce(sql, group),
+  });
   const claims = new Set<ShardStore>();
   const sqlOf = (generation: string): Statements =>
     new ClaimStatements(database, statementTimeoutMs, generation, () => {
@@ -62,7 +71,7 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
     const what = `the opening of the kind ${kind} in PostgreSQL`;
     const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
-    return new PostgresKind({ ...row, sql, sqlOf, kind, lanes, clock, claims });
+    return new PostgresKind({ ...row, sql, sqlOf, announcements, kind, lanes, clock, claims });
   };
   const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
     withDeadline(

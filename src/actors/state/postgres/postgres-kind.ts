@@ -22,7 +22,7 @@ import type {
 import { writeGroup } from "./commit-group.js";
 import { ACTOR_COLUMNS, actorOf, type ActorRow, SUMMARY_COLUMNS, summaryOf, type SummaryRow } from "./encoding.js";
 import { type ClaimRow, type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
-import { announce } from "./presence.js";
+import type { Announcement } from "./presence.js";
 import { count, deadLetters, page } from "./queries.js";
 import { readGroup } from "./read-group.js";
 import { LEDGER } from "./schema.js";
@@ -32,6 +32,8 @@ export interface PostgresKindOptions {
   readonly sql: Statements;
   /** The statements for the claims of one generation of the server. */
   readonly sqlOf: (generation: string) => Statements;
+  /** Shared by all kinds. */
+  readonly announcements: GroupCommit<Announcement, readonly PresenceRecord[]>;
   readonly kind: string;
   readonly shards: number;
   readonly identity: string;
@@ -79,7 +81,7 @@ export class PostgresKind implements KindStore {
   }
 
   announce(name: string, ttlMs: number): Promise<readonly PresenceRecord[]> {
-    return announce(this.#options.sql, this.kind, name, ttlMs);
+    return this.#options.announcements.add({ kind: this.kind, name, ttlMs });
   }
 
   async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {
