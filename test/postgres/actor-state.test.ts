@@ -10,6 +10,7 @@ import { conformsToActorState } from "../actors/state/conformance.js";
 import { actor, COMMITTED, FENCED, idsOf } from "../actors/state/samples.js";
 import { eventually } from "../support/eventually.js";
 import { findPostgres, startPostgres } from "../support/postgres.js";
+import { countedPool } from "./counted-pool.js";
 
 let connectionString: string;
 let admin: Pool;
@@ -171,6 +172,41 @@ describe("a commit", () => {
     await untilWaiting(2);
     await unblock();
     expect((await (await claiming).load(["a"])).actors.size).toBe(1);
+  });
+});
+
+describe("the idle shards of several kinds", () => {
+  async function claimAll(prefix: string) {
+    const { pool, statements } = countedPool(connectionString);
+    const state = postgresActors({ pool, shards: 4 });
+    const kinds = await Promise.all(["a", "b", "c"].map((name) => state.open(prefix + name)));
+    const shards = await Promise.all(kinds.flatMap((kind) => [0, 1, 2, 3].map((shard) => kind.claim(shard))));
+    statements.length = 0;
+    return { kinds, shards, statements };
+  }
+
+  it("share one statement for their presence, one to confirm their claims, and one to find nothing expired", async () => {
+    const { kinds, shards, statements } = await claimAll("idle_");
+    await Promise.all(kinds.map(async (kind) => kind.announce?.("host", 1_000)));
+    expect(statements.splice(0)).toHaveLength(1);
+    expect(await Promise.all(shards.map((shard) => shard.commit({})))).toEqual(shards.map(() => COMMITTED));
+    expect(statements.splice(0)).toHaveLength(1);
+    const outcomes = await Promise.all(shards.map((shard) => shard.expire(1)));
+    expect(outcomes).toEqual(shards.map(() => ({ ...COMMITTED, ids: [], hasMore: false })));
+    expect(statements).toHaveLength(1);
+  });
+
+  it("each get their own answer from a shared statement", async () => {
+    const { shards } = await claimAll("mixed_");
+    const rival = await open("mixed_b");
+    await shards[2]?.commit({ actors: [actor("due", { expiresAtMs: 5 }), actor("later", { expiresAtMs: 6 })] });
+    await rival.claim(1);
+    const confirmed = await Promise.all(shards.map((shard) => shard.commit({})));
+    expect(confirmed).toEqual(shards.map((_, place) => (place === 5 ? FENCED : COMMITTED)));
+    await rival.claim(3);
+    const outcomes = await Promise.all(shards.map((shard) => shard.expire(5)));
+    const expired = outcomes.map((outcome) => (outcome.status === "committed" ? outcome.ids.join() : outcome.status));
+    expect(expired).toEqual(["", "", "due", "", "", "fenced", "", "fenced", "", "", "", ""]);
   });
 });
 

@@ -12,6 +12,7 @@ import { ClaimStatements } from "./claim-statements.js";
 import { PostgresKind } from "./postgres-kind.js";
 import { announce, type Announcement } from "./presence.js";
 import { LEDGER } from "./schema.js";
+import { ShardChecks } from "./shard-checks.js";
 import { Statements } from "./statements.js";
 
 export interface PostgresActorsOptions extends DatabaseOptions {
@@ -65,13 +66,18 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     new ClaimStatements(database, statementTimeoutMs, generation, () => {
       for (const claim of claims) if (claim.generation === generation) void claim.release();
     });
+  let latest: { readonly generation: string; readonly checks: ShardChecks } | undefined;
+  const checksOf = (generation: string): ShardChecks => {
+    if (latest?.generation !== generation) latest = { generation, checks: new ShardChecks(sqlOf(generation), lanes) };
+    return latest.checks;
+  };
   const open = async (kind: string, given: OpenKindOptions = {}): Promise<KindStore> => {
     assertToken("kind", kind);
     const { shards: wanted = shards, clock = realClock, random = Math.random, ...wait } = given;
     const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
     const what = `the opening of the kind ${kind} in PostgreSQL`;
     const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
-    return new PostgresKind({ ...row, sql, sqlOf, announcements, kind, lanes, clock, claims });
+    return new PostgresKind({ ...row, sql, checksOf, announcements, kind, lanes, clock, claims });
   };
   const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
     withDeadline(

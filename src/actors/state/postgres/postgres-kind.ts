@@ -26,12 +26,13 @@ import type { Announcement } from "./presence.js";
 import { count, deadLetters, page } from "./queries.js";
 import { readGroup } from "./read-group.js";
 import { LEDGER } from "./schema.js";
+import type { ShardChecks } from "./shard-checks.js";
 import type { Statements } from "./statements.js";
 
 export interface PostgresKindOptions {
   readonly sql: Statements;
-  /** The statements for the claims of one generation of the server. */
-  readonly sqlOf: (generation: string) => Statements;
+  /** What the claims of all kinds share within one generation of the server. */
+  readonly checksOf: (generation: string) => ShardChecks;
   /** Shared by all kinds. */
   readonly announcements: GroupCommit<Announcement, readonly PresenceRecord[]>;
   readonly kind: string;
@@ -101,17 +102,19 @@ export class PostgresKind implements KindStore {
   }
 
   #connect(generation: string): KindConnection {
-    const { kind, lanes, sqlOf } = this.#options;
-    const sql = sqlOf(generation);
+    const { kind, lanes, checksOf } = this.#options;
+    const checks = checksOf(generation);
+    const { sql } = checks;
     return {
       kind,
       generation,
       sql,
+      checks,
       commits: new GroupCommit({ lanes, shareOf: ({ share }) => share, write: (group) => this.#write(sql, group) }),
       reads: new GroupCommit({
         lanes,
         shareOf: ({ ids, keys }) => (1 + ids.length + keys.length) / READ_ROWS,
-        write: (group) => readGroup(sql, kind, group),
+        write: (group) => readGroup(checks, kind, group),
       }),
     };
   }

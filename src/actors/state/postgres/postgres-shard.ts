@@ -16,6 +16,7 @@ import { shareOf } from "./commit-group.js";
 import type { ShardCommit } from "./group-rows.js";
 import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
 import type { ShardRead, ShardReading } from "./read-group.js";
+import type { ShardChecks } from "./shard-checks.js";
 import type { Statements } from "./statements.js";
 
 /** What `actors_claim` returns. */
@@ -43,11 +44,13 @@ export interface KindConnection {
   readonly kind: string;
   readonly generation: string;
   readonly sql: Statements;
+  readonly checks: ShardChecks;
   readonly commits: GroupCommit<QueuedCommit, CommitOutcome>;
   readonly reads: GroupCommit<ShardRead, ShardReading>;
 }
 
 const FENCED = { status: "fenced" } as const;
+const NOTHING_EXPIRED: ExpireOutcome = { status: "committed", ids: [], hasMore: false };
 
 /** The rows of each table that one call of `expire` deletes. */
 const EXPIRY_BATCH = 2_000;
@@ -97,8 +100,14 @@ export class PostgresShard implements ShardStore {
 
   async expire(nowMs: number): Promise<ExpireOutcome> {
     if (this.hasEnded) return FENCED;
-    const { sql, kind } = this.#connection;
-    const values = [kind, this.shard, this.token, toTime(Math.floor(nowMs)), EXPIRY_BATCH];
+    const { sql, checks, kind } = this.#connection;
+    const [shard, token, now] = [this.shard, this.token, toTime(Math.floor(nowMs))];
+    try {
+      if (await checks.hasNothingToExpire({ kind, shard, token, now })) return NOTHING_EXPIRED;
+    } catch (error) {
+      return { status: "failed", error: error as Error };
+    }
+    const values = [kind, shard, token, now, EXPIRY_BATCH];
     const written = await sql.write<{ ids: readonly string[]; hasMore: boolean } | null>("actors_expire", values);
     if (written.status !== "written") return this.#noted(written);
     if (written.row === null) return this.#noted(FENCED);

@@ -1,6 +1,7 @@
 /** Answers the reads of several shards of one kind with one call of `actors_load`. */
 import type { ActorKey, Loaded, StoredActor } from "../state.js";
 import { actorOf, type ActorRow, fromText, toJsonList } from "./encoding.js";
+import type { ShardChecks, Tokens } from "./shard-checks.js";
 import type { Statements } from "./statements.js";
 
 export interface ShardRead {
@@ -17,7 +18,7 @@ export interface ShardReading extends Loaded {
 interface Answer {
   readonly actors: readonly ActorRow[] | null;
   readonly keys: readonly (readonly [id: string, key: string])[] | null;
-  readonly tokens: readonly (readonly [shard: number, token: number])[] | null;
+  readonly tokens: Tokens;
 }
 
 /** A statement for more actors than this first asks for their sizes, which costs the server a plan. */
@@ -25,14 +26,18 @@ const UNSIZED_IDS_MAX = 32;
 /** Such a statement loads no further actor once it has this many bytes. */
 const LOAD_BYTES_MAX = 2_097_152;
 
-export async function readGroup(sql: Statements, kind: string, group: readonly ShardRead[]): Promise<ShardReading[]> {
+export async function readGroup(
+  checks: ShardChecks,
+  kind: string,
+  group: readonly ShardRead[],
+): Promise<ShardReading[]> {
   const wanted = group.flatMap(({ ids }) => ids);
-  const [answer, count] = await load(sql, wanted.length, [
-    kind,
-    toJsonList(wanted),
-    toJsonList(group.flatMap(({ keys }) => keys.map(({ id, key }) => ({ i: id, k: key })))),
-    toJsonList(group.flatMap(({ tokenOf }) => tokenOf ?? [])),
-  ]);
+  const wantedKeys = group.flatMap(({ keys }) => keys.map(({ id, key }) => ({ i: id, k: key })));
+  const shards = group.flatMap(({ tokenOf }) => tokenOf ?? []);
+  const [answer, count]: readonly [Answer, number] =
+    wanted.length === 0 && wantedKeys.length === 0
+      ? [{ actors: null, keys: null, tokens: await checks.tokens({ kind, shards }) }, 0]
+      : await load(checks.sql, wanted.length, [kind, toJsonList(wanted), toJsonList(wantedKeys), toJsonList(shards)]);
   const found = new Map((answer.actors ?? []).map((row) => [fromText(row[0]), row]));
   const stored = new Set((answer.keys ?? []).map(([id, key]) => `${fromText(id)}\0${fromText(key)}`));
   const tokens = new Map(answer.tokens);
