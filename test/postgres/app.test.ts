@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
+import { join } from "node:path";
 import { inspect, promisify } from "node:util";
 import { Client, Pool } from "pg";
 import { beforeAll, expect, it } from "vitest";
@@ -78,6 +79,19 @@ it("rejects another application's schema, and leaves nothing open", async () => 
   await expect(startApp({ name: "florist", storage, schema: "owned" })).rejects.toThrow(/"bakery".*another schema/);
   expect([await count("owned.application where name = 'bakery'"), await count("owned.replicas")]).toEqual([1, 0]);
   await expectNoConnection();
+});
+
+it("opens the tables of format 1, and reads their owner and replicas", async () => {
+  const dump = join(import.meta.dirname, "frozen", "app-format-1.sql");
+  await promisify(execFile)(join(await findPostgres(), "psql"), ["-Xq", "-v", "ON_ERROR_STOP=1", "-f", dump, storage]);
+  const setUp = { storage, schema: "format_1" };
+  await expect(startApp({ ...setUp, name: "florist" })).rejects.toThrow(/"shop".*another schema/);
+  await admin.query("update format_1.replicas set renewed_at = now() - interval '1 hour'");
+  await admin.query("update format_1.replicas set renewed_at = now(), lease = '1 hour' where id like '651d%'");
+  await using app = await startApp({ ...setUp, name: "shop" });
+  expect(app.health.ready).toBe(true);
+  // The two expired rows are gone, and the new replica has joined the live one.
+  expect([await count("format_1.replicas"), await count("format_1.replicas where id like '651d%'")]).toEqual([2, 1]);
 });
 
 it.each(["fractal_tree", "unborn"])(
