@@ -1,14 +1,10 @@
 /** Opens the transport and the storage of an application, for each of the five set-ups. */
 import { logActors } from "../actors/state/log/log-actors.js";
-import type { Log } from "../log/log.js";
 import { memoryLog } from "../log/memory-log.js";
 import { memoryTransport } from "../transport/memory.js";
-import type { Transport } from "../transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
-import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
-import { timeoutsOf } from "./timeouts.js";
 
 /** No other process can take a folder over, so a stall is no reason to give up its log. */
 const FOLDER_SILENCE_MS = 3_600_000;
@@ -25,10 +21,8 @@ export async function openStorage(
     return openPostgres(address.database, options, closers, signal);
   }
   if (address.kind === "jetstream") {
-    const { jetStreamLog } = await import("../log/jet-stream-log.js");
-    const transport = await openNats(options, closers, signal);
-    const { silenceMs, leaseMs } = timeoutsOf(options);
-    return onLog(transport, jetStreamLog(transport, { silenceMs, leaseMs }), closers);
+    const { openJetStream } = await import("./jet-stream-storage.js");
+    return openJetStream(options, closers, signal);
   }
   const transport = closers.add(memoryTransport({ tree: name, clock }));
   if (address.kind === "memory")
@@ -37,9 +31,5 @@ export async function openStorage(
   const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
   const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS, onWarning }));
   await log.ready({ signal });
-  return onLog(transport, log, closers);
-}
-
-function onLog(transport: Transport, log: Log, closers: Closers): AppStorage {
   return { transport, log, actors: closers.add(logActors(log)), workflows: undefined };
 }

@@ -1,5 +1,6 @@
 /** `startApp` in the two set-ups with NATS, and the change from one transport to the other. */
 import { inspect } from "node:util";
+import { connect } from "@nats-io/transport-node";
 import { Pool } from "pg";
 import { beforeAll, expect, it } from "vitest";
 import { startApp } from "../../src/app.js";
@@ -29,6 +30,21 @@ const on = (name: string) => ({ name, storage, schema: name, failoverMs: 3_000 }
 
 it.concurrent("runs the shop on JetStream", async () => {
   expect(await runShopTwice({ name: "streams", storage: "jetstream", nats })).toEqual([]);
+});
+
+// Each new stream waits before it gets a leader, and the first start once took these waits one after the other.
+it.concurrent("creates the streams of new kinds before it waits for a root", async () => {
+  const cancel = new AbortController();
+  const info = (fields: { readonly event?: string }): void => {
+    if (fields.event === "app.leading") cancel.abort(new Error("cancelled"));
+  };
+  const [logger, signal] = [{ ...recorder().logger, info }, cancel.signal];
+  const starting = startShop({ name: "early", storage: "jetstream", nats, failoverMs: 3_000, logger, signal });
+  await expect(starting).rejects.toThrow("cancelled");
+  const connection = await connect({ servers: nats });
+  const answer = await connection.request("$JS.API.STREAM.NAMES").finally(() => connection.close());
+  const { streams } = answer.json<{ readonly streams: readonly string[] }>();
+  expect(streams.filter((name) => /early.*counter/.test(name))).toHaveLength(8);
 });
 
 it.concurrent("runs the shop on PostgreSQL and NATS", async () => {
