@@ -5,7 +5,7 @@
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts`, `trail.ts`, `rate-limits.ts`, `pauses.ts`, `coalescing.ts`,
- * `counters.ts` and `retention.ts`.
+ * `counters.ts`, `retention.ts`, `holds.ts` and `handoffs.ts`.
  */
 import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
@@ -96,6 +96,8 @@ export class Board extends Draft<TaskNotice> {
   readonly counters = new Counters();
   /** This decision writes what a root of version 2 would misread. */
   usesFlowControl = false;
+  /** This decision writes what a root of version 3 would misread. */
+  usesHandoffs = false;
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
   /** Fast because: to look up tables by their names was a fifth of a decision. */
@@ -105,6 +107,8 @@ export class Board extends Draft<TaskNotice> {
   readonly loads = this.table("loads");
   readonly queues = this.table("queues");
   readonly dead = this.table("dead");
+  readonly kept = this.table("kept");
+  readonly holds = this.table("holds");
   readonly paused = this.table("paused");
   readonly starting = this.table("starting");
   readonly #stands = this.table("stands");
@@ -158,17 +162,17 @@ export class Board extends Draft<TaskNotice> {
   }
 
   has(id: string): boolean {
-    return this.tasks.get(id) !== undefined || this.dead.get(id) !== undefined;
+    return this.tasks.get(id) !== undefined || this.dead.get(id) !== undefined || this.kept.get(id) !== undefined;
   }
 
-  /** The row of a dead task that has moved to the archive, unless an older root has since reused its id. */
+  /** The row of a dead or held task that has moved to an archive, unless an older root has since reused its id. */
   archived(id: string): DeadRow | undefined {
-    const row = this.dead.get(id) as DeadRow | undefined;
+    const row = (this.dead.get(id) ?? this.kept.get(id)) as DeadRow | undefined;
     return row === undefined || this.tasks.get(id) !== undefined ? undefined : row;
   }
 
   row(id: string): TaskRow {
-    return (this.tasks.get(id) as TaskRow | undefined) ?? (this.dead.get(id) as DeadRow)[0];
+    return (this.tasks.get(id) as TaskRow | undefined) ?? (this.archived(id) as DeadRow)[0];
   }
 
   isPaused(type: string): boolean {

@@ -12,6 +12,7 @@ import {
   successorOf,
 } from "./coalescing.js";
 import { endEarly, shortEnd } from "./ends.js";
+import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
 import { dequeue, findQueue, queueFor } from "./queues.js";
 import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
@@ -189,6 +190,7 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
   const dueMs = retryDueMs(board, task);
   restore(board, id);
+  withdrawResult(board, id);
   board.move(id, "task.redriven", {
     attempts: 0,
     interruptions: 0,

@@ -26,6 +26,8 @@ export interface TaskDescription extends TaskSummary {
   readonly createdMs: number;
   /** When a delayed task is due, in milliseconds since 1970; null in any other state. */
   readonly dueMs: number | null;
+  /** The durable actor that started it with `fromTask`. */
+  readonly actor?: { readonly kind: string; readonly id: string };
   /** The node that created it, if known. */
   readonly by: string | null;
   readonly priority: number;

@@ -5,6 +5,7 @@ import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
 import { endLatest, replacedMessage, successorOf } from "./coalescing.js";
 import type { TaskFailure } from "./descriptions.js";
+import { offerResult } from "./holds.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
 import { keepEnd } from "./retention.js";
@@ -35,7 +36,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   const whole: TaskEnd = { type: "task.ended", id, state, round: stand.round, message, by, result };
   const end = shortEnd(board, whole);
   endBlocking(board, end);
-  board.notify(task.creator, end);
+  if (!offerResult(board, id)) board.notify(task.creator, end);
   const followers = board.followers(id);
   for (const lease of followers) board.notify(lease, shortEnd(board, end));
   if (followers.length > 0) board.delete("follows", id);

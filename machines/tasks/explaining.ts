@@ -20,6 +20,7 @@ export function describeTask(board: Board, id: string): TaskDescription {
   const { attempts, interruptions } = stand;
   const known = { createdMs, by, priority, cost, needs, attempts, attemptsMax, interruptions };
   const progress = board.progress(id);
+  const actor = board.row(id)[1]?.actor;
   return {
     ...summaryOf(task, stand),
     explanation: explain(board, id),
@@ -27,6 +28,7 @@ export function describeTask(board: Board, id: string): TaskDescription {
     ...known,
     dueMs: stand.state === "delayed" ? dueMsOf(board, task, stand) : null,
     ...(progress !== undefined && { progress }),
+    ...(actor !== undefined && { actor }),
     failures: board.failures(id),
   };
 }

@@ -90,6 +90,34 @@ export interface TaskWish extends Partial<TaskTerms> {
   readonly runAtMs?: number;
 }
 
+/** The durable actor that has started a task. */
+export interface TaskActor {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** The start of a task that is held for an actor. With `refusal`, no task is created, and the refusal is the result. */
+export interface HeldTaskStart {
+  readonly sequence: number;
+  readonly task: TaskWish & { readonly actor: TaskActor };
+  readonly refusal?: Refusal;
+}
+
+/** Releases a held task, and with `isCancel` also cancels it. */
+export interface HeldTaskEnd {
+  readonly sequence: number;
+  readonly task: string;
+  readonly isCancel: boolean;
+}
+
+export interface HeldTaskResult {
+  readonly task: string;
+  /** The id of the actor. */
+  readonly actor: string;
+  readonly meta: TaskMeta | null;
+  readonly outcome: TaskEnd | { readonly refusal: Refusal };
+}
+
 export interface TaskTerms {
   readonly input: unknown;
   /** Headers for the handler. */
@@ -222,6 +250,13 @@ export type TaskRequest =
   | { readonly type: "worker.block"; readonly worker: string; readonly task: TaskWish; readonly message: string }
   /** The answer to the notice of this name. */
   | { readonly type: "worker.doubted" }
+  /** See `handoffs.ts`. */
+  | { readonly type: "handoff.start"; readonly source: string; readonly starts: readonly HeldTaskStart[] }
+  | { readonly type: "handoff.end"; readonly source: string; readonly ends: readonly HeldTaskEnd[] }
+  | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
+  /** Lists those of the tasks that have ended again, as the latest results. */
+  | { readonly type: "handoff.offer"; readonly tasks: readonly string[] }
+  | { readonly type: "handoff.read"; readonly source: string; readonly after: number }
   | { readonly type: "task.stats" }
   | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
@@ -286,6 +321,8 @@ export type TaskNotice =
   /** The claim is void: the handler is to end, and to say so. */
   | ({ readonly type: "task.revoked"; readonly message: string } & ClaimName)
   | TaskEnd
+  /** The source has a new result to read. */
+  | { readonly type: "handoff.ended"; readonly source: string }
   /** The type is paused: the worker gives back its tasks that have not started. */
   | { readonly type: "task.recalled"; readonly taskType: string }
   /** Another process at the same path has registered by this id. */
@@ -333,6 +370,15 @@ export type TaskAnswer =
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
   | { readonly type: "task.pinned" }
+  /** `through` is the last sequence number that has been taken. */
+  | { readonly type: "handoff.taken"; readonly through: number }
+  | { readonly type: "handoff.noted" }
+  | {
+      readonly type: "handoff.results";
+      readonly results: readonly HeldTaskResult[];
+      readonly last: number;
+      readonly hasMore: boolean;
+    }
   | { readonly type: "task.swept"; readonly count: number; readonly rest: SweepRest | null }
   | { readonly type: "type.switched"; readonly isChanged: boolean }
   | ({ readonly type: "type.listed" } & Page<PausedType>)

@@ -3,9 +3,12 @@
  *
  * A dead task that leaves `ends` moves whole into `dead`, and its idempotency key into `dead keys`. There it has limits
  * of its own, so successes cannot evict it. To a root that does not know these tables it is simply forgotten.
+ *
+ * A task that is to be forgotten while an actor holds it moves whole into `kept`, until the actor releases it.
  */
 import { type Board, weigh } from "./board.js";
 import { forgetLatest } from "./coalescing.js";
+import { holdOf } from "./holds.js";
 import { INLINE_BYTES_MAX, type TaskEnd } from "./requests.js";
 import { type DeadRow, type EndRow, toStand } from "./rows.js";
 
@@ -28,6 +31,7 @@ export function keepEnd(board: Board, end: TaskEnd): void {
 /** Its creator may still have to fetch the result, or moving it would overfill the record. */
 function isToStay(board: Board, id: string): boolean {
   const [[state, sinceMs], , , result] = board.ends.get(id) as EndRow;
+  if (board.isFull && holdOf(board, id) !== undefined) return true;
   return state === "dead"
     ? board.isFull
     : weigh(result) > INLINE_BYTES_MAX && board.nowMs - board.past(sinceMs) < FETCH_MS;
@@ -50,17 +54,29 @@ function evict(board: Board, id: string): void {
   // An older root may have reused the id.
   dropDead(board, id);
   if (end[0][0] === "dead") archive(board, id, end, key);
-  else forgetLatest(board, id, board.row(id));
+  else {
+    forgetLatest(board, id, board.row(id));
+    if (holdOf(board, id) !== undefined) keep(board, id, wholeRow(board, id, end));
+  }
   if (key !== null && board.get("keys", key) === id) board.delete("keys", key);
   board.tasks.delete(id);
   board.ends.delete(id);
   for (const table of ["failures", "progress"]) board.drop(table, id);
 }
 
-function archive(board: Board, id: string, end: EndRow, key: string | null): void {
+function keep(board: Board, id: string, row: DeadRow): void {
+  board.kept.set(id, row);
+  board.count(weigh(row));
+}
+
+function wholeRow(board: Board, id: string, end: EndRow): DeadRow {
   const head = [board.row(id), end, board.failures(id)] as const;
   const progress = board.progress(id);
-  const row: DeadRow = progress === undefined ? head : [...head, progress];
+  return progress === undefined ? head : [...head, progress];
+}
+
+function archive(board: Board, id: string, end: EndRow, key: string | null): void {
+  const row = wholeRow(board, id, end);
   board.dead.set(id, row);
   board.count(weigh(row));
   if (key !== null) board.set("dead keys", key, id);
@@ -74,6 +90,7 @@ export function forgetDead(board: Board): void {
     const diedMs = toStand((board.dead.get(id) as DeadRow)[1][0]).sinceMs;
     const untilMs = board.dead.size > deadMax ? board.nowMs : board.past(diedMs) + deadMs;
     if (untilMs > board.nowMs || board.isFull) return board.wakeAt("dead", untilMs);
+    if (holdOf(board, id) !== undefined) keep(board, id, board.dead.get(id) as DeadRow);
     dropDead(board, id);
   }
 }
@@ -94,6 +111,7 @@ export function restore(board: Board, id: string): void {
   const [task, end, failures] = row;
   const key = task[1]?.idempotencyKey ?? null;
   dropDead(board, id);
+  board.drop("kept", id);
   board.add(id, task);
   board.ends.set(id, end);
   board.count(weigh(row));

@@ -1,7 +1,7 @@
 /** What the log keeps of each task: lists instead of objects, and no defaults. The names of the fields would be most of a record. */
 import type { TaskFailure } from "./descriptions.js";
 import type { Needs } from "./fitting.js";
-import type { TaskTerms, TaskWish } from "./requests.js";
+import type { TaskActor, TaskTerms, TaskWish } from "./requests.js";
 import type { TaskState } from "./task.js";
 
 export interface Task extends TaskTerms {
@@ -30,6 +30,7 @@ type Terms = Partial<Omit<TaskTerms, "input">> & {
   readonly replacedBy?: string;
   /** `delayMs` leads to a date that `runAt` gave. Older roots ignore it. */
   readonly hasDate?: true;
+  readonly actor?: TaskActor;
 };
 
 export const NO_NEEDS: Needs = Object.freeze({});

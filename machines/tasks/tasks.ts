@@ -23,6 +23,7 @@ import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
+import { endHeld, offerAgain, readHeld, startHeld, watchHeld } from "./handoffs.js";
 import { healthOf } from "./health.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
 import { pauseType, resumeType } from "./pauses.js";
@@ -51,6 +52,8 @@ const DEFAULTS: TasksLimits = {
 
 /** The layout with rate limits, pauses, debounce, replace and retry policies. A log has it once one of them is used. */
 const FLOW_CONTROL_VERSION = 3;
+/** The layout with tasks that are held for actors. A log has it once an actor has started a task. */
+const HANDOFFS_VERSION = 4;
 
 const HOST = { lease: "", caller: null };
 
@@ -64,7 +67,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   return {
     name: "tasks",
     version: 2,
-    latestVersion: FLOW_CONTROL_VERSION,
+    latestVersion: HANDOFFS_VERSION,
     // A bulk operation or a resume is one small request, and a log's records may be smaller than TK7 assumes.
     maySpanRecords: true,
     // Version 1 had other rows: only a board that was never used is the same.
@@ -74,6 +77,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
       const outcome = answer(board, proposal.request);
       if ("refusal" in outcome) return outcome;
       const decision = concluded(board).answering(outcome);
+      if (board.usesHandoffs) return { ...decision, version: HANDOFFS_VERSION };
       return board.usesFlowControl ? { ...decision, version: FLOW_CONTROL_VERSION } : decision;
     },
     left: byHost(endLease),
@@ -153,6 +157,16 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return listWorkers(board, request);
     case "worker.describe":
       return { type: "worker.described", worker: describeWorker(board, request.worker) };
+    case "handoff.start":
+      return startHeld(board, request);
+    case "handoff.end":
+      return endHeld(board, request);
+    case "handoff.watch":
+      return watchHeld(board, request);
+    case "handoff.offer":
+      return offerAgain(board, request);
+    case "handoff.read":
+      return readHeld(board, request);
     case "trail.read":
       return readTrail(board, request);
     case "trail.confirm":

@@ -6,6 +6,7 @@ import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
+import { forgetWatcher } from "./holds.js";
 import { forgetReader } from "./trail.js";
 
 /** It replaces one of the same path and id, which keeps what it runs: its process may be finishing that during a deploy (TK4). */
@@ -80,6 +81,7 @@ export function ask(board: Board, worker: Worker, count: number): void {
 /** The client has ended: all that its workers had goes on elsewhere (TK5). They go first, or they would get each other's tasks. */
 export function endLease(board: Board, lease: string): void {
   forgetReader(board, lease);
+  forgetWatcher(board, lease);
   board.drop("doubted", lease);
   for (const [id] of board.entries(`of ${lease}`)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);

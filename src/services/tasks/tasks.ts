@@ -20,6 +20,7 @@ import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
+import { HeldTasks } from "./held-tasks.js";
 import type { CancelTaskOptions, Task, TaskActionOptions, TaskDetails, Tasks } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
 import { reasonOf, RemoteBoard } from "./task-board.js";
@@ -66,6 +67,10 @@ export function tasks(node: Endpoint, options?: ServiceOptions): Tasks {
   return serviceOf(node, options);
 }
 
+export function heldTasksOf(node: Endpoint): HeldTasks {
+  return serviceOf(node).held;
+}
+
 const UNFINISHED: readonly TaskState[] = ["delayed", "limited", "waiting", "running"];
 const REDRIVABLE: readonly TaskState[] = ["dead", "cancelled", "expired"];
 const NO_CLAIMS = { count: 0, meanWaitMs: 0, maxWaitMs: 0 };
@@ -73,6 +78,7 @@ const NO_CLAIMS = { count: 0, meanWaitMs: 0, maxWaitMs: 0 };
 const UNCOUNTED: Pick<TasksStats, "claims" | "pushes"> = { claims: { ...NO_CLAIMS, lost: 0 }, pushes: NO_CLAIMS };
 
 class TasksOfNode implements Tasks {
+  readonly held: HeldTasks;
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
   readonly #creator: TaskCreator;
@@ -81,6 +87,7 @@ class TasksOfNode implements Tasks {
 
   constructor(client: ServiceClient) {
     this.#board = new RemoteBoard(client, (line, notice) => this.#told(line, notice));
+    this.held = new HeldTasks(this.#board);
     this.#trail = new TaskTrail(this.#board);
     this.#followed = new FollowedTasks(this.#board);
     this.#creator = new TaskCreator(this.#board, this.#followed);
@@ -282,6 +289,7 @@ class TasksOfNode implements Tasks {
     else if (notice.type === "task.overdue") this.#crew.overdue(notice.token);
     else if (notice.type === "task.recalled") this.#crew.recalled(notice.taskType);
     else if (notice.type === "worker.doubted") this.#board.answer(line, notice);
+    else if (notice.type === "handoff.ended") this.held.ended(line, notice.source);
     else if (notice.type === "trail.grown") this.#trail.grown(notice);
     else if (notice.type === "worker.replaced") this.#crew.members.get(notice.worker)?.replaced();
     else if (notice.type === "batch") for (const each of notice.notices) this.#told(line, fullNotice(each));

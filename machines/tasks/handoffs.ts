@@ -1,0 +1,117 @@
+/**
+ * Decides what the shards of durable actors send: starts, and ends (cancels and releases). Each of the two comes in the
+ * order of its sequence numbers and may be repeated. An end may overtake its start, so that a full queue never delays it.
+ *
+ * HTK1. A start or an end takes effect once: `handoff sources` has the last number of each that was taken.
+ * HTK2. A task is not forgotten before its source has released it.
+ * HTK3. A start that was cancelled before it arrived creates no task: `handoff cancels` has its id until then.
+ */
+import { type Board, weigh } from "./board.js";
+import { cancelTask, createTask } from "./creation.js";
+import { shortEnd } from "./ends.js";
+import { holdOf, type HoldRow, offerResult, setWatching, withdrawResult } from "./holds.js";
+import {
+  type HeldTaskEnd,
+  type HeldTaskResult,
+  type HeldTaskStart,
+  PAGE_BYTES_MAX,
+  type RequestOf,
+  type TaskOutcome,
+} from "./requests.js";
+import type { TaskRefusal } from "./refusals.js";
+
+type SourceRow = readonly [started: number, ended: number];
+
+const SOURCES = "handoff sources";
+const CANCELS = "handoff cancels";
+/** What a result takes in a page besides its value, roughly. */
+const RESULT_BYTES = 150;
+
+export function startHeld(board: Board, { source, starts }: RequestOf<"handoff.start">): TaskOutcome {
+  const [started, ended] = sourceOf(board, source);
+  let through = started;
+  for (const start of starts) {
+    if (start.sequence <= through) continue; // HTK1
+    const refusal = board.drop(CANCELS, start.task.id) ? null : startOne(board, source, start); // HTK3
+    if (refusal !== null && through === started) return { refusal };
+    if (refusal !== null) break;
+    through = start.sequence;
+    if (board.isFull) break;
+  }
+  if (through > started) setSource(board, source, [through, ended]);
+  return { type: "handoff.taken", through };
+}
+
+/** Returns the refusal if the start has to wait. Any other refusal becomes the result. */
+function startOne(board: Board, source: string, { task, refusal: given }: HeldTaskStart): TaskRefusal | null {
+  const outcome = given === undefined ? createTask(board, task) : { refusal: given };
+  const refusal = "refusal" in outcome ? (outcome.refusal as TaskRefusal) : undefined;
+  if (refusal?.code === "TOO_MANY_TASKS") return refusal;
+  const hold: HoldRow = [source, task.actor.id, null];
+  board.holds.set(task.id, refusal === undefined ? hold : [...hold, refusal]); // HTK2
+  board.count(weigh(task.input) + 2 * task.actor.id.length);
+  if (refusal !== undefined || board.end(task.id) !== undefined) offerResult(board, task.id);
+  return null;
+}
+
+export function endHeld(board: Board, { source, ends }: RequestOf<"handoff.end">): TaskOutcome {
+  const [started, ended] = sourceOf(board, source);
+  let through = ended;
+  for (const end of ends) {
+    if (end.sequence <= through) continue; // HTK1
+    if (holdOf(board, end.task) !== undefined) release(board, end);
+    else if (end.isCancel && end.sequence > started) board.set(CANCELS, end.task, true); // HTK3
+    through = end.sequence;
+    if (board.isFull) break;
+  }
+  if (through > ended) setSource(board, source, [started, through]);
+  return { type: "handoff.taken", through };
+}
+
+/** A task that an operator has redriven since its result was read goes on. */
+function release(board: Board, { task: id, isCancel }: HeldTaskEnd): void {
+  withdrawResult(board, id);
+  board.holds.delete(id);
+  board.drop("kept", id);
+  if (isCancel && board.has(id)) cancelTask(board, id, { reason: "its actor no longer waits for it" });
+}
+
+export function watchHeld(board: Board, { source, isWatching }: RequestOf<"handoff.watch">): TaskOutcome {
+  setWatching(board, source, board.asker.lease, isWatching);
+  return { type: "handoff.noted" };
+}
+
+export function offerAgain(board: Board, { tasks }: RequestOf<"handoff.offer">): TaskOutcome {
+  for (const id of tasks) if ((holdOf(board, id)?.[2] ?? null) !== null) offerResult(board, id);
+  return { type: "handoff.noted" };
+}
+
+export function readHeld(board: Board, { source, after }: RequestOf<"handoff.read">): TaskOutcome {
+  const results: HeldTaskResult[] = [];
+  let [last, bytes] = [after, 0];
+  for (const [number, id] of board.entries(`held ${source}`)) {
+    if (Number(number) <= after) continue;
+    if (bytes > PAGE_BYTES_MAX) return { type: "handoff.results", results, last, hasMore: true };
+    const result = resultOf(board, id as string);
+    results.push(result);
+    bytes += RESULT_BYTES + weigh(result);
+    last = Number(number);
+  }
+  return { type: "handoff.results", results, last, hasMore: false };
+}
+
+function resultOf(board: Board, id: string): HeldTaskResult {
+  const [, actor, , refusal] = holdOf(board, id) as HoldRow;
+  const end = board.end(id);
+  if (end === undefined) return { task: id, actor, meta: null, outcome: { refusal: refusal as TaskRefusal } };
+  return { task: id, actor, meta: board.task(id).meta, outcome: end.state === "dead" ? shortEnd(board, end) : end };
+}
+
+function sourceOf(board: Board, source: string): SourceRow {
+  return (board.get(SOURCES, source) as SourceRow | undefined) ?? [0, 0];
+}
+
+function setSource(board: Board, source: string, row: SourceRow): void {
+  board.set(SOURCES, source, row);
+  board.usesHandoffs = true;
+}

@@ -1,0 +1,154 @@
+/**
+ * The client for tasks that the root holds for durable actors (`machines/tasks/handoffs.ts`). It keeps nothing for a
+ * single task: the root notifies it that a source has results, and it reads them a page at a time.
+ */
+import { weigh } from "../../../machines/tasks/board.js";
+import type { HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
+import { sleep } from "../../async/sleep.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { BoardLine } from "./board-line.js";
+import { reasonOf, type RemoteBoard } from "./task-board.js";
+import { shortText } from "./task-values.js";
+
+export interface HeldTasksListener {
+  /** The next page is read when this resolves. */
+  results(results: readonly HeldTaskResult[]): Promise<void>;
+  /** All results that the root had have been passed on. */
+  caughtUp(): void;
+  /** The watch goes on after a pause. */
+  failed(error: unknown): void;
+}
+
+interface Watch {
+  readonly source: string;
+  readonly listener: HeldTasksListener;
+  readonly signal: AbortSignal;
+  /** The tasks whose results are to be passed on again. */
+  readonly repeats: Set<string>;
+  isDue: boolean;
+  resume(): void;
+}
+
+const REQUEST_BYTES = 65_536;
+const REPEATS_MAX = 256;
+const RETRY_MS = 1_000;
+
+export class HeldTasks {
+  readonly #board: RemoteBoard;
+  readonly #watches = new Map<string, Watch>();
+
+  constructor(board: RemoteBoard) {
+    this.#board = board;
+  }
+
+  /** @throws NotHostedError; RequestRefusedError if the root is too old */
+  async check(signal: AbortSignal): Promise<void> {
+    await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal);
+  }
+
+  /** Sends the first of the starts, and returns the last sequence number that the root has taken. */
+  async start(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<number> {
+    let bytes = 0;
+    const starts = all.filter(({ task }, place) => (bytes += weigh(task)) <= REQUEST_BYTES || place === 0);
+    try {
+      return (await this.#board.insist<"handoff.taken">({ type: "handoff.start", source, starts }, signal)).through;
+    } catch (error) {
+      const [first] = starts;
+      if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
+      const rest = starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)];
+      return await this.start(source, rest, signal);
+    }
+  }
+
+  /** Returns the last sequence number that the root has taken. */
+  async end(source: string, ends: readonly HeldTaskEnd[], signal: AbortSignal): Promise<number> {
+    try {
+      return (await this.#board.insist<"handoff.taken">({ type: "handoff.end", source, ends }, signal)).through;
+    } catch (error) {
+      if (!isTooLarge(error) || ends.length <= 1) throw error;
+      return await this.end(source, ends.slice(0, ends.length / 2), signal);
+    }
+  }
+
+  /** Passes on each result of a source at least once, until the signal aborts. */
+  watch(source: string, listener: HeldTasksListener, signal: AbortSignal): void {
+    const watch: Watch = { source, listener, signal, repeats: new Set(), isDue: true, resume: () => {} };
+    this.#watches.set(source, watch);
+    onAbort(signal, () => {
+      if (this.#watches.get(source) === watch) this.#watches.delete(source);
+      wake(watch);
+    });
+    void this.#run(watch);
+  }
+
+  /** Passes on the result of a task again, if it has one. */
+  repeat(source: string, task: string): void {
+    const watch = this.#watches.get(source);
+    watch?.repeats.add(task);
+    if (watch !== undefined) wake(watch);
+  }
+
+  /** Takes the root's notice. A watch that has ended is taken back only now, which spares a request for most. */
+  ended(line: BoardLine, source: string): void {
+    const watch = this.#watches.get(source);
+    if (watch !== undefined) wake(watch);
+    else line.propose({ type: "handoff.watch", source, isWatching: false }).catch(() => {});
+  }
+
+  async #run(watch: Watch): Promise<void> {
+    const { signal, listener } = watch;
+    while (!signal.aborted) {
+      try {
+        await this.#board.withLine((line) => this.#follow(line, watch), signal);
+      } catch (error) {
+        if (!signal.aborted) listener.failed(error);
+        await sleep(this.#board.clock, RETRY_MS, signal);
+      }
+    }
+  }
+
+  /** Reads from the beginning, because notices to an earlier lease are lost. @throws LeaseLostError */
+  async #follow(line: BoardLine, watch: Watch): Promise<void> {
+    const { source, signal, listener, repeats } = watch;
+    const { lease } = line;
+    const forgets = [lease.keep(), onAbort(lease.signal, () => wake(watch))];
+    try {
+      await line.propose({ type: "handoff.watch", source, isWatching: true }, signal);
+      for (let after = 0; !signal.aborted;) {
+        lease.signal.throwIfAborted();
+        watch.isDue = false;
+        while (repeats.size > 0) await line.propose({ type: "handoff.offer", tasks: takeSome(repeats) }, signal);
+        const page = await this.#board.ask<"handoff.results">({ type: "handoff.read", source, after }, signal);
+        await listener.results(page.results);
+        after = page.last;
+        if (page.hasMore) continue;
+        listener.caughtUp();
+        if (!watch.isDue) await new Promise<void>((resolve) => (watch.resume = resolve));
+      }
+    } finally {
+      for (const forget of forgets) forget();
+    }
+  }
+}
+
+function wake(watch: Watch): void {
+  watch.isDue = true;
+  watch.resume();
+}
+
+function takeSome(tasks: Set<string>): readonly string[] {
+  const some = [...tasks].slice(0, REPEATS_MAX);
+  for (const task of some) tasks.delete(task);
+  return some;
+}
+
+/** Whether a request exceeds a message of the transport or a record of the log. */
+function isTooLarge(error: unknown): boolean {
+  return [codeOf(error), reasonOf(error)].some((code) => code.includes("TOO_LARGE"));
+}
+
+function refused({ sequence, task: { id, type, actor } }: HeldTaskStart, error: unknown): HeldTaskStart {
+  const message = shortText(`the task is too large to reach the root: ${textOf(error)}`);
+  return { sequence, task: { id, type, actor }, refusal: { code: "TOO_LARGE", message } };
+}
