@@ -8,6 +8,8 @@
  *
  * Format 3 differs only in runs: it has an undo step for a failed child that a format 2 reader would take for the undo
  * of the parent's step, or would direct at another child.
+ *
+ * Format 4 also differs only in runs: an actor holds the run, and an earlier reader would drop the hold.
  */
 import type { StepDefinition, Workflow, WorkflowDefinition } from "./definition.js";
 import { graphOf, type Vertex } from "./graph.js";
@@ -16,6 +18,7 @@ import { countsElements } from "./trigger-rules.js";
 
 export const FORMAT = 2;
 export const CHILD_UNDO_FORMAT = 3;
+export const HELD_FORMAT = 4;
 
 const MARKER_PREFIX = "[format ";
 const markerId = (format: number): string => `${MARKER_PREFIX}${format}]`;
@@ -34,9 +37,10 @@ export function seal<Definition extends WorkflowDefinition>(definition: Definiti
 export function unseal<Definition extends WorkflowDefinition>(stored: Definition): Definition {
   const id = stored.steps[0]?.id ?? "";
   if (!id.startsWith(MARKER_PREFIX)) return stored;
-  if (id === markerId(FORMAT) || id === markerId(CHILD_UNDO_FORMAT)) return { ...stored, steps: stored.steps.slice(1) };
+  if ([FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT].some((format) => id === markerId(format)))
+    return { ...stored, steps: stored.steps.slice(1) };
   throw new Error(
-    `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${CHILD_UNDO_FORMAT}; upgrade it`,
+    `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${HELD_FORMAT}; upgrade it`,
   );
 }
 

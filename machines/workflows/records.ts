@@ -26,6 +26,20 @@ export interface Plan {
 /** How far the compensation of a run is. */
 export type UndoStatus = "running" | "completed" | "failed";
 
+/** Keeps a run until the durable actor that started it has released it. */
+export interface RunHold {
+  /** Names the shard of the actor. */
+  readonly holder: string;
+  readonly cancelMode: "graceful" | "immediate";
+  /** Identifies the actor's declaration of the workflow. */
+  readonly digest: number;
+  /** The run could not be created as asked. It runs no step, and its `context` has the reason as `refusal`. */
+  readonly isRefused?: true;
+}
+
+/** What a held run waits for once it has ended: this, followed by its holder. */
+export const HELD_PREFIX = "actor:";
+
 /** A run without its steps. */
 export interface RunSummary {
   readonly id: string;
@@ -41,7 +55,7 @@ export interface RunSummary {
   readonly owner: string | null;
   /** From when on it needs an orchestrator: 0 for now, null for not until somebody acts on it. */
   readonly dueMs: number | null;
-  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `sleep`, `workflow`, `retryUndo`. */
+  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `sleep`, `workflow`, `retryUndo`, `actor:<shard>`. */
   readonly waitsFor: readonly string[];
   /** Counts steps; the total grows when a mapped step gets its elements. */
   readonly progress: { readonly ended: number; readonly total: number };
@@ -62,6 +76,10 @@ export interface RunSummary {
   readonly isParked?: true | undefined;
   /** The executor that an orchestrator needs to continue it. Set only while it has no owner. */
   readonly nextExecutor?: string | undefined;
+  /** The durable actor that started it with `fromWorkflow`. */
+  readonly actor?: { readonly kind: string; readonly id: string };
+  /** Present until that actor has applied the result, or no longer waits for it. */
+  readonly hold?: RunHold;
 }
 
 /** A step to which nothing has happened has none. */

@@ -6,9 +6,19 @@
  * WR3. While a child that was given up may still be undoing its steps, its step does not start again, and the run neither
  *      begins its own undo nor ends.
  */
-import { FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
+import { FORMAT, HELD_FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
-import type { Plan, Recall, RunChange, RunSummary, Snapshot, StepRecord, WorkflowEvent } from "./records.js";
+import {
+  HELD_PREFIX,
+  type Plan,
+  type Recall,
+  type RunChange,
+  type RunHold,
+  type RunSummary,
+  type Snapshot,
+  type StepRecord,
+  type WorkflowEvent,
+} from "./records.js";
 import { fillIn } from "./references.js";
 import type { Step } from "./step.js";
 import { Steps } from "./steps.js";
@@ -18,6 +28,8 @@ export type StepFields = Omit<StepRecord, "id" | "status">;
 export type RunIdentity = Pick<RunSummary, "id" | "tags" | "parent" | "depth" | "createdMs">;
 
 const WAITS_MAX = 100;
+/** The `dueMs` of an ended run that is held, and the last date there is. No release deletes a run that has a `dueMs`. */
+const HELD_DUE_MS = 8_640_000_000_000_000;
 
 export class Run {
   /** As of the last change. */
@@ -27,6 +39,7 @@ export class Run {
   status: RunStatus;
   owner: string | null;
   recalls: Recall[];
+  hold: RunHold | undefined;
   /** The ids of the steps that have an awaited recall. */
   readonly awaited = new Set<string>();
   /** The time of what is decided next. */
@@ -42,6 +55,7 @@ export class Run {
     this.steps = new Steps(plan, steps, this.awaited);
     this.status = summary.status;
     this.owner = summary.owner;
+    this.hold = summary.hold;
     this.recalls = [];
     for (const recall of recalls) this.#addRecall(recall);
     this.nowMs = summary.updatedMs;
@@ -166,6 +180,7 @@ export class Run {
   takeChange(writer: string): RunChange | null {
     const { status, version, nowMs: atMs } = this;
     if (version === this.summary.version) return null;
+    if (this.hold !== undefined) this.requireFormat(HELD_FORMAT);
     const plan = this.plan === this.#writtenPlan ? undefined : sealPlan(this.plan);
     const recalls = this.recalls.length === 0 ? undefined : [...this.recalls];
     const [events, steps] = [this.#events, [...this.#changed.values()]];
@@ -177,12 +192,15 @@ export class Run {
   }
 
   summarize(version: number): RunSummary {
-    const { status, owner, dueMs, nowMs: updatedMs } = this;
-    const { id, name, tags, parent, depth, createdMs } = this.summary;
+    const { status, owner, hold, nowMs: updatedMs } = this;
+    const { id, name, tags, parent, depth, createdMs, actor } = this.summary;
     const { waits, open, byId, undoStatus: undo } = this.steps;
     const { format, definition } = this.plan;
     const waitsFor = waits.size === 0 ? [] : [...waits.keys()].toSorted().slice(0, WAITS_MAX);
     if (undo === "failed") waitsFor.push("retryUndo");
+    const isHeld = hold !== undefined && hasEnded(this);
+    if (isHeld) waitsFor.push(HELD_PREFIX + hold.holder);
+    const dueMs = this.dueMs ?? (isHeld ? HELD_DUE_MS : null);
     const startedMs = this.#startedMs;
     const progress = { ended: byId.size - open, total: byId.size };
     const endedMs = hasEnded(this) ? (this.summary.endedMs ?? updatedMs) : null;
@@ -206,6 +224,8 @@ export class Run {
       ...(undo !== undefined && { undo }),
       ...(status === "completed" && this.steps.isUndoable && { isUndoable: true }),
       ...(format !== undefined && { format }),
+      ...(actor !== undefined && { actor }),
+      ...(hold !== undefined && { hold }),
     };
   }
 

@@ -45,6 +45,7 @@ import type { Executors } from "./execution/agents.js";
 import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
+import { HeldRuns } from "./held/held-runs.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
@@ -76,6 +77,11 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
   return service;
 }
 
+/** The runs that the node's durable actors hold. Undefined while the node has no workflows. */
+export function heldRunsOf(node: Endpoint): HeldRuns | undefined {
+  return services.get(node)?.held;
+}
+
 const observing = new WeakMap<Endpoint, Workflows>();
 
 /** The node's own workflows. While it has none, others that run nothing and do not keep `workflows` from taking options later. */
@@ -91,6 +97,7 @@ type Decide<Options> = (run: Run, options: Options) => string | null;
 class WorkflowsOfNode implements Workflows {
   /** Among those that its node has had. */
   readonly number: number;
+  readonly held: HeldRuns;
   readonly #node: Endpoint;
   readonly #orchestrator: Orchestrator;
   readonly #state: StateManager;
@@ -103,6 +110,7 @@ class WorkflowsOfNode implements Workflows {
     this.#node = node;
     this.#orchestrator = new Orchestrator(`${node.path}@${node.boot}${number}`, node, resolveOptions(node, options));
     this.#state = this.#orchestrator.state;
+    this.held = new HeldRuns(this.#orchestrator, (workflow) => this.#defined.get(workflow) ?? workflow.definition);
   }
 
   get isOpen(): boolean {
@@ -287,6 +295,8 @@ class WorkflowsOfNode implements Workflows {
     const [parent] = run.parent === null ? [] : await this.#state.list({ ids: [run.parent] });
     if (parent !== undefined && !hasEnded(parent))
       throw refused("delete", id, `its parent ${parent.id} may still need it`);
+    if (run.hold !== undefined)
+      throw refused("delete", id, `the ${run.actor?.kind} that started it still waits for it`);
     if (await deleteRun(this.#state, run)) return true;
     if ((await this.#state.list({ ids: [id] })).length === 0) return false;
     throw refused(

@@ -37,12 +37,10 @@ export function typedRuns<Types extends WorkflowTypes>(
       `run ${state.id} belongs to the workflow ${state.name}, not ${name}`,
     );
   };
-  const withOutput = async (state: WorkflowState): Promise<object> => {
-    const invalid = (issues: string): Error =>
-      new OrchestrationError("WORKFLOW_REFUSED", `run ${state.id} has completed, but its output is invalid: ${issues}`);
-    const output = own(state).definition.output === undefined ? undefined : state.output;
-    return { ...state, output: await validate(declared.output, output, invalid) };
-  };
+  const withOutput = async (state: WorkflowState): Promise<object> => ({
+    ...state,
+    output: await outputOf(declared.output, own(state)),
+  });
   const runs: Record<keyof TypedRuns<Types>, unknown> = {
     create: async (input: unknown, options = {}) => flows.create(definitionOf(), await withInput(input, options)),
     start: async (input: unknown, options = {}) => flows.start(definitionOf(), await withInput(input, options)),
@@ -64,6 +62,13 @@ export function typedRuns<Types extends WorkflowTypes>(
 export async function variablesOf({ input: schema }: DeclaredWorkflow, input: unknown): Promise<Values> {
   const variables = await validateArgument("input", schema, input);
   return variables === undefined ? {} : record("input", variables as Values);
+}
+
+/** Returns the output of a completed run as the schema transforms it. @throws OrchestrationError */
+export function outputOf(schema: DeclaredWorkflow["output"], state: WorkflowState): Promise<unknown> {
+  const invalid = (issues: string): Error =>
+    new OrchestrationError("WORKFLOW_REFUSED", `run ${state.id} has completed, but its output is invalid: ${issues}`);
+  return validate(schema, state.definition.output === undefined ? undefined : state.output, invalid);
 }
 
 function failureOf(name: string, error: unknown): Failure | undefined {

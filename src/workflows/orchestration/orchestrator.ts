@@ -62,6 +62,8 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly busy = new Set<RunDriver>();
   readonly isolation: Isolation;
   phase: DriverPort["phase"] = "running";
+  /** Is called when a run that an actor holds ends in this process. */
+  onHeldEnd: ((run: Run) => void) | undefined;
   readonly #executors: Map<string, Executor>;
   readonly #lookout = new Lookout(this);
   readonly #endings: Endings;
@@ -263,6 +265,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   runEnded(run: Run): void {
     if (run.summary.parent === null) this.#pruner.runEnded();
     this.#endings.tell(run);
+    if (run.hold !== undefined) this.onHeldEnd?.(run);
   }
 
   complain(error: unknown): void {

@@ -3,7 +3,13 @@
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
-import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
+import {
+  HELD_PREFIX,
+  type Plan,
+  type RunChange,
+  type RunSummary,
+  type StepRecord,
+} from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import { atLeast, delay, knownOptions } from "../../option-checks.js";
@@ -23,6 +29,9 @@ import {
   type DefinedWorkflow,
   type EndedChild,
   FREE_MAX,
+  HELD_PAGE_MAX,
+  type HeldPage,
+  type HeldRun,
   type Peer,
   type ReadOptions,
   type RunQuery,
@@ -188,6 +197,18 @@ class StateInPostgres implements PostgresState {
 
   list(query: RunQuery): Promise<readonly RunSummary[]> {
     return this.#database.rows<RunSummary>(...listStatement(this.#s, query));
+  }
+
+  /** The subquery keeps the planner from walking the primary key through all runs. */
+  async held(holders: readonly string[], after: string): Promise<HeldPage> {
+    const runs = await this.#database.rows<HeldRun>(
+      `select json_build_object('id', workflow_id, 'version', version, 'holder', summary->'hold'->>'holder')::text as json
+      from (select workflow_id, version, summary from ${this.#s}.workflow_states
+        where waits_for <> '[]' and waits_for ?| $1::text[] offset 0) held
+      where workflow_id > $2 order by workflow_id limit ${HELD_PAGE_MAX}`,
+      [holders.map((holder) => HELD_PREFIX + holder), after],
+    );
+    return { runs, next: runs[HELD_PAGE_MAX - 1]?.id ?? null };
   }
 
   async delete(id: string, version: number): Promise<boolean> {

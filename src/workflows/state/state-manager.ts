@@ -90,6 +90,21 @@ export interface EndedChild {
   readonly version: number;
 }
 
+/** A run that has ended, and that its holder has not released. */
+export interface HeldRun {
+  readonly id: string;
+  readonly version: number;
+  readonly holder: string;
+}
+
+export interface HeldPage {
+  readonly runs: readonly HeldRun[];
+  /** Where the next page begins; null after the last. */
+  readonly next: string | null;
+}
+
+export const HELD_PAGE_MAX = 1_000;
+
 /** A run that needs an owner. `owner` is the orchestrator that is gone, if it had one. */
 export interface FreeRun {
   readonly id: string;
@@ -171,6 +186,8 @@ export interface StateManager {
   markDeployed?(workflow: Required<WorkflowName>): Promise<void>;
   /** Deletes, as `delete` does, those of the runs that have no children, and returns their ids. It only saves round trips. */
   deleteChildless?(runs: readonly RunSummary[]): Promise<readonly string[]>;
+  /** Lists the ended runs of these holders after a position, which is empty at first. It only saves calls of `list`. */
+  held?(holders: readonly string[], after: string): Promise<HeldPage>;
   /** The same state, read and written in a transaction that the caller has begun and will end. */
   inTransaction?(session: SqlSession): Promise<TransactionState>;
 }

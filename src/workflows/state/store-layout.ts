@@ -7,6 +7,7 @@
  * `due/<time>/<id>` it has no owner, and is ready since that time or from then on
  * `turn/<id>`       who has reserved it
  * `ended/<id>`      it is a child that has ended, and its parent may not know that yet
+ * `held/<id>`       it has ended, and the actor that started it has not released it
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
  * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
@@ -72,6 +73,7 @@ const EXECUTORS_MAX = 20;
 export const runKey = (id: string): string => `${PREFIX}run/${id}`;
 export const turnKey = (id: string): string => `${PREFIX}turn/${id}`;
 export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
+export const heldKey = (id: string): string => `${PREFIX}held/${id}`;
 export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
 export const familyOf = (format = 1): string => (format === 1 ? "" : String(format));
 export const duePrefix = (format: number | undefined, position?: number): string =>
@@ -183,6 +185,7 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
   const [key, turn] = [runKey(summary.id), turnKey(summary.id)];
   const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before, placed, change.writer)];
   if (summary.parent !== null && summary.endedMs !== null) operations.push(reportEnd(summary));
+  operations.push(...reindexHeld(before?.summary, summary));
   if (paged !== null) operations.push(...paged.parts.slice(0, 1));
   if (isReserved) operations.push({ type: "delete", key: turn });
   return {
@@ -211,6 +214,13 @@ function toPage(id: string, text: string, unique: string) {
 
 export function reportEnd({ id, parent }: RunSummary): StoreOperation {
   return { type: "put", key: endedKey(id), value: { id, parent } };
+}
+
+function reindexHeld(before: RunSummary | undefined, { id, version, hold, endedMs }: RunSummary): StoreOperation[] {
+  const key = heldKey(id);
+  if (hold !== undefined && endedMs !== null)
+    return [{ type: "put", key, value: { id, version, holder: hold.holder } }];
+  return before?.hold !== undefined && before.endedMs !== null ? [{ type: "delete", key }] : [];
 }
 
 function reindex(before: Placed | null, placed: Placed, writer: string): readonly StoreOperation[] {

@@ -15,6 +15,9 @@ import {
   type CommitOutcome,
   type DefinedWorkflow,
   type EndedChild,
+  HELD_PAGE_MAX,
+  type HeldPage,
+  type HeldRun,
   type Peer,
   type RunQuery,
   type StateManager,
@@ -26,6 +29,7 @@ import { StoreDefinitions } from "./store-definitions.js";
 import {
   endedKey,
   type Head,
+  heldKey,
   indexKeys,
   pagesPrefix,
   planCommit,
@@ -138,6 +142,13 @@ class StoreState implements StateManager {
       if (step === undefined || hasStep(await this.load(summary.id), step)) found.push(summary);
     }
     return found.slice(offset);
+  }
+
+  async held(holders: readonly string[], after: string): Promise<HeldPage> {
+    const range = { limit: HELD_PAGE_MAX, ...(after !== "" && { after }) };
+    const { entries } = await this.#store.list(heldKey(""), range);
+    const runs = entries.map(({ value }) => value as HeldRun).filter(({ holder }) => holders.includes(holder));
+    return { runs, next: entries[HELD_PAGE_MAX - 1]?.key ?? null };
   }
 
   async delete(id: string, version: number): Promise<boolean> {
