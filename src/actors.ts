@@ -1,5 +1,7 @@
 /** The public subpath `fractal-tree/actors`: users' XState machines as durable actors, addressed by id. */
 export { actors } from "./actors/cluster/actors.js";
+export { fromTask } from "./actors/handoffs/from-task.js";
+export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";
 export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";
@@ -26,6 +28,8 @@ export type { ActorBulkOptions, ActorBulkResult } from "./actors/cluster/bulk-ap
 export type { ActorHost, ActorHostOptions } from "./actors/cluster/host.js";
 export type { HostedKindStatus } from "./actors/cluster/kind-host.js";
 export type { ActorCount, ListedActor } from "./actors/cluster/queries.js";
+export type { FromTaskOptions } from "./actors/handoffs/from-task.js";
+export type { FromWorkflowOptions } from "./actors/handoffs/from-workflow.js";
 export type {
   ActorEvent,
   ActorInput,
@@ -41,6 +45,7 @@ export type {
   ActorChange,
   ActorDeadLetter,
   ActorExplanation,
+  ActorHandoff,
   ActorPause,
   ActorRetry,
   ActorView,

@@ -1,4 +1,6 @@
 /** The public subpath `fractal-tree/app`: one call that starts a replica, and all that an application declares with. */
+export { fromTask } from "./actors/handoffs/from-task.js";
+export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";
 export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";

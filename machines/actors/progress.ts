@@ -36,12 +36,21 @@ export interface Progress {
   /** In the order in which they fire. */
   readonly timers: readonly { readonly serial: number; readonly dueAtMs: number }[];
   readonly invocations: readonly { readonly serial: number }[];
+  /** Those of the invocations that a task or a workflow run carries out. They need no host until their result comes. */
+  readonly handoffs?: readonly { readonly serial: number }[];
   readonly parked: readonly unknown[];
   readonly retries: readonly Retry[];
 }
 
 export function retryOf({ retries }: Progress, serial: number): Retry | undefined {
   return retries.length === 0 ? undefined : retries.find((retry) => retry.serial === serial);
+}
+
+export function handoffOf<Handoff extends { readonly serial: number }>(
+  { handoffs }: { readonly handoffs?: readonly Handoff[] },
+  serial: number,
+): Handoff | undefined {
+  return handoffs?.find((handoff) => handoff.serial === serial);
 }
 
 /** When the first timer fires. While it waits for a retry, the later timers wait too. */
@@ -82,7 +91,10 @@ export function nextWakeAtMs(progress: Progress, doneMs: number | null): number 
  */
 export function storedWakeAtMs(progress: Progress, doneMs: number | null): number | null {
   const isRunning =
-    progress.pause === null && progress.invocations.some(({ serial }) => restartAtMs(progress, serial) === Infinity);
+    progress.pause === null &&
+    progress.invocations.some(
+      ({ serial }) => restartAtMs(progress, serial) === Infinity && handoffOf(progress, serial) === undefined,
+    );
   return isRunning || progress.pause?.cause === "snapshot" ? 0 : nextWakeAtMs(progress, doneMs);
 }
 

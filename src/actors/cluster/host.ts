@@ -14,6 +14,7 @@ import { directoryEvents } from "../../node/directory/protocol.js";
 import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import { atLeast, delay, known, list, positiveInteger, record } from "../../option-checks.js";
+import { checkHandoffServices } from "../handoffs/services.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
 import type { ShardLimits, ShardObserver } from "../shard/ports.js";
 import { memoryActors } from "../state/memory.js";
@@ -56,7 +57,7 @@ export interface HostsPort {
   routerOf(kind: string): Router;
 }
 
-const LIMITS = ["maxAwake", "maxPending", "maxOutbox", "awakeBytesMax", "callbackBytesMax"] as const;
+const LIMITS = ["maxAwake", "maxPending", "maxOutbox", "awakeBytesMax", "callbackBytesMax", "heldResultsMax"] as const;
 const LEASE_MIN_MS = 1_000;
 
 /** All kinds that one node hosts. */
@@ -99,6 +100,9 @@ export class Hosts {
         wait,
         { clock, signal: ended, what: "the start of an actor host", why: () => why },
         async ({ signal }) => {
+          why = "the root, which runs the tasks of its actors, does not answer";
+          await checkHandoffServices(node, kinds, { isStarted: runtime.isStarted, signal });
+          why = "its state does not answer";
           const stores = await Promise.all(names.map((name) => state.open(name, { clock, random, signal })));
           await Promise.all(stores.map((store) => proveWritable(store, signal)));
           signal.throwIfAborted();

@@ -8,6 +8,7 @@ import { actorOperation } from "../../node/directory/protocol.js";
 import type { PreparedHandler } from "../../node/handlers/executor.js";
 import type { Endpoint } from "../../node/node.js";
 import { rootOf } from "../../protocol/path.js";
+import { handoffPort } from "../handoffs/services.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { type InvocationHost, invocationHost } from "../shard/invocation-host.js";
 import type { MessagePort, Shard, ShardLimits, ShardObserver, ShardStats } from "../shard/ports.js";
@@ -164,6 +165,7 @@ export class KindHost {
       random: core.options.random,
       logger: core.log,
       messages: withinGeneration(messages, claim),
+      handoffs: handoffPort(node, kind),
       node,
       host: this.#invocations,
       tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),

@@ -62,13 +62,23 @@ export interface PendingTimer {
   readonly retry: ActorRetry | null;
 }
 
-/** An active promise, callback or observable. */
+/** The task or workflow run that does the work of a `fromTask` or `fromWorkflow` invocation. */
+export interface ActorHandoff {
+  readonly type: "task" | "workflow";
+  /** The task's type, or the workflow's name. */
+  readonly name: string;
+  /** The id of the task or run. It exists shortly after the step that entered the state. */
+  readonly id: string;
+}
+
+/** An active promise, callback, observable, task or workflow. */
 export interface PendingInvocation {
   /** The ids of the children that lead to it, its own last. */
   readonly path: readonly string[];
   readonly src: string;
   /** As `attemptOf` returns it. */
   readonly idempotencyKey: string;
+  readonly handoff?: ActorHandoff;
   readonly retry: ActorRetry | null;
 }
 

@@ -13,7 +13,7 @@ import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { isStorableName, NAME_BYTES_MAX } from "../state/names.js";
 import type { IndexValue, StoredActor } from "../state/state.js";
-import { type ActorRecord, ROW_FORMAT } from "./record.js";
+import { type ActorRecord, isReadableFormat } from "./record.js";
 
 export interface Surroundings {
   readonly kind: ActorKind;
@@ -43,7 +43,7 @@ export function snapshotBytesMax({ settings }: ActorKind, valueBytesMax: number)
 
 /** Returns why this host must leave the row alone, or null if it may use it. */
 export function tooNewReason(kind: ActorKind, { format, version }: StoredActor): string | null {
-  if (format !== ROW_FORMAT) return `it is stored in the format ${format}, which this release cannot read`;
+  if (!isReadableFormat(format)) return `it is stored in the format ${format}, which this release cannot read`;
   if (compareVersions(version, kind.version) <= 0) return null;
   return `version ${version} of the machine wrote it, and this host runs ${kind.version || "one without a version"}`;
 }

@@ -7,7 +7,7 @@ import {
   suspicionOf,
   withInterruptions,
 } from "../../../machines/actors/interruptions.js";
-import { type Interruptions, isInvoked } from "../../../machines/actors/progress.js";
+import { handoffOf, type Interruptions, isInvoked } from "../../../machines/actors/progress.js";
 import { type InvocationEntry, invocationName } from "../../statechart/durable-persist.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
@@ -22,6 +22,7 @@ export function withRestartsMarked(context: ShardContext, record: ActorRecord): 
   if (windDown.isOver || host.interruptionsMax === Infinity) return record;
   let next = record;
   for (const invocation of record.invocations.filter(({ serial }) => isInvoked(record, serial))) {
+    if (handoffOf(record, invocation.serial) !== undefined) continue;
     const before = interruptionsOf(record, invocation.serial, host);
     if (isCulprit(before, host)) return pausedFor(context, record, invocation, before);
     if (suspicionOf(before, host) === null)

@@ -35,6 +35,8 @@ export interface CheckedMessage {
 export interface EncodedMessage extends ActorAddress {
   readonly sentAtMs: number;
   readonly data: Uint8Array;
+  /** Of a command for a hand-off: by how much it changes the number of the open ones. */
+  readonly opens?: number;
 }
 
 /** A dead letter before its commit. */

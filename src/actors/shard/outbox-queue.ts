@@ -28,6 +28,7 @@ export interface QueueOptions {
   readonly kind: string;
   /** Names the sending shard to receivers. */
   readonly source: string;
+  readonly retryDelayMaxMs?: number;
   onFailure(failures: number, thrown: unknown): void;
 }
 
@@ -284,7 +285,8 @@ export class OutboxQueue {
       const reason = `its delivery was not confirmed within ${deliveryTimeoutMs} ms: ${lane.reason}`;
       if (late > 0) await this.#giveUp(lane, late, reason);
       if (late > 0 && lane.messages.length === 0) return;
-      await sleep(clock, exponentialDelayMs(50, RETRY_DELAY_MAX_MS, lane.failures) * (1 - random() / 4), signal);
+      const { retryDelayMaxMs = RETRY_DELAY_MAX_MS } = this.#options;
+      await sleep(clock, exponentialDelayMs(50, retryDelayMaxMs, lane.failures) * (1 - random() / 4), signal);
     }
   }
 

@@ -7,6 +7,8 @@ import type { UndeliveredMessages } from "../kind/views.js";
 import type { QueueTrim } from "../state/state.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
+import { handoffQueueOf } from "./handoff-commands.js";
+import type { Handoffs } from "./handoffs.js";
 import type { EncodedMessage } from "./messages.js";
 import { type Numbered, type OutboxPort, OutboxQueue } from "./outbox-queue.js";
 
@@ -16,16 +18,21 @@ const STREAM = "stream";
 /** After about a minute. */
 const FAILURES_BEFORE_INCIDENT = 10;
 
+/** A hand-off that waits for room starts soon after there is some. */
+const HANDOFF_RETRY_DELAY_MAX_MS = 2_000;
+
 export class Outbox {
   readonly #context: ShardContext;
   readonly #port: OutboxPort;
+  readonly #handoffs: Handoffs;
   readonly #queues = new Map<string, OutboxQueue>();
   readonly #stream: number;
   #sent: number;
 
-  constructor(context: ShardContext, port: OutboxPort) {
+  constructor(context: ShardContext, port: OutboxPort, handoffs: Handoffs) {
     this.#context = context;
     this.#port = port;
+    this.#handoffs = handoffs;
     // Tokens follow the wall clock, so a shard that was restored from a backup does not reuse its later numbers.
     this.#sent = Math.max(context.store.counters.get(SENT) ?? 0, context.store.token);
     this.#stream = context.store.counters.get(STREAM) ?? Math.floor(context.random() * 2 ** 48);
@@ -33,6 +40,11 @@ export class Outbox {
 
   start(): void {
     for (const kind of this.#context.store.outboxQueues) void this.#queueOf(kind).load(this.#sent);
+  }
+
+  /** Names this shard to receivers. */
+  get source(): string {
+    return `${this.#context.kind.name}/${this.#context.store.shard}/${this.#stream.toString(36)}`;
   }
 
   get size(): number {
@@ -56,6 +68,7 @@ export class Outbox {
   number(messages: readonly EncodedMessage[], counters: Map<string, number>): readonly Numbered[] {
     const numbered = messages.map((message) => ({ ...message, sequence: ++this.#sent }));
     if (numbered.length > 0) counters.set(SENT, this.#sent).set(STREAM, this.#stream);
+    this.#handoffs.count(messages, counters);
     return numbered;
   }
 
@@ -71,15 +84,25 @@ export class Outbox {
   committed(messages: readonly Numbered[], trims: readonly QueueTrim[]): void {
     for (const { box, queue, through } of trims) if (box === "outbox") this.#queueOf(queue).trimmed = through;
     for (const message of messages) this.#queueOf(message.kind).add(message);
+    this.#handoffs.committed(messages);
     if (messages.length > 0) for (const queue of this.#queues.values()) queue.flush();
   }
 
   #queueOf(kind: string): OutboxQueue {
     let queue = this.#queues.get(kind);
     if (queue === undefined) {
-      const source = `${this.#context.kind.name}/${this.#context.store.shard}/${this.#stream.toString(36)}`;
       const onFailure = (failures: number, thrown: unknown): void => this.#report(kind, failures, thrown);
-      queue = new OutboxQueue(this.#context, this.#port, { kind, source, onFailure });
+      const options = { kind, source: this.source, onFailure };
+      const service = handoffQueueOf(kind);
+      if (service === undefined) queue = new OutboxQueue(this.#context, this.#port, options);
+      else {
+        const port: OutboxPort = {
+          ...this.#port,
+          shardOf: () => Promise.resolve(0),
+          deliver: (_kind, _shard, batch) => this.#handoffs.deliver(service, batch),
+        };
+        queue = new OutboxQueue(this.#context, port, { ...options, retryDelayMaxMs: HANDOFF_RETRY_DELAY_MAX_MS });
+      }
       this.#queues.set(kind, queue);
     }
     return queue;

@@ -6,6 +6,7 @@ import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { ShardStore } from "../state/state.js";
+import type { HandoffPort } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { Answered, SentEvent } from "./steps.js";
 import type { Tracing } from "./tracing.js";
@@ -130,6 +131,11 @@ export interface ShardLimits {
   readonly awakeBytesMax?: number;
   /** How many bytes of events from one callback or observable may wait before it fails. @default 33_554_432 */
   readonly callbackBytesMax?: number;
+  /**
+   * How many results of tasks, and how many of workflow runs, may be held for actors that cannot take them, such as
+   * paused ones. At this number new tasks or runs wait, while those that have started still end. @default 10_000
+   */
+  readonly heldResultsMax?: number;
 }
 
 export interface ShardOptions extends ShardLimits {
@@ -142,6 +148,8 @@ export interface ShardOptions extends ShardLimits {
   readonly random: Random;
   readonly logger: Logger;
   readonly messages: MessagePort;
+  /** @default none, so that tasks and runs never start */
+  readonly handoffs?: HandoffPort;
   readonly observer?: ShardObserver;
   readonly tracing?: Tracing | undefined;
   /** The node that ready-made actor logic, such as `callTree`, uses. */

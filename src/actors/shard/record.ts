@@ -6,12 +6,22 @@ import { isBytes } from "../../realms.js";
 import { type Pending, pendingOf } from "../../statechart/durable-persist.js";
 import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
 import { SNAPSHOT_FORMAT } from "../../statechart/stored-snapshot.js";
-import type { ActorPause } from "../kind/views.js";
+import type { ActorHandoff, ActorPause } from "../kind/views.js";
 import type { ActorStatus, ActorSummary, StoredActor } from "../state/state.js";
 import { type Recent, type RecentEvents, toRecentEvents, writeRecentEvents } from "./recent-events.js";
 
 /** The version of the row's layout, and the format of the snapshot in it. */
 export const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
+
+/** The layout of an actor that waits for tasks or runs. Earlier releases leave such a row alone. */
+const HANDOFF_ROW_FORMAT = `2:${SNAPSHOT_FORMAT}`;
+
+export interface Handoff extends ActorHandoff {
+  /** That of its invocation. */
+  readonly serial: number;
+}
+
+export const NO_HANDOFFS: readonly Handoff[] = [];
 
 export interface Pause extends ActorPause {
   /** That of the retry that was given up. */
@@ -28,6 +38,7 @@ export interface ActorRecord extends Summary, Pending, Omit<Progress, keyof Pend
   /** Encoded messages that have arrived and are not yet applied. */
   readonly parked: readonly Uint8Array[];
   readonly recent: RecentEvents;
+  readonly handoffs: readonly Handoff[];
 }
 
 type Layout = [
@@ -37,9 +48,14 @@ type Layout = [
   retries: readonly Retry[],
   parked: readonly Uint8Array[],
   recent: readonly Recent[],
+  handoffs?: readonly Handoff[],
 ];
 
 const writer = new Writer();
+
+export function isReadableFormat(format: string): boolean {
+  return format === ROW_FORMAT || format === HANDOFF_ROW_FORMAT;
+}
 
 export function statusOf({ isDone, pause }: ActorRecord): ActorStatus {
   return isDone ? "done" : pause === null ? "active" : "paused";
@@ -60,15 +76,15 @@ export function toRow(record: ActorRecord, wakeAtMs: number | null): StoredActor
     expiresAtMs: null,
     createdAtMs: record.createdAtMs,
     updatedAtMs: record.updatedAtMs,
-    format: ROW_FORMAT,
+    format: record.handoffs.length === 0 ? ROW_FORMAT : HANDOFF_ROW_FORMAT,
     snapshot: encodeLayout(record),
   };
 }
 
 /** Writes a `Layout`. */
-function encodeLayout({ incarnation, snapshot, pause, retries, parked, recent }: ActorRecord): Uint8Array {
+function encodeLayout({ incarnation, snapshot, pause, retries, parked, recent, handoffs }: ActorRecord): Uint8Array {
   writer.discard();
-  writer.list(6);
+  writer.list(handoffs.length === 0 ? 6 : 7);
   writer.text(incarnation);
   writer.bin(snapshot);
   if (pause === null) writer.nil();
@@ -78,12 +94,13 @@ function encodeLayout({ incarnation, snapshot, pause, retries, parked, recent }:
   writer.list(parked.length);
   for (const data of parked) writer.bin(data);
   writeRecentEvents(writer, recent);
+  if (handoffs.length > 0) writer.raw(encodePayload(handoffs, "the hand-offs"));
   return writer.take();
 }
 
-/** Reads a row of `ROW_FORMAT`. Damaged bytes are kept as the snapshot, so that the actor is paused when it is loaded. */
+/** Reads a row of a readable format. Damaged bytes are kept as the snapshot, so that the actor is paused when it is loaded. */
 export function fromRow(row: StoredActor): ActorRecord {
-  const [incarnation, snapshot, pause, retries, parked, recent] = layoutOf(row.snapshot);
+  const [incarnation, snapshot, pause, retries, parked, recent, handoffs = NO_HANDOFFS] = layoutOf(row.snapshot);
   const { timers, invocations } = pendingIn(snapshot);
   return {
     id: row.id,
@@ -103,6 +120,7 @@ export function fromRow(row: StoredActor): ActorRecord {
     retries,
     parked,
     recent: toRecentEvents(recent),
+    handoffs,
   };
 }
 
@@ -110,7 +128,7 @@ function layoutOf(bytes: Uint8Array): Layout {
   try {
     const layout = decodePayload(bytes, "the actor") as Layout;
     const [incarnation, snapshot, , , parked] = layout;
-    const hasLists = layout.length === 6 && layout.slice(3).every(Array.isArray);
+    const hasLists = (layout.length === 6 || layout.length === 7) && layout.slice(3).every(Array.isArray);
     if (hasLists && typeof incarnation === "string" && [snapshot, ...parked].every(isBytes)) return layout;
   } catch {
     // Handled below.

@@ -1,22 +1,27 @@
 /** One actor in memory: its inbox, its uncommitted steps, and what follows their commit. */
 import type { AnyEventObject } from "xstate";
+import { handoffOf } from "../../../machines/actors/progress.js";
 import { ActorError } from "../../errors.js";
 import { callUser, toError } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
+import type { InvocationSpec } from "../../statechart/invocation.js";
 import { StepFailure } from "../../statechart/step-failure.js";
+import { handoffSpecOf } from "../kind/handoff-logic.js";
 import type { StoredActor } from "../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "./calls.js";
 import type { ShardContext } from "./context.js";
 import { takeFilteredCall } from "./filtered-calls.js";
+import { resumedHandoffs, takeHandoff } from "./handoff-steps.js";
+import type { Handoffs } from "./handoffs.js";
 import { Inbox } from "./inbox.js";
 import { withoutOwnMarks, withRestartsMarked } from "./crash-marks.js";
 import { Invocations } from "./invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
 import { markUnchecked } from "./messages.js";
 import { Overflow } from "./overflow.js";
-import { type ActorRecord, fromRow, ROW_FORMAT } from "./record.js";
+import { type ActorRecord, fromRow, isReadableFormat } from "./record.js";
 import { Revision } from "./revision.js";
 import { Stepper } from "./stepper.js";
 import {
@@ -39,6 +44,7 @@ export interface ResidentPort {
   readonly callbackBytesMax: number;
   /** By actor id. */
   readonly overflows: Map<string, Overflow>;
+  readonly handoffs: Handoffs;
   isClosing(): boolean;
   addStep(step: Step): void;
   hasOutboxCapacity(kind: string): boolean;
@@ -163,6 +169,7 @@ export class Resident implements StepOwner, Callee {
     if (isCall(input)) takeCall(this.#context, this, input);
     else if (input.type === "report") stepper.report(input);
     else if (input.type === "local") this.#takeLocal(input);
+    else if (input.type === "handoff") takeHandoff(this.#context, this, input);
     else if (input.type === "page") this.#takePage(input);
     else this.#park(input);
     if (input.type === "message" || input.type === "page" || input.type === "resume") stepper.advance();
@@ -179,6 +186,8 @@ export class Resident implements StepOwner, Callee {
     const { record, key, effects = [], cause, overflow } = step;
     if (overflow !== undefined) this.#overflow?.committed(overflow);
     if (key !== undefined) this.keys.delete(key);
+    if (record && record.handoffs.length > 0)
+      for (const handoff of resumedHandoffs(this.#committed, record)) this.#port.handoffs.repeat(handoff);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
     if (cause !== undefined && current !== null) {
@@ -325,7 +334,7 @@ export class Resident implements StepOwner, Callee {
   /** The machine is never run. The record is kept only to park messages in it, where every release looks for them. */
   #holdTooNew(row: StoredActor): void {
     this.#context.observer.tooNew?.(row.version);
-    const record = row.format === ROW_FORMAT ? fromRow(row) : null;
+    const record = isReadableFormat(row.format) ? fromRow(row) : null;
     this.#committed = record?.incarnation === "" ? null : record;
     this.stepper.reset(this.#committed);
   }
@@ -341,6 +350,7 @@ export class Resident implements StepOwner, Callee {
 
   #standBack(input: Input | undefined, reason: string): void {
     if (input?.type === "message") return this.#parkTooNew(input);
+    if (input?.type === "handoff") return takeHandoff(this.#context, this, input);
     if (!isCall(input)) return;
     input.reject(new ActorError({ code: "ACTOR_TOO_NEW", kind: this.#context.kind.name, id: this.id, reason }));
   }
@@ -368,6 +378,7 @@ export class Resident implements StepOwner, Callee {
     else if (effect.type === "emit") this.#emit(effect.event, emitted);
     else if (effect.type === "send") this.#invocations?.send(effect.serial, effect.event);
     else if (effect.type === "stop") this.#invocations?.stop(effect.serial, "STATE_EXITED");
+    else if (this.#isHandoff(effect.spec)) this.#trace(effect.spec, meta);
     else if (!this.#port.isClosing()) {
       this.#invocations ??= new Invocations(this.#context, {
         post: (input) => this.post(input),
@@ -375,6 +386,16 @@ export class Resident implements StepOwner, Callee {
       });
       this.#invocations.add(effect.spec, this.#committed as ActorRecord, meta);
     }
+  }
+
+  /** A hand-off stays one, even if a newer machine has other logic under its name. */
+  #isHandoff({ logic, serial }: InvocationSpec): boolean {
+    return handoffSpecOf(logic) !== undefined || handoffOf(this.#committed as ActorRecord, serial) !== undefined;
+  }
+
+  #trace({ serial }: InvocationSpec, meta: Meta | null): void {
+    const handoff = handoffOf(this.#committed as ActorRecord, serial);
+    if (handoff !== undefined && meta !== null) this.#port.handoffs.trace(handoff, meta);
   }
 
   #emit(event: AnyEventObject, emitted: AnyEventObject[]): void {

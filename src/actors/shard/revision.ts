@@ -27,6 +27,7 @@ export class Revision implements ActorRecord {
   readonly retries: ActorRecord["retries"];
   readonly parked: ActorRecord["parked"];
   readonly recent: ActorRecord["recent"];
+  readonly handoffs: ActorRecord["handoffs"];
   /** Private, so that a spread, which changes other fields, leaves them behind. */
   readonly #nextWakeAtMs: number | null;
   readonly #storedWakeAtMs: number | null;
@@ -49,6 +50,7 @@ export class Revision implements ActorRecord {
     this.retries = base.retries;
     this.parked = base.parked;
     this.recent = recent;
+    this.handoffs = base.handoffs;
     if (base.retries.length > 0) this.retries = liveRetries(this);
     const isSame = #nextWakeAtMs in base && waitsForSame(base, this);
     this.#nextWakeAtMs = isSame ? base.#nextWakeAtMs : nextWakeAtMs(this, null);
@@ -66,7 +68,7 @@ export class Revision implements ActorRecord {
   }
 }
 
-/** The pause and the parked messages are those of the base in any case. */
+/** The pause, the hand-offs and the parked messages are those of the base in any case. */
 function waitsForSame(base: ActorRecord, { isDone, timers, invocations, retries }: ActorRecord): boolean {
   return (
     isDone === base.isDone && timers === base.timers && invocations === base.invocations && retries === base.retries

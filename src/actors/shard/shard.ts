@@ -15,9 +15,11 @@ import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
+import { Handoffs } from "./handoffs.js";
 import { MemoryBudget } from "./memory-budget.js";
 import { invocationHost } from "./invocation-host.js";
 import { guardObserver } from "./observer.js";
+import type { OutboxPort } from "./outbox-queue.js";
 import { Outbox } from "./outbox.js";
 import { type Overflow, storedOverflows } from "./overflow.js";
 import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
@@ -39,6 +41,7 @@ class OwnedShard implements Shard {
   readonly #context: ShardContext;
   readonly #controller = new AbortController();
   readonly #maxPending: number;
+  readonly #handoffs: Handoffs;
   readonly #outbox: Outbox;
   readonly #overflows: Map<string, Overflow>;
   readonly #committer: Committer;
@@ -59,12 +62,19 @@ class OwnedShard implements Shard {
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
     this.#overflows = storedOverflows(context);
     this.#feed = new Feed(context);
-    this.#outbox = new Outbox(context, {
+    this.#handoffs = new Handoffs(context, {
+      open: options.handoffs,
+      heldResultsMax: options.heldResultsMax ?? 10_000,
+      source: () => this.#outbox.source,
+      post: (id, input) => this.#post(id, input),
+    });
+    const outboxPort: OutboxPort = {
       shardOf: (...args) => messages.shardOf(...args),
       deliver: (...args) => messages.deliver(...args),
       add: (step) => this.#committer.add(step),
       onTrims: () => this.#committer.trimSoon(),
-    });
+    };
+    this.#outbox = new Outbox(context, outboxPort, this.#handoffs);
     this.#committer = new Committer(context, this.#outbox, options.valueBytesMax / 2);
     this.#residents = new Residents(context, this.#residentPort(options), options.maxAwake ?? 1_000);
     this.#receiver = new Receiver(context, this.#residents, this.#committer);
@@ -76,6 +86,7 @@ class OwnedShard implements Shard {
     });
     void store.ended.then(() => this.#end("fenced", "the claim of the shard has ended"));
     this.#outbox.start();
+    this.#handoffs.start();
     this.#waker.start();
     for (const [id, { size }] of this.#overflows) if (size > 0) this.#post(id, { type: "wake" });
   }
@@ -200,6 +211,7 @@ class OwnedShard implements Shard {
     return {
       callbackBytesMax,
       overflows: this.#overflows,
+      handoffs: this.#handoffs,
       whenCommitted: () => this.#committer.barrier(),
       isClosing: () => this.#closed !== null,
       addStep: (step) => this.#committer.add(step),

@@ -114,8 +114,9 @@ function countWithin(
   return count;
 }
 
-function bytesOf({ id, snapshot, parked, recent, retries, index }: ActorRecord): number {
+function bytesOf({ id, snapshot, parked, recent, retries, index, handoffs }: ActorRecord): number {
   let bytes = 3 * id.length + snapshot.length + recent.bytes.length + ENTRY_BYTES * (1 + 2 * retries.length);
+  for (const { name } of handoffs) bytes += 3 * name.length + ENTRY_BYTES / 2;
   for (const data of parked) bytes += data.length;
   for (const name in index) bytes += name.length + String(index[name]).length;
   return bytes;

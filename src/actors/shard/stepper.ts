@@ -28,9 +28,10 @@ import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { restoreImport } from "./import.js";
+import { cancelsOf, withHandoffs } from "./handoff-steps.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
-import type { ActorRecord } from "./record.js";
+import { type ActorRecord, NO_HANDOFFS } from "./record.js";
 import { Revision } from "./revision.js";
 import type { Amendment, Arrival, Cause, Change, Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
@@ -112,6 +113,7 @@ export class Stepper {
       retries: [],
       parked: [],
       recent: NO_RECENT_EVENTS,
+      handoffs: NO_HANDOFFS,
       ...steppedBy(this.#context, result),
     };
     const change = this.#changeOf(base, base, result, {
@@ -138,7 +140,8 @@ export class Stepper {
       this.#activate();
       if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
       const result = this.#actor.step(input, this.#context.clock.wallNow(), prunedIds);
-      return this.#changeOf(base, steppedBy(this.#context, result), result, cause);
+      const settled = input.type === "report" ? input.serial : undefined;
+      return this.#changeOf(base, steppedBy(this.#context, result), result, cause, settled);
     } catch (thrown) {
       this.#actor = null; // SP1
       // The step may have changed a context in place, which running invocations can read.
@@ -151,7 +154,8 @@ export class Stepper {
     const deadLetters = this.#undeliverable(this.#head?.parked ?? [], "the receiver was deleted");
     this.#actor = null;
     this.#isMisfit = false;
-    return { record: null, deadLetters, done: () => this.#context.observer.count?.("deletion") };
+    const messages = cancelsOf(this.#context, this.#head);
+    return { record: null, messages, deadLetters, done: () => this.#context.observer.count?.("deletion") };
   }
 
   /** Ends a pause whose cause is not the snapshot. */
@@ -213,13 +217,24 @@ export class Stepper {
     if (this.#actor !== null || this.#isMisfit || head === null || head.isDone) return;
     const activation = activate(this.#context, head, this.#publisher);
     if (activation.actor === null) return this.#pauseAsMisfit(head, shortened(activation.reason));
-    this.#actor = activation.actor;
     const { migrated, effects } = activation;
     const wasMisfit = head.pause?.cause === "snapshot";
-    if (migrated === null && !wasMisfit) return effects.length === 0 ? undefined : this.add({ effects });
+    if (migrated === null && !wasMisfit) return this.#activated(activation.actor, head, { effects });
     const cause = runtimeCause(migrated === null ? "resumed" : "migrated");
     const record = this.#revise({ ...head, ...migrated, pause: wasMisfit ? null : head.pause }, cause);
-    this.add({ record, cause, effects });
+    this.#activated(activation.actor, head, { record, cause, effects });
+  }
+
+  /** A newer machine may have added or removed hand-offs. */
+  #activated(actor: DurableActor, head: ActorRecord, loaded: Change): void {
+    let change: Change;
+    try {
+      change = withHandoffs(this.#context, loaded, { head });
+    } catch (thrown) {
+      return this.#pauseAsMisfit(head, shortened(`a task or run cannot be started: ${toFailure(thrown).message}`));
+    }
+    this.#actor = actor;
+    if (change.record !== undefined || change.effects?.length !== 0) this.add(change);
   }
 
   #pauseAsMisfit(head: ActorRecord, reason: string): void {
@@ -290,7 +305,15 @@ export class Stepper {
   }
 
   /** @throws StepFailure */
-  #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
+  #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause, settled?: number): Change {
+    const change = this.#machineChangeOf(base, stepped, result, cause);
+    if (stepped.invocations.length + base.handoffs.length === 0) return change;
+    const isCallers = cause.source === "caller" || cause.source === "create";
+    const hasCapacity = (queue: string): boolean => !isCallers || this.#port.hasOutboxCapacity(queue);
+    return withHandoffs(this.#context, change, { settled, hasCapacity });
+  }
+
+  #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
     const { value, effects, messages: outgoing } = result;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[], cause);
     const content = cause.source === "caller" ? copyContent(result) : undefined;

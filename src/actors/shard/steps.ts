@@ -4,9 +4,11 @@ import type { Meta } from "../../protocol/messages.js";
 import type { Effect } from "../../statechart/durable-logic.js";
 import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
+import type { HandoffType } from "../kind/handoff-logic.js";
 import type { StepSource } from "../kind/views.js";
 import type { ActorFilter } from "../state/state.js";
 import type { Validated } from "./checks.js";
+import type { HandoffResult } from "./handoff-port.js";
 import type { CheckedMessage, EncodedMessage, Undeliverable } from "./messages.js";
 import type { ActorRecord } from "./record.js";
 import type { Content } from "./views.js";
@@ -128,7 +130,18 @@ export interface Amendment {
   readonly done?: (() => void) | undefined;
 }
 
+/** The result of a task or run. Without `result`, it only asks whether the actor waits for that hand-off. */
+export interface HandoffInput {
+  readonly type: "handoff";
+  readonly service: HandoffType;
+  readonly id: string;
+  readonly result: HandoffResult | undefined;
+  /** Runs after the commit. Null if this release cannot read the actor. */
+  answer(isAwaited: boolean | null): void;
+}
+
 export type Input =
+  | HandoffInput
   | Call
   | Amendment
   | Arrival

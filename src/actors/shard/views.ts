@@ -1,11 +1,18 @@
 /** Builds what callers see from a record. Each view is a fresh copy, and shares nothing with the running machine. */
 import type { StateValue } from "xstate";
-import { MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
+import { handoffOf, MESSAGE_SERIAL, retryOf } from "../../../machines/actors/progress.js";
 import { copyIfSmall } from "../../protocol/payload-copy.js";
 import type { StepResult } from "../../statechart/durable-actor.js";
 import { AS_PLAIN_DATA, decodeSnapshot, unmark } from "../../statechart/snapshot-codec.js";
 import { innermostStates } from "../../statechart/view.js";
-import type { ActorAnswer, ActorExplanation, ActorRetry, ActorView, UndeliveredMessages } from "../kind/views.js";
+import type {
+  ActorAnswer,
+  ActorExplanation,
+  ActorHandoff,
+  ActorRetry,
+  ActorView,
+  UndeliveredMessages,
+} from "../kind/views.js";
 import { decodeRecentEvents } from "./recent-events.js";
 import { type ActorRecord, invocationKey, statusOf } from "./record.js";
 
@@ -74,6 +81,7 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
       path,
       src,
       idempotencyKey: invocationKey(kind, record, serial),
+      ...linkOf(record, serial),
       retry: retry(serial),
     })),
     parkedMessages: record.parked.length,
@@ -86,6 +94,11 @@ export function explanationOf(kind: string, record: ActorRecord): ActorExplanati
     })),
   };
   return { ...viewOf(record), ...structuredClone(details) };
+}
+
+function linkOf(record: ActorRecord, serial: number): { readonly handoff?: ActorHandoff } {
+  const found = handoffOf(record, serial);
+  return found === undefined ? {} : { handoff: { type: found.type, name: found.name, id: found.id } };
 }
 
 /** Adds what only the shard's outbox knows. */
@@ -112,7 +125,10 @@ function summaryOf(record: ActorRecord): string {
     return `It retries ${what}${where} at ${timeOf(retry.retryAtMs)}: ${retry.error.message}`;
   }
   const awaited = [
-    ...invocations.slice(0, 3).map(({ path }) => `the invocation ${path.join("/")}`),
+    ...invocations.slice(0, 3).map(({ path, serial }) => {
+      const handoff = handoffOf(record, serial);
+      return handoff ? `the ${handoff.type} ${handoff.name} (${handoff.id})` : `the invocation ${path.join("/")}`;
+    }),
     ...timers.slice(0, 1).map(({ dueAtMs }) => `a timer at ${timeOf(dueAtMs)}`),
     "an event",
   ];

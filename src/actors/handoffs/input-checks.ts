@@ -1,0 +1,29 @@
+/** Checks what a machine gives to a task or workflow, within the step that starts it. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { InvalidOptionError } from "../../errors.js";
+import { describeIssues } from "../../node/options/schema-issues.js";
+import { known, record } from "../../option-checks.js";
+
+/** Options for all invocations, or a function that makes them from the input of one. */
+export type OptionsFor<Options, Input> = Options | ((input: Input) => Options);
+
+/** A step cannot wait, so an asynchronous schema is left to the service. @throws InvalidOptionError */
+export function checkInputNow(what: string, schema: StandardSchemaV1 | null, input: unknown): void {
+  const result = schema?.["~standard"].validate(input);
+  if (result === undefined) return;
+  if ("then" in result) return void result.then(undefined, () => {});
+  if (result.issues !== undefined)
+    throw new InvalidOptionError("input", input, `valid for ${what} (${describeIssues(result.issues)})`);
+}
+
+/** @throws InvalidOptionError, what the function throws */
+export function optionsFor<Options extends object>(
+  given: OptionsFor<Options, never>,
+  input: unknown,
+  names?: readonly string[],
+): Options {
+  const options = record("options", typeof given === "function" ? given(input as never) : given);
+  if ("then" in options) throw new InvalidOptionError("options", options, "an object, not a promise");
+  if (names !== undefined) known("options", options, names);
+  return options;
+}

@@ -1,0 +1,94 @@
+/** Connects a shard to the root's task queue, which holds the tasks of the shard's actors. */
+import type { HeldTaskResult, HeldTaskStart, TaskWish } from "../../../machines/tasks/requests.js";
+import { RequestRefusedError, TaskFailedError } from "../../errors.js";
+import type { Endpoint } from "../../node/node.js";
+import { instrumentsOf, type Measured } from "../../node/options/instruments.js";
+import type { HeldTasks } from "../../services/tasks/held-tasks.js";
+import { fitsTask } from "../../services/tasks/task-options.js";
+import { unpackValue } from "../../services/tasks/task-values.js";
+import { heldTasksOf } from "../../services/tasks/tasks.js";
+import type {
+  HandoffChannel,
+  HandoffEnd,
+  HandoffHolder,
+  HandoffOutcome,
+  HandoffResult,
+  HandoffStart,
+} from "../shard/handoff-port.js";
+
+export class TaskChannel implements HandoffChannel {
+  readonly #node: Endpoint;
+  readonly #kind: string;
+  readonly #holder: HandoffHolder;
+  readonly #tasks: HeldTasks;
+  /** The spans of the starts that the root has not confirmed, so that a start which is sent again has only one. */
+  readonly #spans = new Map<string, Measured>();
+
+  constructor(node: Endpoint, kind: string, holder: HandoffHolder) {
+    this.#node = node;
+    this.#kind = kind;
+    this.#holder = holder;
+    this.#tasks = heldTasksOf(node);
+  }
+
+  async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
+    const requests = starts.map((start) => this.#requestOf(start));
+    const through = await this.#tasks.start(this.#holder.source, requests, signal);
+    for (const { sequence, id } of starts) {
+      if (sequence > through) break;
+      this.#spans.get(id)?.end({ status: "completed" });
+      this.#spans.delete(id);
+    }
+    return through;
+  }
+
+  end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
+    const requests = ends.map(({ sequence, id, isCancel }) => ({ sequence, task: id, isCancel }));
+    return this.#tasks.end(this.#holder.source, requests, signal);
+  }
+
+  watch(signal: AbortSignal): void {
+    const holder = this.#holder;
+    const listener = {
+      results: (results: readonly HeldTaskResult[]) => holder.offer(results.map(toResult)),
+      caughtUp: () => holder.caughtUp(),
+      failed: (error: unknown) => holder.failed(error),
+    };
+    this.#tasks.watch(holder.source, listener, signal);
+  }
+
+  repeat(id: string): void {
+    this.#tasks.repeat(this.#holder.source, id);
+  }
+
+  #requestOf(start: HandoffStart): HeldTaskStart {
+    const { sequence, id, actor } = start;
+    const wish = start.prepared as TaskWish;
+    const task = { ...wish, id, actor: { kind: this.#kind, id: actor } };
+    const trace = this.#spanOf(start, wish)?.meta ?? start.meta;
+    const meta = trace && { ...trace, ...wish.meta };
+    return { sequence, task: meta !== undefined && fitsTask(meta) ? { ...task, meta } : task };
+  }
+
+  #spanOf({ id, meta }: HandoffStart, { type }: TaskWish): Measured | undefined {
+    const activity = {
+      kind: "taskCreation",
+      name: type,
+      path: this.#node.path,
+      about: id,
+      meta: meta ?? null,
+    } as const;
+    const span = this.#spans.get(id) ?? instrumentsOf(this.#node)?.begin(activity);
+    if (span !== undefined) this.#spans.set(id, span);
+    return span;
+  }
+}
+
+function toResult({ task, actor, meta, outcome }: HeldTaskResult): HandoffResult {
+  return { id: task, actor, outcome: outcomeOf(outcome), meta: meta ?? undefined };
+}
+
+function outcomeOf(end: HeldTaskResult["outcome"]): HandoffOutcome {
+  if ("refusal" in end) return { error: new RequestRefusedError(end.refusal) };
+  return end.state === "completed" ? { output: unpackValue(end.result) } : { error: new TaskFailedError(end) };
+}

@@ -1,0 +1,150 @@
+/**
+ * Connects a shard to its node's workflows, whose state holds the runs of the shard's actors.
+ *
+ * HWC1. A run begins only if its actor waits for it after the run was stored. So a start that is repeated after the
+ *       release, even by a former owner and after the run's deletion, runs nothing. Nor does one that its cancel overtook.
+ */
+import type { WorkflowState } from "../../../machines/workflows/views.js";
+import { withDeadline } from "../../async/deadline.js";
+import { sleep } from "../../async/sleep.js";
+import { ExecutionError, WrongStateError } from "../../errors.js";
+import type { Endpoint } from "../../node/node.js";
+import { toLiveError } from "../../statechart/snapshot-codec.js";
+import type { DeclaredWorkflow } from "../../workflows/declarations/builder-types.js";
+import { outputOf, variablesOf } from "../../workflows/declarations/typed-runs.js";
+import { headersIn } from "../../workflows/execution/measured-steps.js";
+import { type HeldRuns, refusalOf } from "../../workflows/held/held-runs.js";
+import { heldRunsOf } from "../../workflows/workflows.js";
+import type { ActorKind } from "../kind/actor-kind.js";
+import { handoffSpecsOf } from "../kind/handoff-logic.js";
+import type {
+  HandoffChannel,
+  HandoffEnd,
+  HandoffHolder,
+  HandoffOutcome,
+  HandoffResult,
+  HandoffStart,
+} from "../shard/handoff-port.js";
+import type { PreparedRun, WorkflowSpec } from "./from-workflow.js";
+
+const RETRY_MS = 1_000;
+
+export class WorkflowChannel implements HandoffChannel {
+  readonly #node: Endpoint;
+  readonly #kind: ActorKind;
+  readonly #holder: HandoffHolder;
+  readonly #specs: readonly WorkflowSpec[];
+
+  constructor(node: Endpoint, kind: ActorKind, holder: HandoffHolder) {
+    this.#node = node;
+    this.#kind = kind;
+    this.#holder = holder;
+    this.#specs = handoffSpecsOf(kind).filter((spec): spec is WorkflowSpec => spec.type === "workflow");
+  }
+
+  start(starts: readonly HandoffStart[]): Promise<number> {
+    return takeAll(starts, (start) => this.#start(start));
+  }
+
+  /** Only the first end of a run counts: a release that follows a cancel must not pass it. */
+  end(ends: readonly HandoffEnd[]): Promise<number> {
+    const ending = new Map<string, Promise<void>>();
+    return takeAll(ends, async ({ id, isCancel }) => {
+      if (!ending.has(id)) ending.set(id, this.#runs.release(id, isCancel));
+      await ending.get(id);
+    });
+  }
+
+  watch(signal: AbortSignal): void {
+    void this.#watch(signal);
+  }
+
+  repeat(id: string): void {
+    heldRunsOf(this.#node)?.results.repeat(this.#holder.source, id);
+  }
+
+  /** A machine that no longer invokes workflows is hosted without them, and may still have runs. */
+  get #runs(): HeldRuns {
+    const runs = heldRunsOf(this.#node);
+    if (runs === undefined)
+      throw new WrongStateError(`${this.#node.path} has no workflows; call workflows(node, options)`);
+    return runs;
+  }
+
+  /** The node's workflows may be closed and replaced. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    const holder = this.#holder;
+    const listener = {
+      ended: async (state: WorkflowState) => holder.offer([await this.#resultOf(state)]),
+      caughtUp: () => holder.caughtUp(),
+      failed: (error: unknown) => holder.failed(error),
+    };
+    while (!signal.aborted) {
+      try {
+        await this.#runs.results.watch(holder.source, listener, signal);
+      } catch (error) {
+        holder.failed(error);
+      }
+      await sleep(this.#node.clock, RETRY_MS, signal);
+    }
+  }
+
+  async #start(start: HandoffStart): Promise<void> {
+    const runs = this.#runs;
+    const { name, digest, input, options } = start.prepared as PreparedRun;
+    const { cancelMode = "graceful", ...rest } = options;
+    const declared = this.#declarationOf(name, digest);
+    const pending = await runs.create({
+      ...rest,
+      id: start.id,
+      context: { ...headersIn(start.meta ?? {}), ...rest.context },
+      actor: { kind: this.#kind.name, id: start.actor },
+      hold: { holder: this.#holder.source, cancelMode, digest },
+      workflow: declared ?? { name },
+      variables: () => (declared ? this.#validated(() => variablesOf(declared, input)) : Promise.resolve(input ?? {})),
+    });
+    if (pending === null) return;
+    if (await this.#holder.isAwaited(start)) await runs.begin(pending); // HWC1
+    else await runs.discard(pending);
+  }
+
+  async #resultOf(state: WorkflowState): Promise<HandoffResult> {
+    const meta = headersIn(state.context) ?? undefined;
+    return { id: state.id, actor: state.actor?.id ?? "", outcome: await this.#outcomeOf(state), meta };
+  }
+
+  async #outcomeOf(state: WorkflowState): Promise<HandoffOutcome> {
+    const refusal = refusalOf(state);
+    if (refusal !== undefined) return { error: toLiveError(refusal) };
+    if (state.status !== "completed") return { error: new ExecutionError(state) };
+    const schema = this.#declarationOf(state.name, state.hold?.digest)?.output ?? null;
+    try {
+      return { output: await this.#validated(() => outputOf(schema, state)) };
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  /** After a deploy that has changed the workflow, that is the new declaration. */
+  #declarationOf(name: string, digest: number | undefined): DeclaredWorkflow | undefined {
+    const named = this.#specs.filter((spec) => spec.name === name);
+    return (named.find((spec) => spec.digest === digest) ?? named[0])?.workflow;
+  }
+
+  #validated<Value>(validate: () => Promise<Value>): Promise<Value> {
+    const wait = { clock: this.#node.clock, what: "the workflow's schema" };
+    return withDeadline({ timeoutMs: this.#kind.settings.validationTimeoutMs }, wait, validate);
+  }
+}
+
+/** Takes all commands at once, and returns the number of the last one before the first failure. */
+async function takeAll<Command extends { readonly sequence: number }>(
+  commands: readonly Command[],
+  take: (command: Command) => Promise<void>,
+): Promise<number> {
+  const outcomes = await Promise.allSettled(commands.map(take));
+  const [first] = outcomes;
+  if (first?.status === "rejected") throw first.reason;
+  const failed = outcomes.findIndex(({ status }) => status === "rejected");
+  return (commands.at(failed === -1 ? -1 : failed - 1) as Command).sequence;
+}

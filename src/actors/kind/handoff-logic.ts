@@ -1,0 +1,49 @@
+/** Actor logic whose work a task or a workflow run does. The runtime recognises it, and never starts it as a promise. */
+import { type AnyActorLogic, type AnyStateNode, fromPromise, type PromiseActorLogic } from "xstate";
+import { WrongStateError } from "../../errors.js";
+import { isMachine } from "../../statechart/describe.js";
+import type { ActorKind } from "./actor-kind.js";
+import type { ActorHandoff } from "./views.js";
+
+export type HandoffType = ActorHandoff["type"];
+
+export interface HandoffSpec {
+  readonly type: HandoffType;
+  /** Of the task type or the workflow. */
+  readonly name: string;
+  /** Checks the input within the step, and returns the plain data that the start carries. */
+  prepare(input: unknown): unknown;
+}
+
+/** A property, so that copies of the logic have it too. */
+const SPEC = Symbol.for("fractal-tree.handoff");
+
+export function handoffLogic<Output, Input>(spec: HandoffSpec): PromiseActorLogic<Output, Input> {
+  const text = `the ${spec.type} ${spec.name} can be invoked only by a durable actor; elsewhere, replace it with machine.provide({ actors })`;
+  return Object.assign(
+    fromPromise<Output, Input>(() => Promise.reject(new WrongStateError(text))),
+    { [SPEC]: spec },
+  );
+}
+
+export function handoffSpecOf(logic: AnyActorLogic): HandoffSpec | undefined {
+  return (logic as { readonly [SPEC]?: HandoffSpec })[SPEC];
+}
+
+/** The hand-offs that a kind's machine and its child machines name. */
+export function handoffSpecsOf({ machine, settings }: ActorKind): readonly HandoffSpec[] {
+  const all = new Set<AnyActorLogic>([machine, ...Object.values(settings.actors ?? {})]);
+  for (const logic of all) {
+    if (!isMachine(logic)) continue;
+    const named = Object.values(logic.implementations.actors as Record<string, unknown>);
+    for (const each of [...named, ...inlineSourcesOf(logic.root)]) {
+      if (typeof each === "object" && each !== null) all.add(each as AnyActorLogic);
+    }
+  }
+  return [...all].flatMap((logic) => handoffSpecOf(logic) ?? []);
+}
+
+function inlineSourcesOf({ config, states }: AnyStateNode): readonly unknown[] {
+  const own = [config.invoke ?? []].flat().map(({ src }: { readonly src: unknown }) => src);
+  return [...own, ...Object.values<AnyStateNode>(states).flatMap(inlineSourcesOf)];
+}

@@ -1,0 +1,69 @@
+/**
+ * The starts, cancels and releases of hand-offs, as messages in the outbox. Each service has a queue for starts and one
+ * for ends, so that a start which has to wait delays no end. No kind can have such a name.
+ *
+ * An earlier release takes these queues for kinds without a host. It keeps their messages, because their delivery
+ * timeout begins at `sentAtMs`, which never comes.
+ */
+import type { AnyEventObject } from "xstate";
+import type { Meta } from "../../protocol/messages.js";
+import type { HandoffType } from "../kind/handoff-logic.js";
+import type { ActorAddress } from "../kind/views.js";
+import type { HandoffEnd, HandoffStart } from "./handoff-port.js";
+import { decodeMessage, type EncodedMessage, encodeOutgoing, type Message } from "./messages.js";
+import type { MessageBatch } from "./ports.js";
+
+export interface HandoffQueue {
+  readonly type: HandoffType;
+  readonly isEnds: boolean;
+}
+
+interface Target {
+  readonly type: HandoffType;
+  readonly id: string;
+}
+
+const QUEUES: ReadonlyMap<string, HandoffQueue> = new Map([
+  ["@task-starts", { type: "task", isEnds: false }],
+  ["@task-ends", { type: "task", isEnds: true }],
+  ["@workflow-starts", { type: "workflow", isEnds: false }],
+  ["@workflow-ends", { type: "workflow", isEnds: true }],
+]);
+const NEVER_MS = 8_640_000_000_000_000;
+
+/** Undefined for the queue of a kind. */
+export function handoffQueueOf(name: string): HandoffQueue | undefined {
+  return QUEUES.get(name);
+}
+
+/** @throws StepFailure */
+export function startCommand(from: ActorAddress, to: Target, prepared: unknown, meta?: Meta): EncodedMessage {
+  return { ...encode(from, `@${to.type}-starts`, to.id, { type: "start", prepared }, meta), opens: 1 };
+}
+
+export function endCommand(from: ActorAddress, to: Target, type: "cancel" | "release"): EncodedMessage {
+  return { ...encode(from, `@${to.type}-ends`, to.id, { type }), opens: -1 };
+}
+
+/** Releases a result that no actor waits for. Its hand-off no longer counts as open. */
+export function strayRelease(from: ActorAddress, to: Target): EncodedMessage {
+  return { ...endCommand(from, to, "release"), opens: 0 };
+}
+
+export function startsIn({ messages }: MessageBatch): readonly HandoffStart[] {
+  return messages.map(({ sequence, id, data }) => {
+    const { from, event, meta } = decodeMessage(data) as Message;
+    return { sequence, id, actor: from.id, prepared: event["prepared"] as unknown, meta };
+  });
+}
+
+export function endsIn({ messages }: MessageBatch): readonly HandoffEnd[] {
+  return messages.map(({ sequence, id, data }) => {
+    const { from, event } = decodeMessage(data) as Message;
+    return { sequence, id, actor: from.id, isCancel: event.type === "cancel" };
+  });
+}
+
+function encode(from: ActorAddress, kind: string, id: string, event: AnyEventObject, meta?: Meta): EncodedMessage {
+  return encodeOutgoing(from, { kind, id, event }, NEVER_MS, meta);
+}

@@ -1,0 +1,60 @@
+/** What a shard needs from the services that run its hand-offs: the task queue and the workflows. */
+import type { Meta } from "../../protocol/messages.js";
+import type { HandoffType } from "../kind/handoff-logic.js";
+
+export interface HandoffRef {
+  /** Of the task or run. */
+  readonly id: string;
+  /** The id of the actor. */
+  readonly actor: string;
+}
+
+export interface HandoffStart extends HandoffRef {
+  readonly sequence: number;
+  /** What `HandoffSpec.prepare` returned. */
+  readonly prepared: unknown;
+  /** The headers of the trace of the step that started it. */
+  readonly meta: Meta | undefined;
+}
+
+/** Releases a task or run, and with `isCancel` also cancels it. It may overtake its start. */
+export interface HandoffEnd extends HandoffRef {
+  readonly sequence: number;
+  readonly isCancel: boolean;
+}
+
+export type HandoffOutcome = { readonly output: unknown } | { readonly error: unknown };
+
+export interface HandoffResult extends HandoffRef {
+  readonly outcome: HandoffOutcome;
+  readonly meta: Meta | undefined;
+}
+
+/** A shard, as a service sees it. Its promises reject when the shard has ended. */
+export interface HandoffHolder {
+  /** Names the shard. It is the same for all its owners. */
+  readonly source: string;
+  /** Resolves when the results have been applied, or set aside until `HandoffChannel.repeat`. */
+  offer(results: readonly HandoffResult[]): Promise<void>;
+  /** Whether the actor waits for this hand-off. A commit after the call confirms the answer. */
+  isAwaited(handoff: HandoffRef): Promise<boolean>;
+  /** Each result that the service had has been offered. */
+  caughtUp(): void;
+  /** Results cannot be read at present. */
+  failed(error: unknown): void;
+}
+
+/**
+ * One shard's connection to one service. `start` and `end` take the first of their list, at least one, and return the
+ * last sequence number taken. Any of them may be sent again, also by a former owner.
+ */
+export interface HandoffChannel {
+  start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number>;
+  end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number>;
+  /** Offers each unreleased result at least once, until the signal aborts. */
+  watch(signal: AbortSignal): void;
+  /** Offers a result again, if there is one. */
+  repeat(id: string): void;
+}
+
+export type HandoffPort = (type: HandoffType, holder: HandoffHolder) => HandoffChannel;

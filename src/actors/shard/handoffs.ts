@@ -1,0 +1,216 @@
+/**
+ * A shard's side of its actors' tasks and workflow runs. It delivers the commands in the outbox, and gives results to
+ * their actors. It keeps nothing for an actor that only waits: a counter of the shard says whether any does.
+ *
+ * HSH1. A service is watched whenever the shard has open hand-offs there, and otherwise only briefly.
+ * HSH2. No start is delivered while `heldResultsMax` results are unreleased. Ends are delivered in any case.
+ */
+import { unlessAborted } from "../../async/abort.js";
+import { withDeadline } from "../../async/deadline.js";
+import { textOf, toError } from "../../mishaps.js";
+import type { Meta } from "../../protocol/messages.js";
+import { onAbort } from "../../shared-listeners.js";
+import type { Timer } from "../../time/clock.js";
+import type { HandoffType } from "../kind/handoff-logic.js";
+import { shortened } from "./checks.js";
+import type { ShardContext } from "./context.js";
+import { endsIn, type HandoffQueue, handoffQueueOf, startsIn } from "./handoff-commands.js";
+import type {
+  HandoffChannel,
+  HandoffEnd,
+  HandoffHolder,
+  HandoffPort,
+  HandoffRef,
+  HandoffResult,
+  HandoffStart,
+} from "./handoff-port.js";
+import type { EncodedMessage } from "./messages.js";
+import type { MessageBatch } from "./ports.js";
+import type { Handoff } from "./record.js";
+import type { HandoffInput } from "./steps.js";
+
+export interface HandoffsPort {
+  readonly open: HandoffPort | undefined;
+  readonly heldResultsMax: number;
+  source(): string;
+  post(actor: string, input: HandoffInput): void;
+}
+
+const TYPES: readonly HandoffType[] = ["task", "workflow"];
+/** How long one delivery may take before it counts as failed. */
+const DELIVERY_MS = 20_000;
+/** How long a watch outlasts the last open hand-off, so that a busy shard does not begin one for each. */
+const LINGER_MS = 2_000;
+const TRACES_MAX = 1_000;
+
+const counterOf = (type: HandoffType): string => `handoffs:${type}`;
+
+export class Handoffs {
+  readonly #context: ShardContext;
+  readonly #port: HandoffsPort;
+  readonly #services = new Map<HandoffType, Service>();
+
+  constructor(context: ShardContext, port: HandoffsPort) {
+    this.#context = context;
+    this.#port = port;
+  }
+
+  start(): void {
+    for (const type of TYPES) if (this.#context.store.counters.get(counterOf(type))) this.#serviceOf(type).review();
+  }
+
+  /** Sets the counters that go with the messages of a commit. */
+  count(messages: readonly EncodedMessage[], counters: Map<string, number>): void {
+    for (const { kind, opens } of messages) {
+      if (opens === undefined) continue;
+      const { type } = handoffQueueOf(kind) as HandoffQueue;
+      counters.set(counterOf(type), (counters.get(counterOf(type)) ?? this.#serviceOf(type).open) + opens);
+    }
+  }
+
+  committed(messages: readonly EncodedMessage[]): void {
+    for (const { kind, opens } of messages) {
+      if (opens !== undefined) this.#serviceOf((handoffQueueOf(kind) as HandoffQueue).type).open += opens;
+    }
+    if (messages.length > 0) for (const service of this.#services.values()) service.review();
+  }
+
+  /** Returns the last sequence number that the service has taken. */
+  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch): Promise<number> {
+    const { clock, signal: ended } = this.#context;
+    const service = this.#serviceOf(type);
+    const wait = { clock, signal: ended, what: `an answer of the ${type} service` };
+    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, ({ signal }) =>
+      isEnds ? service.end(endsIn(batch), signal) : service.start(startsIn(batch), signal),
+    ).catch((cause: unknown) => {
+      // The outbox would give up a message that is too large, and its actor would wait for ever.
+      throw new Error(textOf(cause), { cause });
+    });
+  }
+
+  /** Asks for a result again that its actor could not take. */
+  repeat({ type, id }: Handoff): void {
+    this.#serviceOf(type).repeat(id);
+  }
+
+  /** Makes a start continue the span of its step, which begins only after the commit. */
+  trace({ type, id }: Handoff, meta: Meta): void {
+    const { traces } = this.#serviceOf(type);
+    if (traces.set(id, meta).size > TRACES_MAX) traces.delete(traces.keys().next().value as string);
+  }
+
+  #serviceOf(type: HandoffType): Service {
+    let service = this.#services.get(type);
+    if (service === undefined) this.#services.set(type, (service = new Service(this.#context, this.#port, type)));
+    return service;
+  }
+}
+
+class Service implements HandoffHolder {
+  readonly source: string;
+  readonly traces = new Map<string, Meta>();
+  /** The committed hand-offs that have not ended. */
+  open: number;
+  readonly #context: ShardContext;
+  readonly #port: HandoffsPort;
+  readonly #type: HandoffType;
+  readonly #channel: HandoffChannel | undefined;
+  /** The results that were offered, and whose release is not confirmed. */
+  readonly #held = new Set<string>();
+  /** Why the results that earlier owners left have not all been counted yet. */
+  #uncounted: string | null;
+  #problem = "";
+  #watch: AbortController | null = null;
+  #linger: Timer | null = null;
+
+  constructor(context: ShardContext, port: HandoffsPort, type: HandoffType) {
+    this.source = port.source();
+    this.open = context.store.counters.get(counterOf(type)) ?? 0;
+    this.#context = context;
+    this.#port = port;
+    this.#type = type;
+    this.#uncounted = this.open > 0 ? "the shard reads the results that are held for it first" : null;
+    this.#channel = port.open?.(type, this);
+    onAbort(context.signal, () => this.#unwatch());
+  }
+
+  /** HSH1 */
+  review(): void {
+    const { clock, hasEnded } = this.#context;
+    if (hasEnded) return;
+    if (this.open > 0) this.#stopLingering();
+    if (this.open > 0 && this.#watch === null) this.#channel?.watch((this.#watch = new AbortController()).signal);
+    if (this.open === 0 && this.#watch !== null) this.#linger ??= clock.setTimeout(() => this.#unwatch(), LINGER_MS);
+  }
+
+  async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
+    const { heldResultsMax } = this.#port;
+    if (this.#uncounted !== null && this.open > 0) throw new Error(this.#uncounted);
+    if (this.#held.size >= heldResultsMax) {
+      const held = `${this.#held.size} results are held for actors that cannot take them`;
+      throw new Error(`${held}, and the limit is ${heldResultsMax} (heldResultsMax); resume or delete them`); // HSH2
+    }
+    const traced = starts.map((start) => ({ ...start, meta: this.traces.get(start.id) ?? start.meta }));
+    const through = await this.#requireChannel().start(traced, signal);
+    for (const { sequence, id } of starts) if (sequence <= through) this.traces.delete(id);
+    return through;
+  }
+
+  async end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
+    const through = await this.#requireChannel().end(ends, signal);
+    for (const { sequence, id } of ends) if (sequence <= through) this.#held.delete(id);
+    return through;
+  }
+
+  repeat(id: string): void {
+    this.#channel?.repeat(id);
+  }
+
+  async offer(results: readonly HandoffResult[]): Promise<void> {
+    for (const { id } of results) this.#held.add(id);
+    await unlessAborted(Promise.all(results.map((result) => this.#ask(result, result))), this.#context.signal);
+  }
+
+  async isAwaited(handoff: HandoffRef): Promise<boolean> {
+    const isAwaited = await unlessAborted(this.#ask(handoff, undefined), this.#context.signal);
+    if (isAwaited === null) throw new Error("a newer release has stored the actor");
+    return isAwaited;
+  }
+
+  caughtUp(): void {
+    this.#uncounted = null;
+    this.#problem = "";
+  }
+
+  failed(error: unknown): void {
+    const { kind, logger, observer, host, hasEnded } = this.#context;
+    const text = shortened(`the results of the ${this.#type}s of ${kind.name} cannot be read: ${textOf(error)}`);
+    this.#uncounted &&= text;
+    if (hasEnded || host.life.isLeaving || host.life.isOver || text === this.#problem) return;
+    this.#problem = text;
+    logger.warn({ event: "actor.resultsDelayed", kind: kind.name, err: toError(error) }, text);
+    observer.incident?.(text);
+  }
+
+  #ask({ id, actor }: HandoffRef, result: HandoffResult | undefined): Promise<boolean | null> {
+    return new Promise((answer) =>
+      this.#port.post(actor, { type: "handoff", service: this.#type, id, result, answer }),
+    );
+  }
+
+  #requireChannel(): HandoffChannel {
+    if (this.#channel === undefined) throw new Error("this host runs no tasks or workflows");
+    return this.#channel;
+  }
+
+  #stopLingering(): void {
+    if (this.#linger !== null) this.#context.clock.clearTimeout(this.#linger);
+    this.#linger = null;
+  }
+
+  #unwatch(): void {
+    this.#stopLingering();
+    this.#watch?.abort();
+    this.#watch = null;
+  }
+}
