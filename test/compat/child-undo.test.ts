@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
 import { sequential, type StepDefinition, storeState, workflows } from "../../src/workflows.js";
+import { WAIT } from "./expectations.js";
 import { loadRelease, PREVIOUS } from "./releases.js";
 
 async function stoppedRun(fields: Partial<StepDefinition>) {
@@ -22,7 +23,7 @@ async function stoppedRun(fields: Partial<StepDefinition>) {
   await flows.close();
   const undone: string[] = [];
   const executors = { refund: () => void undone.push("refund"), close: () => void undone.push("close") };
-  return { id, undone, old: previous.workflows(oldNode, { state: storeState(root), executors, pollMs: 20 }) };
+  return { id, undone, root, executors, old: previous.workflows(oldNode, { state: storeState(root), executors, pollMs: 20 }) };
 }
 
 it("the previous release rejects a re-run of that run, and finishes its undo in order", async () => {
@@ -37,4 +38,15 @@ it("the previous release does not load the run if it would run the undo of the p
   const { id, old } = await stoppedRun({ undo: "close" });
   await expect(old.get(id)).rejects.toThrow("format 3");
   expect(await old.list({ ids: [id] })).toMatchObject([{ undo: "failed" }]);
+});
+
+it("this release takes that run up when a process that runs no steps retries its undo", async () => {
+  const { id, root, executors, undone } = await stoppedRun({ undo: "close" });
+  await using caller = createNode({ path: "caller", transport: memoryTransport() });
+  await caller.start();
+  const flows = workflows(caller, { state: storeState(root), runsMax: 0, pollMs: 20 });
+  await flows.retryUndo(id);
+  workflows(root, { executors, pollMs: 20 });
+  await expect(flows.result(id, WAIT)).rejects.toMatchObject({ undo: "completed" });
+  expect(undone).toEqual(["refund", "close"]);
 });

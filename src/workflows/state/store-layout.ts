@@ -11,6 +11,7 @@
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
  * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
+ * Those in formats 3 and 4, which the same releases can run, share `owned3/` and `due3/`.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
@@ -23,8 +24,10 @@ export const PREFIX = "ft/workflows/";
 /** The version of this layout. A head without a mark has version 1. */
 const LAYOUT = 1;
 
-/** The formats of runs and definitions that this release can run. */
+/** The formats of definitions that this release can run. */
 export const FORMATS: readonly number[] = [1, 2];
+/** The formats of runs that have indexes of their own. */
+export const INDEXED_FORMATS: readonly number[] = [1, 2, 3];
 
 /** The time under `due/` of a parked run without a timer. Older releases cannot wake such a run, so they see it as due. */
 export const PARKED = 1;
@@ -75,7 +78,7 @@ export const turnKey = (id: string): string => `${PREFIX}turn/${id}`;
 export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
 export const heldKey = (id: string): string => `${PREFIX}held/${id}`;
 export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
-export const familyOf = (format = 1): string => (format === 1 ? "" : String(format));
+export const familyOf = (format = 1): string => (format === 1 ? "" : String(Math.min(format, 3)));
 export const duePrefix = (format: number | undefined, position?: number): string =>
   `${PREFIX}due${familyOf(format)}/${position === undefined ? "" : `${padded(position)}/`}`;
 export const pagesPrefix = (id: string): string => `${PREFIX}page/${id}\n`;

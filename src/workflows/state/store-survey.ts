@@ -10,7 +10,7 @@ import {
   duePrefix,
   endedKey,
   executorPrefix,
-  FORMATS,
+  INDEXED_FORMATS,
   type Indexed,
   PARKED,
   PREFIX,
@@ -72,7 +72,7 @@ export class StoreSurvey {
       this.#store.list(endedKey(""), { limit: SCAN_MAX }),
       this.#parkedFor(peer.types),
       this.#due(duePrefix(1, 0), undefined, nowMs, isWanted), // ready runs that an older release has written
-      ...FORMATS.map((format) => this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted)),
+      ...INDEXED_FORMATS.map((format) => this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted)),
     ]);
     const owned = ownedList.entries.map(indexed);
     const owners = new Map(owned.map(({ id, owner }) => [id, owner]));
