@@ -1,19 +1,32 @@
 /** The processes of a run: a root, hosts and clients. A process that is killed or whose node ends is started again. */
-import { type ActorHost, actors } from "../../../src/actors.js";
-import { createClient, createNode, type Logger, memoryLog, type Node } from "../../../src/index.js";
+import { type ActorHost, type ActorKind, actors } from "../../../src/actors.js";
+import { createClient, createNode, type Logger, type Node } from "../../../src/index.js";
 import { codeOf, textOf } from "../../../src/mishaps.js";
-import { hosting } from "../../../src/services.js";
+import type { hosting } from "../../../src/services.js";
 import { type Here, type SimulatedClock, type SimulatedHost, SimulatedNetwork } from "../../../src/testing/index.js";
 import type { Random } from "../../../src/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { Caller } from "./callers.js";
-import type { Effects } from "./effects.js";
 import type { Journal } from "./journal.js";
-import { KIND, recorderKind } from "./machine.js";
+import { KIND } from "./machine.js";
 import type { Settings } from "./settings.js";
 import type { Storage } from "./storage.js";
 
 export const ROOT = "shop";
+
+/** The functions that differ between releases of the package. */
+export interface Release {
+  readonly createNode: typeof createNode;
+  readonly actors: typeof actors;
+}
+
+/** What the processes run. */
+export interface Program {
+  hosting(process: SimulatedHost): ReturnType<typeof hosting>;
+  kind(member: Member, node: Node): ActorKind;
+  /** The earlier release that the hosts of a version run, if any. */
+  releaseOf?(version: number): Release | undefined;
+}
 
 export interface ClusterOptions {
   readonly clock: SimulatedClock;
@@ -21,8 +34,8 @@ export interface ClusterOptions {
   readonly random: Random;
   readonly journal: Journal;
   readonly storage: Storage;
-  readonly effects: Effects;
-  readonly settings: Settings;
+  readonly program: Program;
+  readonly settings: Pick<Settings, "limits">;
 }
 
 export interface Member extends Caller {
@@ -72,9 +85,11 @@ export class Cluster {
     const process = network.host(name, { wallSkewMs: role.startsWith("h") ? (2 * random() - 1) * SKEW_MS : 0 });
     const here = { transport: process.transport, clock: process.clock, random: process.random };
     const options = { ...here, logger: this.#logger(name) };
-    const node = role.startsWith("c") ? null : role === ROOT ? this.#root(options) : childOf(role, options);
+    const release = this.#releaseOf(role, version);
+    const child = (): Node => release.createNode({ path: `${ROOT}.${role}`, ...options });
+    const node = role.startsWith("c") ? null : role === ROOT ? this.#root(process, options) : child();
     const endpoint = node ?? createClient({ root: ROOT, name: role, ...options });
-    const member = { name, role, process, node, version, actors: actors(endpoint).of(KIND), host: null };
+    const member = { name, role, process, node, version, actors: release.actors(endpoint).of(KIND), host: null };
     const previous = this.members.get(role);
     previous?.process.clock.setTimeout(() => void previous.node?.stop(), OVERLAP_MS);
     this.members.set(role, member);
@@ -88,7 +103,7 @@ export class Cluster {
     const { clock, random } = this.#options;
     const name = `apart@${++this.processes}`;
     const process = new SimulatedNetwork({ clock, random }).host(name);
-    const node = this.#root({ transport: process.transport, clock: process.clock, random, logger: this.#logger(name) });
+    const node = this.#root(process, { transport: process.transport, clock: process.clock, random, logger: this.#logger(name) });
     const member = {
       name,
       role: "apart",
@@ -118,13 +133,17 @@ export class Cluster {
     member.process.clock.defer(() => void member.node?.stop());
   }
 
-  #root(here: Here & { readonly logger: Logger }): Node {
+  #releaseOf(role: string, version: number): Release {
+    return (role.startsWith("h") ? this.#options.program.releaseOf?.(version) : undefined) ?? { createNode, actors };
+  }
+
+  #root(process: SimulatedHost, here: Here & { readonly logger: Logger }): Node {
     const publish = here.transport.publish.bind(here.transport);
     here.transport.publish = (...args): void => {
       this.rootMessages++;
       publish(...args);
     };
-    return createNode({ path: ROOT, ...here, ...hosting(memoryLog({ clock: here.clock })) });
+    return createNode({ path: ROOT, ...here, ...this.#options.program.hosting(process) });
   }
 
   async #run(member: Member, node: Node): Promise<void> {
@@ -136,11 +155,11 @@ export class Cluster {
   }
 
   async #host(member: Member, node: Node): Promise<void> {
-    const { storage, effects, journal, settings } = this.#options;
-    const environment = effects.of({ name: member.name, node, crash: () => this.kill(member, 10) });
-    const kind = recorderKind(environment, member.version, settings);
+    const { storage, program, journal, settings } = this.#options;
+    const kind = program.kind(member, node);
+    const release = this.#releaseOf(member.role, member.version);
     try {
-      member.host = await actors(node).host([kind], {
+      member.host = await release.actors(node).host([kind], {
         state: storage.connect(member),
         leaseMs: LEASE_MS,
         ...settings.limits,
@@ -165,8 +184,4 @@ export class Cluster {
     };
     return { debug: ignore, info: ignore, warn: note, error: note };
   }
-}
-
-function childOf(role: string, here: Here): Node {
-  return createNode({ path: `${ROOT}.${role}`, ...here });
 }

@@ -16,7 +16,7 @@ export interface DatabaseOptions {
   readonly clock: SimulatedClock;
   readonly random: Random;
   readonly journal: Journal;
-  readonly history: History;
+  readonly history: Pick<History, "committed" | "restart" | "lost">;
   readonly keys: KeyRetention;
   readonly shards: number;
 }

@@ -23,6 +23,13 @@ export type Invariant =
   | "crashes"
   | "readiness"
   | "reported"
+  | "handoff-once"
+  | "handoff-cancel"
+  | "handoff-kept"
+  | "handoff-result"
+  | "handoff-release"
+  | "handoff-sleep"
+  | "handoff-rollback"
   | "no-uncaught";
 
 /** What is still wrong, and the invariant that breaks if it stays so. */

@@ -1,5 +1,6 @@
 /** Known bugs of durable actors, which the simulation has to notice. */
 import type { Mutation } from "../../simulation/mutations/mutation.js";
+import { HANDOFF_BUGS } from "./handoffs/mutations.js";
 import { type Bug, SCENARIO_BUGS } from "./scenario-mutations.js";
 
 const SHARD = "src/actors/shard";
@@ -222,7 +223,7 @@ const BUGS: readonly Bug[] = [
   ],
 ];
 
-export const ACTOR_MUTATIONS: readonly Mutation[] = [...BUGS, ...SCENARIO_BUGS].map(
+export const ACTOR_MUTATIONS: readonly Mutation[] = [...BUGS, ...SCENARIO_BUGS, ...HANDOFF_BUGS].map(
   ([name, bug, file, find, replace, ...more]) => ({
     name: `actor-${name}`,
     bug,

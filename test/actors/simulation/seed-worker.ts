@@ -1,5 +1,5 @@
 /** Runs the seeds that it is sent, one at a time. */
 import type { SeedOrder } from "../../simulation/seed-worker.js";
-import { ActorsRun } from "./actors-run.js";
+import { runOf } from "./runs.js";
 
-process.on("message", async ({ seed }: SeedOrder) => process.send?.(await new ActorsRun(seed).run()));
+process.on("message", async ({ seed }: SeedOrder) => process.send?.(await runOf(seed).run()));

@@ -1,18 +1,18 @@
 /** `npm run simulate -- --actors` */
 import { hunt, type Simulator } from "../../simulation/mutations/hunt.js";
 import type { Simulation } from "../../simulation/simulations.js";
-import { ActorsRun } from "./actors-run.js";
 import { ACTOR_MUTATIONS } from "./mutations.js";
+import { runOf } from "./runs.js";
 
 async function tell(seed: number): ReturnType<Simulation["tell"]> {
-  const run = new ActorsRun(seed);
+  const run = runOf(seed);
   const [first] = (await run.run()).broken;
   const verdict = `seed ${seed} broke ${first === undefined ? "nothing" : `${first.invariant}: ${first.what}`}`;
   return { text: [...run.journal.lines, verdict].join("\n"), isGood: first === undefined };
 }
 
 const simulator: Simulator = {
-  copied: ["test/actors/simulation", "test/workflows/simulation/dags.ts"],
+  copied: ["test/actors/simulation", "test/workflows/simulation/dags.ts", "test/log/simulation", "test/simulation/packed-release.ts", "test/versions/13405a03.tgz"],
   program: "test/actors/simulation/seed-worker.ts",
   folder: `actors-${process.pid}`,
   isGood: async (seed) => (await tell(seed)).isGood,

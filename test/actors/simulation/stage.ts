@@ -1,15 +1,18 @@
 /** The parts of one run, and the moves that its scenario makes with them. */
+import { memoryLog } from "../../../src/index.js";
+import { hosting } from "../../../src/services.js";
 import { seededRandom, SimulatedClock, SimulatedNetwork } from "../../../src/testing/index.js";
 import type { Random } from "../../../src/time/clock.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import { Callers, type Result } from "./callers.js";
-import { Cluster, LEASE_MS, type Member, ROOT } from "./cluster.js";
+import { Cluster, LEASE_MS, type Member, type Program, ROOT } from "./cluster.js";
 import { Database } from "./database.js";
 import { Effects } from "./effects.js";
 import { Faults } from "./faults.js";
 import { History } from "./history.js";
 import { type Invariant, Journal, type Problem } from "./journal.js";
 import { KeyRetention } from "./key-retention.js";
+import { recorderKind } from "./machine.js";
 import { drawSettings, type Settings } from "./settings.js";
 import { Storage } from "./storage.js";
 import { Workload } from "./workload.js";
@@ -54,7 +57,14 @@ export class Stage {
     const database = (this.database = new Database({ clock, random, journal, history, keys, shards }));
     const storage = (this.storage = new Storage(database));
     const effects = (this.effects = new Effects(history, journal, database, settings.kind.promisesMax));
-    const cluster = (this.cluster = new Cluster({ clock, network, random, journal, storage, effects, settings }));
+    const program: Program = {
+      hosting: (process) => hosting(memoryLog({ clock: process.clock })),
+      kind: (member, node) => {
+        const environment = effects.of({ name: member.name, node, crash: () => this.cluster.kill(member, 10) });
+        return recorderKind(environment, member.version, settings);
+      },
+    };
+    const cluster = (this.cluster = new Cluster({ clock, network, random, journal, storage, program, settings }));
     const callers = (this.callers = new Callers(history, journal, settings));
     this.workload = new Workload({ random, history, effects, cluster, isDeleting, callers });
     this.faults = new Faults({ clock, network, random, journal, storage, cluster });

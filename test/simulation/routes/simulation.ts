@@ -9,7 +9,7 @@ const WORKER = "test/simulation/routes/seed-worker";
 const COMPILING = "--ignoreConfig --noCheck --module nodenext --target es2023".split(" ");
 
 const simulator: Simulator = {
-  copied: ["test/simulation/routes", "test/versions/fb408a5.tgz"],
+  copied: ["test/simulation/routes", "test/simulation/packed-release.ts", "test/versions/fb408a5.tgz"],
   program: `${WORKER}.js`,
   prepare: async (cwd) =>
     void (await promisify(execFile)(`${ROOT}/node_modules/.bin/tsc`, [...COMPILING, `${WORKER}.ts`], { cwd })),

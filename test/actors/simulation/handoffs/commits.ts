@@ -1,0 +1,101 @@
+/** The hand-offs that the storage has really committed. Each commit is checked as it takes effect. */
+import { isDeepStrictEqual } from "node:util";
+import { handoffQueueOf } from "../../../../src/actors/shard/handoff-commands.js";
+import { decodeMessage, type Message } from "../../../../src/actors/shard/messages.js";
+import { fromRow } from "../../../../src/actors/shard/record.js";
+import { viewOf } from "../../../../src/actors/shard/views.js";
+import type { Commit, StoredActor } from "../../../../src/actors/state/state.js";
+import { unpackValue } from "../../../../src/services/tasks/task-values.js";
+import type { Writer } from "../history.js";
+import type { Journal } from "../journal.js";
+import type { Job, JobsContext, Outcome } from "./machine.js";
+
+export interface CommittedJob extends Job {
+  /** Of its task or run. */
+  readonly id: string;
+  readonly type: "task" | "workflow";
+  readonly actor: string;
+  end: "cancel" | "release" | null;
+}
+
+export class Commits {
+  /** By `op`. */
+  readonly jobs = new Map<string, CommittedJob>();
+  readonly rows = new Map<string, StoredActor>();
+  /** The database never goes back in these runs. */
+  readonly lost = new Set<string>();
+  readonly #journal: Journal;
+  readonly #isEarlier: (version: number) => boolean;
+
+  /** `isEarlier` tells whether the hosts of a version run the previous release. */
+  constructor(journal: Journal, isEarlier: (version: number) => boolean) {
+    this.#isEarlier = isEarlier;
+    this.#journal = journal;
+  }
+
+  get open(): readonly CommittedJob[] {
+    return [...this.jobs.values()].filter(({ end }) => end === null);
+  }
+
+  restart(): void {
+    throw new Error("the database does not go back in these runs");
+  }
+
+  committed({ actors = [], deletions = [], messages = [], deadLetters = [] }: Commit, writer: Writer): void {
+    const touched = [...deletions, ...actors.map(({ id }) => id)];
+    const waiting = this.open.find(({ actor }) => touched.includes(actor));
+    if (this.#isEarlier(writer.version) && (waiting !== undefined || deadLetters.length > 0))
+      this.#journal.violated("handoff-rollback", `${writer.name} changed an actor that waits, or gave up a command`);
+    for (const { data } of messages) this.#command(decodeMessage(data) as Message, writer);
+    for (const id of deletions) this.#deleted(id, writer);
+    for (const row of actors) this.#stored(row, writer);
+  }
+
+  #command({ from, to, event }: Message, { name }: Writer): void {
+    this.#journal.note(`${name} commits the ${event.type} of ${to.id} for ${from.id}`);
+    if (event.type !== "start") {
+      const ended = this.open.find(({ id }) => id === to.id);
+      if (ended !== undefined) ended.end = event.type as "cancel" | "release";
+      return;
+    }
+    const type = handoffQueueOf(to.kind)?.type ?? "task";
+    const { input } = event["prepared"] as { readonly input: unknown };
+    const job = type === "task" ? (unpackValue(input) as Job) : (input as { readonly job: Job }).job;
+    if (this.jobs.has(job.op)) this.#journal.violated("handoff-once", `${job.op} is started twice`);
+    this.jobs.set(job.op, { ...job, id: to.id, type, actor: from.id, end: null });
+  }
+
+  #deleted(id: string, { name }: Writer): void {
+    this.#journal.note(`${name} deleted ${id}`);
+    this.rows.delete(id);
+    this.#compare(id, []);
+  }
+
+  #stored(row: StoredActor, { name }: Writer): void {
+    const record = fromRow(row);
+    const { open, outcomes } = viewOf(record).context as JobsContext;
+    this.#journal.note(`${name} stored ${row.id}, ${row.status}: ${JSON.stringify({ open, outcomes })}`);
+    this.rows.set(row.id, row);
+    this.#compare(row.id, open);
+    for (const outcome of outcomes) this.#checkOutcome(outcome);
+    if (new Set(outcomes.map(({ op }) => op)).size < outcomes.length)
+      this.#journal.violated("handoff-result", `${row.id} has applied an outcome twice`);
+    if (row.wakeAtMs !== null && record.retries.length === 0 && record.pause === null)
+      this.#journal.violated("handoff-sleep", `${row.id} only waits, and each new owner would wake it`);
+  }
+
+  /** The jobs that were started and not ended are exactly those that the machine waits for. */
+  #compare(id: string, awaited: readonly string[]): void {
+    const started = this.open.filter(({ actor }) => actor === id).map(({ op }) => op);
+    if (isDeepStrictEqual(started.toSorted(), awaited.toSorted())) return;
+    const invariant = awaited.every((op) => started.includes(op)) ? "handoff-cancel" : "handoff-kept";
+    this.#journal.violated(invariant, `${id} waits for [${awaited.join()}], and [${started.join()}] are open`);
+  }
+
+  #checkOutcome({ op, text }: Outcome): void {
+    const job = this.jobs.get(op);
+    if (job?.end !== "release") return this.#journal.violated("handoff-release", `${op} was applied, and not released`);
+    if (job.fails ? text.includes(`injected: ${op} fails`) : text === op) return;
+    this.#journal.violated(text.includes("cancel") ? "handoff-kept" : "handoff-result", `${op} ended with: ${text}`);
+  }
+}
