@@ -1,4 +1,4 @@
-/** Runs each example of the workflow and handoff guides, and compares what it prints with its `// →` comments. */
+/** Runs each example of the pages on workflows and handoffs, and compares what it prints with its `// →` comments. */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,8 +8,10 @@ import { codeBlocksIn } from "../../docs/site/code-blocks.js";
 
 const ROOT = join(import.meta.dirname, "../..");
 
-it.each(["workflows.md", "handoff.md"])("the examples of %s print what they say", async (page) => {
-  const blocks = codeBlocksIn(readFileSync(join(ROOT, "docs/guides", page), "utf8")).filter(
+const PAGES = ["guides/workflows.md", "guides/handoff.md", "reference/workflows.md"];
+
+it.each(PAGES)("the examples of %s print what they say", async (page) => {
+  const blocks = codeBlocksIn(readFileSync(join(ROOT, "docs", page), "utf8")).filter(
     ({ language }) => language === "ts",
   );
   // Inside the package, so that the files can import it by its name.

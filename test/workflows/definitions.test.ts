@@ -84,9 +84,9 @@ describe("trigger rules", () => {
     return verdictOf(rule, tally);
   };
 
-  it.each(TRIGGER_RULES)("%s does what the guide's table says", (rule) => {
+  it.each(TRIGGER_RULES)("%s does what the reference's table says", (rule) => {
     const cells = (start: string) =>
-      docs("guides/workflows.md")
+      docs("reference/workflows.md")
         .split("\n")
         .find((line) => line.startsWith(`| ${start} `))
         ?.split("|")
