@@ -25,6 +25,7 @@ export type {
   KindInfo,
 } from "./actors/cluster/api.js";
 export type { ActorBulkOptions, ActorBulkResult } from "./actors/cluster/bulk-api.js";
+export type { ActorHistoryQuery } from "./actors/cluster/history.js";
 export type { ActorHost, ActorHostOptions } from "./actors/cluster/host.js";
 export type { HostedKindStatus } from "./actors/cluster/kind-host.js";
 export type { ActorCount, ListedActor } from "./actors/cluster/queries.js";
@@ -39,6 +40,7 @@ export type {
   ActorRetryOptions,
 } from "./actors/kind/actor-kind.js";
 export type { InvocationAttempt } from "./actors/kind/attempt.js";
+export type { ActorHistoryEntry, ActorHistoryOptions } from "./actors/kind/history.js";
 export type {
   ActorAddress,
   ActorAnswer,

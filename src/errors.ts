@@ -72,6 +72,7 @@ export type ActorErrorCode =
   | "ACTOR_DONE"
   | "ACTOR_TOO_NEW"
   | "ACTOR_KEY_REUSED"
+  | "ACTOR_NO_HISTORY"
   | "ACTOR_OVERLOADED"
   | "ACTOR_UNAVAILABLE"
   | "ACTOR_HOST_CONFLICT";

@@ -48,7 +48,8 @@ export class BinaryArray {
     return this;
   }
 
-  bytea(value: Uint8Array): this {
+  bytea(value: Uint8Array | null): this {
+    if (value === null) return this.#null();
     const at = this.#element(value.length);
     this.#bytes.set(value, at);
     return this;

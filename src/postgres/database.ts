@@ -92,8 +92,13 @@ export class Database {
     return missing < this.#ledger.migrations.length;
   }
 
-  migrate(): Promise<void> {
-    return this.#limited((session) => this.#migrate(session));
+  migrate(ledger: Ledger = this.#ledger): Promise<void> {
+    return this.#limited((session) => this.#migrate(session, ledger));
+  }
+
+  /** Checks a further ledger as `open` checks the first, for the tables of a feature that not every user needs. */
+  include(ledger: Ledger): Promise<void> {
+    return this.use((session) => this.#update(session, ledger));
   }
 
   /**
@@ -145,23 +150,27 @@ export class Database {
     await (this.#closing ??= Promise.all(Object.values(this.#pools).map(end)).then(ignore));
   }
 
-  async #check(session: Checkout): Promise<void> {
-    const missing = await missingMigrations(session, this.schema, this.#ledger);
+  async #update(session: Checkout, ledger: Ledger): Promise<void> {
+    const missing = await missingMigrations(session, this.schema, ledger);
     if (missing > 0 && this.#options.autoMigrate !== true)
       throw new StateManagerError(
         `the schema ${this.schema} is ${missing} migrations behind`,
         'run "fractal-tree migrate" or call migrate() of postgresState, postgresActors or postgresLog once, or leave autoMigrate on; if the tables should be there, check the names of database and schema',
       );
-    if (missing > 0) await this.#migrate(session);
+    if (missing > 0) await this.#migrate(session, ledger);
+  }
+
+  async #check(session: Checkout): Promise<void> {
+    await this.#update(session, this.#ledger);
     const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
     this.#isStrict = level !== "read committed";
     this.#isOpen = true;
   }
 
   /** A user's pool is the way to migrate a table whose index takes longer to build than `silenceMs`. */
-  #migrate(checkout: Checkout): Promise<void> {
+  #migrate(checkout: Checkout, ledger: Ledger): Promise<void> {
     const limitMs = this.#options.pool === undefined ? Math.max(SILENCE_MIN_MS, this.silenceMs) : DELAY_MAX_MS;
-    return migrate(checkout, this.schema, this.#ledger, checkout.limitedTo(limitMs));
+    return migrate(checkout, this.schema, ledger, checkout.limitedTo(limitMs));
   }
 
   async #run<Row>(checkout: Checkout, statement: string, values: unknown[]): Promise<Row[]> {

@@ -162,6 +162,11 @@ export class DurableActor implements Tree {
     return this.#takeEffects();
   }
 
+  /** The event that a pending timer will deliver. */
+  delayedEvent(serial: number): AnyEventObject | undefined {
+    return this.#timers.timers.find((timer) => timer.serial === serial)?.event;
+  }
+
   /** `prunedIds` are those of the `PrunedChildFailure`s that this input has caused. @throws StepFailure */
   step(input: StepInput, nowMs: number, prunedIds: readonly string[] = NONE): StepResult {
     this.#prunedIds = prunedIds;

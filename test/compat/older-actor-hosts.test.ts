@@ -29,6 +29,7 @@ it("a host of the previous release rejects the new calls clearly, and takes part
   await expect(doors.count({ updatedSinceMs: 1 })).rejects.toThrow(tooOld("the filter updatedSinceMs"));
   await expect(doors.deleteMany({ updatedBeforeMs: 1 })).rejects.toThrow(tooOld("the filter updatedBeforeMs"));
   await expect(doors.import("back", { status: "active", value: "shut" })).rejects.toThrow(tooOld("import"));
+  await expect(doors.history("front")).rejects.toThrow(tooOld("history"));
   expect(await doors.deleteMany({ state: "shut" })).toMatchObject({
     count: 0,
     failures: [{ id: "front", code: "WRONG_STATE", reason: tooOld("deleteMany") }],

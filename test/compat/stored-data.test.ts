@@ -9,9 +9,11 @@ import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import { HISTORY_FORMATS } from "./stored-history.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
+const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 
 let current: Release;
 beforeAll(async () => void (current = await loadRelease("current")));
@@ -51,5 +53,11 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ACTORS))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_ACTORS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(HISTORY_FORMATS))("histories in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_HISTORY))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_HISTORY, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });

@@ -52,6 +52,20 @@ const SERIALIZABLE = "-c default_transaction_isolation=serializable";
 describe("postgresActors", () => {
   conformsToActorState(() => postgresActors({ connectionString }));
 
+  it("prepares the history only with its table, and with privileges on it", async () => {
+    const options = { schema: "audit", autoMigrate: false };
+    await open("order", { schema: "audit" });
+    await expect((await open("order", options)).prepareHistory?.()).rejects.toThrow("migrations behind");
+    await using state = postgresActors({ connectionString, ...options });
+    await state.migrate();
+    await admin.query(`create role auditor login; grant usage on schema audit to auditor;
+      grant all on all tables in schema audit to auditor; revoke insert on audit.actor_history from auditor`);
+    const kind = await open("order", { ...options, connectionString: connectionString.replace("test@", "auditor@") });
+    await expect(kind.prepareHistory?.()).rejects.toThrow("lacks privileges on the table actor_history");
+    await admin.query("grant insert on audit.actor_history to auditor");
+    await expect(kind.prepareHistory?.()).resolves.toBeUndefined();
+  });
+
   it.each([true, false])("creates no schema when it is asked for a kind (autoMigrate: %s)", async (autoMigrate) => {
     await using state = postgresActors({ connectionString, schema: "misspelt", autoMigrate });
     expect(await state.has("order")).toBe(false);

@@ -6,6 +6,7 @@ import { ActorError, UnsupportedPayloadError } from "../../errors.js";
 import { flag, known, positiveInteger, record } from "../../option-checks.js";
 import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
 import type { MachineChart } from "../../statechart/describe.js";
+import type { ActorHistoryEntry } from "../kind/history.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import { encodeImport } from "../shard/import.js";
@@ -23,6 +24,7 @@ import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
 import { type BulkPort, deleteMany, migrateAll, resumeMany } from "./bulk.js";
 import { FILTER_FIELDS, filterOf, text } from "./filters.js";
 import { type Goal, untilState, watchActor } from "./following.js";
+import { type ActorHistoryQuery, listHistory } from "./history.js";
 import type { ActorOperation } from "./messages.js";
 import type { ActorCall } from "./pending-call.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
@@ -118,6 +120,10 @@ export class KindHandle implements ActorsOf {
     const explanation = await this.#read<ActorExplanation>("explain", id, options);
     const shard = shardOf(id, router.shards);
     return { ...explanation, shard, host: router.ownerOf(shard) ?? "" };
+  }
+
+  history(id: string, options: ActorHistoryQuery = {}): Promise<readonly ActorHistoryEntry[]> {
+    return listHistory(this.#client.router, id, options);
   }
 
   async resume(id: string, options: ActorResumeOptions = {}): Promise<ActorView> {

@@ -4,6 +4,7 @@ import type { WaitOptions } from "../../async/deadline.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import type { StateOf } from "../../statechart/view.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
+import type { ActorHistoryEntry } from "../kind/history.js";
 import type {
   ActorAnswer,
   ActorChange,
@@ -14,6 +15,7 @@ import type {
 } from "../kind/views.js";
 import type { ActorState, IndexValue } from "../state/state.js";
 import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
+import type { ActorHistoryQuery } from "./history.js";
 import type { ActorHost, ActorHostOptions } from "./host.js";
 import type { ActorCount, ListedActor } from "./queries.js";
 
@@ -167,6 +169,13 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   count(options?: ActorCountOptions<Machine>): Promise<ActorCount>;
   /** Tells what an actor waits for, why it is paused, and what has happened to it lately. */
   explain(id: string, options?: ActorCallOptions): Promise<ActorExplanation<Machine> & ActorLocation>;
+  /**
+   * Lists an actor's committed steps, the oldest first, without waking it. To read on, pass the last `revision` as `after`,
+   * until the result is empty. It is also empty for an unknown id.
+   *
+   * @throws ActorError (`ACTOR_NO_HISTORY`) if the kind lacks the option `history`
+   */
+  history(id: string, options?: ActorHistoryQuery): Promise<readonly ActorHistoryEntry[]>;
   /** Continues a paused actor. */
   resume(id: string, options?: ActorResumeOptions): Promise<ActorView<Machine>>;
   /**

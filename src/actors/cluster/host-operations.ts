@@ -16,6 +16,7 @@ import { isKnownFilter } from "../state/filter.js";
 import { isStorableName } from "../state/names.js";
 import type { KindStore } from "../state/state.js";
 import { type OtherGeneration, otherGeneration } from "./generations.js";
+import { isHistoryRequest } from "./history.js";
 import { HeldAnswers, isPartRequest } from "./large-answers.js";
 import type {
   ActorOperation,
@@ -52,6 +53,8 @@ const APPLY: Readonly<Record<Exclude<ActorOperation, "send">, Apply>> = {
   import: (shard, id, { event: snapshot, key, meta }) => shard.import(id, snapshot as Uint8Array, key, meta),
   get: (shard, id) => shard.get(id),
   explain: (shard, id) => shard.explain(id),
+  history: (shard, id, { event: request }) =>
+    isHistoryRequest(request) ? shard.history(id, request) : Promise.reject(malformed("history")),
   resume: (shard, id, { event: discard, key, meta }) => shard.resume(id, { discard: discard === true }, key, meta),
   delete: (shard, id, { key }) => shard.delete(id, key),
   resumeMatching: (shard, id, call) => shard.ifMatching("resume", id, filtered("resumeMatching", call)),

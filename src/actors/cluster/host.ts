@@ -20,6 +20,7 @@ import type { ShardLimits, ShardObserver } from "../shard/ports.js";
 import { memoryActors } from "../state/memory.js";
 import type { ActorState, KindStore } from "../state/state.js";
 import { checkState } from "../state/check-state.js";
+import { prepareHistory } from "./history.js";
 import { type HostedKindStatus, KindHost } from "./kind-host.js";
 import { messagePort } from "./message-port.js";
 import { proveWritable } from "./presence.js";
@@ -105,6 +106,7 @@ export class Hosts {
           why = "its state does not answer";
           const stores = await Promise.all(names.map((name) => state.open(name, { clock, random, signal })));
           await Promise.all(stores.map((store) => proveWritable(store, signal)));
+          for (const [place, kind] of kinds.entries()) await prepareHistory(kind, stores[place] as KindStore);
           signal.throwIfAborted();
           for (const [place, kind] of kinds.entries()) {
             const [store, router] = [stores[place] as KindStore, this.#port.routerOf(kind.name)];

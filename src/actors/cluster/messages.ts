@@ -4,7 +4,7 @@ import type { Meta } from "../../protocol/messages.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
-const ACTOR_OPERATIONS = ["create", "import", "send", "get", "explain", "resume", "delete"] as const;
+const ACTOR_OPERATIONS = ["create", "import", "send", "get", "explain", "history", "resume", "delete"] as const;
 export type ActorOperation = (typeof ACTOR_OPERATIONS)[number] | FilteredOperation;
 
 /** Variants of `resume` and `delete`, under whose names they travel. They answer false if the actor does not match. */

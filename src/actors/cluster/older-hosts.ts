@@ -24,7 +24,7 @@ export interface RemoteHost<Answer> {
 
 /** Calls a host in another process. @throws WrongStateError if its release is too old for the request */
 export function callHost<Answer>(host: RemoteHost<Answer>, operation: HostOperation, input: unknown): Promise<Answer> {
-  if (operation === "import") return callNewOperation(host, operation, input);
+  if (operation === "import" || operation === "history") return callNewOperation(host, operation, input);
   const feature = featureOf(operation, input);
   if (feature === null) return host.call(operation, input);
   return host.call(VARIANTS.get(operation) ?? operation, { variant: operation, input }).catch((error: unknown) => {

@@ -21,6 +21,7 @@ import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import type { MachineView } from "../../statechart/view.js";
 import { assertSupportedMachine } from "../../statechart/xstate-version.js";
 import type { IndexValue } from "../state/state.js";
+import { type ActorHistoryOptions, type HistorySettings, resolveHistory } from "./history.js";
 import type { ActorAddress } from "./views.js";
 
 /** The events that callers can send to an actor of this machine. */
@@ -80,6 +81,8 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    */
   readonly finishTimeoutMs?: number;
   readonly retention?: ActorRetention;
+  /** Stores the time, event, source and resulting state of each step, for `history(id)`. @default no history */
+  readonly history?: ActorHistoryOptions;
   /** How long an unused actor stays in memory. @default 30_000 */
   readonly idleMs?: number;
   /** The limit for a snapshot, for the messages of one step, and for a received message. @default 262_144 */
@@ -118,6 +121,7 @@ export interface KindSettings extends Pick<
   readonly doneMs: number | null;
   readonly keysMs: number;
   readonly deadLettersMs: number;
+  readonly history?: HistorySettings;
   readonly idleMs: number;
   readonly maxSnapshotBytes: number;
   readonly maxMicrosteps: number;
@@ -146,6 +150,7 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "promisesMax",
   "finishTimeoutMs",
   "retention",
+  "history",
   "idleMs",
   "maxSnapshotBytes",
   "maxMicrosteps",
@@ -195,6 +200,7 @@ function resolveSettings(options: ActorKindOptions): KindSettings {
     promisesMax: limit("promisesMax", options.promisesMax ?? Infinity),
     finishTimeoutMs: delayOrNone("finishTimeoutMs", options.finishTimeoutMs ?? 0),
     ...resolveRetention(options.retention ?? {}),
+    ...(options.history !== undefined && { history: resolveHistory(options.history) }),
     idleMs: duration("idleMs", options.idleMs ?? 30_000),
     maxSnapshotBytes: positiveInteger("maxSnapshotBytes", options.maxSnapshotBytes ?? 262_144),
     maxMicrosteps: positiveInteger("maxMicrosteps", options.maxMicrosteps ?? 10_000),

@@ -18,6 +18,8 @@ import { WallAlarm } from "./wall-alarm.js";
 
 const STEPS_MAX = 2_048;
 const EXPIRE_INTERVAL_MS = 60_000;
+/** How often an idle shard removes expired history entries, unless they are kept for a shorter time. */
+const IDLE_HISTORY_INTERVAL_MS = 3_600_000;
 /** How long the removal of confirmed messages waits for a commit that can carry it. */
 const TRIM_DELAY_MS = 1_000;
 
@@ -34,6 +36,7 @@ export class Committer {
   #stepsMax = STEPS_MAX;
   #isBusy = false;
   #isExpiryDue = false;
+  #isHistoryExpiryDue = false;
   #lastExpiryMs = 0;
 
   constructor(context: ShardContext, outbox: Outbox, bytesMax: number) {
@@ -45,6 +48,7 @@ export class Committer {
     this.#trimming = new WallAlarm(context.clock, () => this.flushTrims());
     const expire = (): void => {
       this.#isExpiryDue = true;
+      this.#isHistoryExpiryDue = context.recorder !== undefined;
       this.#schedule();
     };
     this.#expiry = new WallAlarm(context.clock, expire, EXPIRE_INTERVAL_MS);
@@ -96,11 +100,12 @@ export class Committer {
     try {
       if (this.#queue.length > 0) await this.#commit();
       if (this.#isExpiryDue && !this.#context.hasEnded) await this.#expire();
+      if (this.#isHistoryExpiryDue && !this.#context.hasEnded) await this.#expireHistory();
     } catch (thrown) {
       this.#context.end("failed", textOf(thrown));
     }
     this.#isBusy = false;
-    if (this.#queue.length > 0 || this.#isExpiryDue) this.#schedule();
+    if (this.#queue.length > 0 || this.#isExpiryDue || this.#isHistoryExpiryDue) this.#schedule();
   }
 
   async #commit(): Promise<void> {
@@ -196,5 +201,15 @@ export class Committer {
     if (outcome.status === "failed") this.#expiry.setBy(nowMs + EXPIRE_INTERVAL_MS);
     else if (outcome.status !== "committed") this.#fail(outcome);
     else if (this.#lastExpiryMs > nowMs) this.#expiry.setBy(this.#lastExpiryMs);
+  }
+
+  async #expireHistory(): Promise<void> {
+    const { kind, store } = this.#context;
+    const [nowMs, keepMs] = [wholeNowMs(this.#context), kind.settings.history?.keepMs ?? Infinity];
+    const outcome = await store.history?.expire(nowMs - keepMs);
+    this.#isHistoryExpiryDue = outcome?.status === "committed" && outcome.hasMore;
+    if (outcome === undefined || this.#context.hasEnded) return;
+    if (outcome.status === "fenced" || outcome.status === "unknown") return this.#fail(outcome);
+    this.#expiry.setBy(nowMs + Math.max(EXPIRE_INTERVAL_MS, Math.min(keepMs, IDLE_HISTORY_INTERVAL_MS)));
   }
 }

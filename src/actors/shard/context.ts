@@ -5,6 +5,7 @@ import type { Logger } from "../../node/options/options.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ShardStore } from "../state/state.js";
 import type { Surroundings } from "./activation.js";
+import type { HistoryRecorder } from "./history-recorder.js";
 import type { MemoryBudget } from "./memory-budget.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { ShardEnd, ShardObserver } from "./ports.js";
@@ -22,6 +23,8 @@ export interface ShardContext extends Surroundings {
   readonly windDown: WindDown;
   /** Undefined if the node has no telemetry. */
   readonly tracing: Tracing | undefined;
+  /** Undefined if the kind keeps no history. */
+  readonly recorder: HistoryRecorder | undefined;
   /** Aborts when the shard has ended. */
   readonly signal: AbortSignal;
   /** As `signal.aborted`, which is too slow to read for each event. */

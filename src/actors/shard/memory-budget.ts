@@ -66,8 +66,8 @@ export class MemoryBudget {
   }
 }
 
-export function bytesOfStep({ record, messages, deadLetters, input }: Change): number {
-  let bytes = STEP_BYTES + (record?.snapshot.length ?? 0);
+export function bytesOfStep({ record, messages, deadLetters, input, entry }: Change): number {
+  let bytes = STEP_BYTES + (record?.snapshot.length ?? 0) + (entry?.bytes ?? 0);
   if (input?.type === "message") bytes += input.data.length;
   if (messages !== undefined) for (const { data } of messages) bytes += data.length + STEP_BYTES;
   if (deadLetters !== undefined) for (const { data } of deadLetters) bytes += data.length;

@@ -5,6 +5,7 @@ import type { Meta } from "../../protocol/messages.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
+import type { StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
 import type { HandoffPort } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
@@ -35,6 +36,7 @@ export interface Shard {
   /** Resolves with null if there is no such actor. */
   get(id: string): Promise<ActorView | null>;
   explain(id: string): Promise<ActorExplanation>;
+  history(id: string, request: HistoryRequest): Promise<HistoryPage>;
   /** Continues a paused actor. With `discard`, the timer or message that paused it is dropped first. */
   resume(id: string, options?: { readonly discard?: boolean }, key?: string, meta?: Meta): Promise<ActorView>;
   /** Resolves with whether the actor existed. */
@@ -156,4 +158,18 @@ export interface ShardOptions extends ShardLimits {
   readonly node?: object;
   /** @default one for this claim alone, as if each claim had a process of its own */
   readonly host?: InvocationHost;
+}
+
+export interface HistoryRequest {
+  /** An incarnation, or how many incarnations to go back from the latest one. */
+  readonly of: string | number;
+  readonly after: number;
+  readonly limit: number;
+  readonly bytesMax: number;
+}
+
+export interface HistoryPage {
+  readonly entries: readonly StoredEntry[];
+  /** False if no entry follows. */
+  readonly mayHaveMore: boolean;
 }

@@ -4,10 +4,12 @@
  * Most steps change nothing that the actor waits for. They take over the wake times, and so never read the timers, which
  * have left the processor's cache since the actor's last event.
  */
+import type { StateValue } from "xstate";
 import { liveRetries, nextWakeAtMs, storedWakeAtMs } from "../../../machines/actors/progress.js";
 import type { Stepped } from "./activation.js";
 import type { RecentEvents } from "./recent-events.js";
 import type { ActorRecord } from "./record.js";
+import { contentOf } from "./views.js";
 
 export class Revision implements ActorRecord {
   readonly id: ActorRecord["id"];
@@ -31,8 +33,9 @@ export class Revision implements ActorRecord {
   /** Private, so that a spread, which changes other fields, leaves them behind. */
   readonly #nextWakeAtMs: number | null;
   readonly #storedWakeAtMs: number | null;
+  readonly #value: StateValue;
 
-  constructor(base: ActorRecord, stepped: Stepped, updatedAtMs: number, recent: RecentEvents) {
+  constructor(base: ActorRecord, stepped: Stepped, updatedAtMs: number, recent: RecentEvents, value: StateValue) {
     this.id = base.id;
     this.incarnation = base.incarnation;
     this.version = stepped.version;
@@ -51,10 +54,16 @@ export class Revision implements ActorRecord {
     this.parked = base.parked;
     this.recent = recent;
     this.handoffs = base.handoffs;
+    this.#value = value;
     if (base.retries.length > 0) this.retries = liveRetries(this);
     const isSame = #nextWakeAtMs in base && waitsForSame(base, this);
     this.#nextWakeAtMs = isSame ? base.#nextWakeAtMs : nextWakeAtMs(this, null);
     this.#storedWakeAtMs = isSame ? base.#storedWakeAtMs : storedWakeAtMs(this, null);
+  }
+
+  /** The machine's state value, if possible without decoding the snapshot. */
+  static stateOf(record: ActorRecord): StateValue {
+    return #value in record ? record.#value : contentOf(record.snapshot).value;
   }
 
   /** As `nextWakeAtMs`. */

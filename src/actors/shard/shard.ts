@@ -16,13 +16,15 @@ import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
 import { Handoffs } from "./handoffs.js";
+import { readHistory } from "./history-reader.js";
+import { HistoryRecorder } from "./history-recorder.js";
 import { MemoryBudget } from "./memory-budget.js";
 import { invocationHost } from "./invocation-host.js";
 import { guardObserver } from "./observer.js";
 import type { OutboxPort } from "./outbox-queue.js";
 import { Outbox } from "./outbox.js";
 import { type Overflow, storedOverflows } from "./overflow.js";
-import type { MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
+import type { HistoryPage, HistoryRequest, MessageBatch, Shard, ShardEnd, ShardOptions, ShardStats } from "./ports.js";
 import { Receiver } from "./receiver.js";
 import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
@@ -126,6 +128,11 @@ class OwnedShard implements Shard {
     return withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
   }
 
+  async history(id: string, request: HistoryRequest): Promise<HistoryPage> {
+    if (this.#closed !== null) throw unavailable(this.#context.kind.name, id, this.#closed, "notStarted");
+    return await readHistory(this.#context, id, request, () => this.#committer.barrier());
+  }
+
   resume(id: string, options: { readonly discard?: boolean } = {}, key?: string, meta?: Meta): Promise<ActorView> {
     return this.#ask(id, "resume", { event: options.discard, key, meta });
   }
@@ -196,6 +203,7 @@ class OwnedShard implements Shard {
       host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
       windDown: new WindDown(clock),
       tracing,
+      recorder: kind.settings.history && new HistoryRecorder(options, kind.settings.history),
       // Work that can wait leaves most of `maxPending` to callers.
       budget: new MemoryBudget(node, this.#maxPending / 4, options.awakeBytesMax ?? 134_217_728),
       bytesMax: snapshotBytesMax(kind, valueBytesMax),

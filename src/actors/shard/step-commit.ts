@@ -1,8 +1,10 @@
 /** Turns a group of steps into one commit, and decides how many steps fit into it. */
+import type { HistoryChanges } from "../state/history.js";
 import type { Commit, DeadLetter, QueueTrim, StoredActor, StoredKey, StoredMessage } from "../state/state.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { deletionKey } from "./deletion-key.js";
+import { historyChangesOf } from "./history-recorder.js";
 import type { EncodedMessage, Undeliverable } from "./messages.js";
 import type { Numbered } from "./outbox-queue.js";
 import type { Outbox } from "./outbox.js";
@@ -31,6 +33,7 @@ export class StepCommit implements Commit {
   readonly deadLetters: DeadLetter[] = [];
   readonly messages: StoredMessage[] = [];
   readonly trims: QueueTrim[] = [];
+  readonly history: HistoryChanges | undefined;
   /** The messages as the outbox takes them after the commit. */
   readonly numbered: readonly Numbered[];
 
@@ -58,6 +61,7 @@ export class StepCommit implements Commit {
     for (const { kind, sequence, data } of this.numbered)
       this.messages.push({ box: "outbox", queue: kind, sequence, data });
     this.trims.push(...port.outbox.trims());
+    this.history = context.recorder && historyChangesOf(steps);
   }
 
   #addOverflow(id: string, { position, appended, isTrimmed }: OverflowChange): void {
@@ -97,7 +101,7 @@ function countWithin(
 ): number {
   let bytes = 0;
   let count = 0;
-  for (const { owner, record, key, overflow, messages = [], deadLetters = [] } of steps) {
+  for (const { owner, record, key, entry, overflow, messages = [], deadLetters = [] } of steps) {
     if (record !== undefined && record !== null) {
       const size = bytesOf(record);
       bytes += size - (sizes?.get(owner) ?? 0);
@@ -105,6 +109,7 @@ function countWithin(
     }
     const idBytes = 3 * (owner?.id.length ?? 0) + ENTRY_BYTES / 4;
     if (key !== undefined) bytes += 3 * key.length + idBytes;
+    if (entry !== undefined) bytes += (entry?.bytes ?? 0) + 2 * idBytes;
     if (overflow !== undefined) bytes += (overflow.appended?.length ?? 0) + 4 * idBytes;
     for (const { data } of messages) bytes += data.length + ENTRY_BYTES;
     for (const { data, reason } of deadLetters) bytes += data.length + reason.length + idBytes + ENTRY_BYTES;

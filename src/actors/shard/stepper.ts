@@ -76,8 +76,9 @@ export class Stepper {
   }
 
   add(change: Change): void {
+    const recorded = this.#context.recorder?.record(this.#head, change) ?? change;
     if (change.record !== undefined) this.#head = change.record;
-    this.#port.add(change);
+    this.#port.add(recorded);
   }
 
   /** Loads the machine, and does what is due (SP3). */
@@ -251,7 +252,8 @@ export class Stepper {
 
   #fireTimer(): void {
     const { serial, type, dueAtMs } = (this.#head as ActorRecord).timers[0] as ActorRecord["timers"][number];
-    const step: Cause = { source: "timer", event: { type }, dueAtMs };
+    const event = (this.#context.recorder && this.#actor?.delayedEvent(serial)) ?? { type };
+    const step: Cause = { source: "timer", event, dueAtMs };
     const change = this.attempt({ type: "timer", serial }, step); // SP2
     if (change instanceof StepFailure) this.#failed({ cause: "timer", serial, name: type, step }, change, undefined);
     else this.add(change);
@@ -360,7 +362,7 @@ export class Stepper {
     const updatedAtMs = wholeNowMs(this.#context);
     const { recentEvents } = this.#context.kind.settings;
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
-    return new Revision(base, stepped, updatedAtMs, recent);
+    return new Revision(base, stepped, updatedAtMs, recent, value);
   }
 }
 

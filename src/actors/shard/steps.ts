@@ -6,6 +6,7 @@ import type { InvocationReport } from "../../statechart/invocation.js";
 import type { ActorPath } from "../../statechart/snapshot-codec.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
 import type { StepSource } from "../kind/views.js";
+import type { StoredEntry } from "../state/history.js";
 import type { ActorFilter } from "../state/state.js";
 import type { Validated } from "./checks.js";
 import type { HandoffResult } from "./handoff-port.js";
@@ -190,6 +191,8 @@ export interface Step {
   /** The actor after the step; null if it is deleted, and undefined if it is unchanged. */
   readonly record?: ActorRecord | null | undefined;
   readonly cause?: Cause | undefined;
+  /** Its entry in the actor's history; null if it removes that history. */
+  readonly entry?: StoredEntry | null | undefined;
   readonly key?: string | undefined;
   readonly effects?: readonly Effect[] | undefined;
   readonly messages?: readonly EncodedMessage[] | undefined;

@@ -13,6 +13,7 @@
  * Values that are passed in or returned must not be changed afterwards. Times are whole milliseconds since 1970.
  */
 import type { Clock, Random } from "../../time/clock.js";
+import type { EntryQuery, HistoryChanges, StoredEntry } from "./history.js";
 
 /** Where durable actors are stored: the result of `logActors` or `postgresActors`. Several kinds and nodes may share one. */
 export interface ActorState extends AsyncDisposable {
@@ -65,6 +66,11 @@ export interface KindStore {
    * Rejects if this process cannot write. Only a storage in which a claim takes a shard from a live owner needs it.
    */
   announce?(name: string, ttlMs: number): Promise<readonly PresenceRecord[]>;
+  /**
+   * Called before the first claim of a kind with `history`. A storage that has this method stores the `history` of a
+   * commit, and its claims have `history`. No host runs such a kind on a storage without it.
+   */
+  prepareHistory?(): Promise<void>;
   /** Returns up to `limit` matching actors in the order of `compareIds`. */
   list(query: PageQuery, options?: StateWaitOptions): Promise<readonly ActorSummary[]>;
   /** As `list`, with snapshots. For the dry run of a migration. Later pages may be as old as the first. */
@@ -102,6 +108,8 @@ export interface ShardStore {
   readonly outboxQueues: readonly string[];
   /** Resolves when the claim is known to be over: released, fenced, or after a commit with an unknown outcome. */
   readonly ended: Promise<void>;
+  /** Required if the `KindStore` has `prepareHistory`. */
+  readonly history?: ShardHistory;
   /** Loads actors and looks up idempotency keys, in one round trip. */
   load(ids: readonly string[], keys?: readonly ActorKey[]): Promise<Loaded>;
   /** Stores the changes atomically (AST1). An empty commit only confirms the claim. Never rejects. */
@@ -229,6 +237,18 @@ export interface Commit {
   /** Named whole numbers of the shard, such as the last sequence number sent to or received from another shard. */
   readonly counters?: ReadonlyMap<string, number>;
   readonly deadLetters?: readonly DeadLetter[];
+  /** Only for a kind with `history`. */
+  readonly history?: HistoryChanges | undefined;
+}
+
+/** The histories in one claimed shard. Its reads are those of a `ShardStore`: not fenced. */
+export interface ShardHistory {
+  /** Returns the latest incarnations of an id that have entries, the newest first. */
+  incarnations(id: string, limit: number): Promise<readonly string[]>;
+  /** Returns entries in the order of their revisions. */
+  entries(query: EntryQuery): Promise<readonly StoredEntry[]>;
+  /** As `ShardStore.expire`, for the entries whose `atMs` is at or before `untilMs`. */
+  expire(untilMs: number): Promise<ExpireOutcome>;
 }
 
 export type WriteFailure =

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { compareIds, NAME_BYTES_MAX } from "../../../src/actors/state/names.js";
 import type { ActorFilter, ActorState, KindStore, ShardStore } from "../../../src/actors/state/state.js";
+import { conformsToHistory } from "./history-conformance.js";
 import { actor, bytes, COMMITTED, deadLetter, FENCED, idsOf, message } from "./samples.js";
 
 /** Returns the state as one process has it. The processes 0 and 1 share their storage. */
@@ -27,6 +28,8 @@ export function conformsToActorState(stateOf: StateOf): void {
     const kind = await open(0, name, 2);
     return { kind, shard: await kind.claim(0), elsewhere: () => open(1, name, 5) };
   };
+
+  conformsToHistory(stage);
 
   it("records one identity and number of shards when two processes open a new kind at once", async () => {
     const name = `kind-${++kinds}`;

@@ -2,6 +2,7 @@
 import type { ActorKey, Commit, CommitOutcome } from "../state.js";
 import { fromText } from "./encoding.js";
 import { GroupRows, type ShardCommit } from "./group-rows.js";
+import { historyArguments } from "./history.js";
 import { isCausedByData, type Statements } from "./statements.js";
 
 interface Answer {
@@ -26,6 +27,10 @@ export function shareOf(changes: Commit): number {
   for (const { snapshot } of actors) bytes += ROW_BYTES + snapshot.length;
   for (const { data } of messages) bytes += ROW_BYTES + data.length;
   for (const { data } of deadLetters) bytes += ROW_BYTES + data.length;
+  if (changes.history !== undefined) {
+    bytes += ROW_BYTES * changes.history.deletions.length;
+    for (const entry of changes.history.entries) bytes += ROW_BYTES + entry.bytes;
+  }
   return Math.max(bytes / GROUP_BYTES, actors.length / GROUP_ACTORS);
 }
 
@@ -36,7 +41,9 @@ export async function writeGroup(
   group: readonly ShardCommit[],
 ): Promise<CommitOutcome[]> {
   const rows = new GroupRows(group);
-  const written = await sql.write<Answer>("actors_write", [kind, ...rows.toArguments()]);
+  const history = historyArguments(group);
+  const name = history === null ? "actors_write" : "actors_write_history";
+  const written = await sql.write<Answer>(name, [kind, ...rows.toArguments(), ...(history ?? [])]);
   if (written.status === "written") return group.map(({ claim }) => outcomeOf(claim.shard, written.row));
   if (group.length === 1 || !isCausedByData(written)) return group.map(() => written);
   return (await Promise.all(group.map((commit) => writeGroup(sql, kind, [commit])))).flat();

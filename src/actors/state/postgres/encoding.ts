@@ -14,9 +14,17 @@ const MAY_BE_UNSTORABLE = /[\0\uD800-\uDFFF\uFFFF]/;
 const MARKED = /\uFFFF([\da-f]{4})/g;
 
 export function toJson(value: unknown): string {
-  const json = JSON.stringify(value);
+  return toJsonText(JSON.stringify(value));
+}
+
+/** Takes the result of `JSON.stringify`. */
+export function toJsonText(json: string): string {
   if (!json.includes("\\u") && !json.includes(MARK)) return json;
   return json.replaceAll(UNSTORABLE, (found, code?: string) => (found === "\\\\" ? found : MARK + (code ?? "ffff")));
+}
+
+export function fromJsonText(json: string): string {
+  return json.includes(MARK) ? json.replaceAll(MARKED, String.raw`\u$1`) : json;
 }
 
 /** Null for an empty list, which tells a function to skip that part. */

@@ -9,6 +9,8 @@ import { realClock } from "../../../time/real-clock.js";
 import { shardCount } from "../names.js";
 import type { ActorState, KindStore, OpenKindOptions, PresenceRecord, ShardStore } from "../state.js";
 import { ClaimStatements } from "./claim-statements.js";
+import { HISTORY_LEDGER } from "./history-schema.js";
+import { prepareHistory } from "./history.js";
 import { PostgresKind } from "./postgres-kind.js";
 import { announce, type Announcement } from "./presence.js";
 import { LEDGER } from "./schema.js";
@@ -77,7 +79,17 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     const proposed = { shards: shardCount(wanted), identity: randomId(random, 20) };
     const what = `the opening of the kind ${kind} in PostgreSQL`;
     const row = await withDeadline(wait, { clock, what }, () => recordKind(sql, kind, proposed));
-    return new PostgresKind({ ...row, sql, checksOf, announcements, kind, lanes, clock, claims });
+    return new PostgresKind({
+      ...row,
+      sql,
+      checksOf,
+      announcements,
+      kind,
+      lanes,
+      clock,
+      claims,
+      prepareHistory: () => prepareHistory(database),
+    });
   };
   const has = (kind: string, { clock = realClock, ...wait }: OpenKindOptions = {}): Promise<boolean> =>
     withDeadline(
@@ -89,7 +101,8 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     for (const claim of claims) void claim.release();
     await database.close();
   };
-  return { engine: "postgres", open, has, migrate: () => database.migrate(), close, [Symbol.asyncDispose]: close };
+  const migrate = (): Promise<void> => database.migrate().then(() => database.migrate(HISTORY_LEDGER));
+  return { engine: "postgres", open, has, migrate, close, [Symbol.asyncDispose]: close };
 }
 
 const KIND_JSON = "json_build_object('shards', shards, 'identity', identity)::text as json";

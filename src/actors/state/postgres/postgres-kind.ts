@@ -43,6 +43,7 @@ export interface PostgresKindOptions {
   readonly clock: Clock;
   /** The claims of the whole state that have not ended. */
   readonly claims: Set<ShardStore>;
+  readonly prepareHistory: () => Promise<void>;
 }
 
 /** The ids and keys that one statement looks up. */
@@ -83,6 +84,10 @@ export class PostgresKind implements KindStore {
 
   announce(name: string, ttlMs: number): Promise<readonly PresenceRecord[]> {
     return this.#options.announcements.add({ kind: this.kind, name, ttlMs });
+  }
+
+  prepareHistory(): Promise<void> {
+    return this.#options.prepareHistory();
   }
 
   async list(query: PageQuery, wait?: StateWaitOptions): Promise<readonly ActorSummary[]> {

@@ -7,6 +7,7 @@ import type {
   ExpireOutcome,
   Loaded,
   MessageQuery,
+  ShardHistory,
   ShardStore,
   StoredMessage,
   WakeQuery,
@@ -15,6 +16,7 @@ import type {
 import { shareOf } from "./commit-group.js";
 import type { ShardCommit } from "./group-rows.js";
 import { fromBase64, fromText, toLimit, toText, toTime } from "./encoding.js";
+import { PostgresHistory } from "./history.js";
 import type { ShardRead, ShardReading } from "./read-group.js";
 import type { ShardChecks } from "./shard-checks.js";
 import type { Statements } from "./statements.js";
@@ -61,6 +63,7 @@ export class PostgresShard implements ShardStore {
   readonly counters: ReadonlyMap<string, number>;
   readonly outboxQueues: readonly string[];
   readonly ended: Promise<void>;
+  readonly history: ShardHistory;
   readonly #connection: KindConnection;
   #end: (() => void) | null = null;
 
@@ -71,6 +74,13 @@ export class PostgresShard implements ShardStore {
     this.counters = new Map(counters.map(([name, value]) => [fromText(name), value]));
     this.outboxQueues = outboxQueues.map(fromText);
     this.ended = new Promise((resolve) => (this.#end = resolve));
+    this.history = new PostgresHistory({
+      sql: connection.sql,
+      kind: connection.kind,
+      shard,
+      token,
+      write: async (work) => (this.hasEnded ? FENCED : this.#noted(await work())),
+    });
   }
 
   get generation(): string {

@@ -58,6 +58,7 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
       assertShard(shard, facts.shards);
       return new TableShard(shard, await source.claim(shard, options));
     },
+    prepareHistory: async () => {},
     list: async (query) => (await scan(visit, query)).map(summaryOf),
     scan: async (query) => {
       if (query.after === undefined) copies.clear();

@@ -11,6 +11,7 @@ import type {
   ExpireOutcome,
   Loaded,
   MessageQuery,
+  ShardHistory,
   ShardStore,
   StoredActor,
   StoredMessage,
@@ -29,6 +30,7 @@ import {
   queueTable,
 } from "./layout.js";
 import { Smallest } from "./smallest.js";
+import { HistorySweep, readEntries, readIncarnations } from "./table-history.js";
 import { decideCommit, ExpirySweep } from "./writes.js";
 
 /** The right to write a shard's tables. */
@@ -51,6 +53,7 @@ export class TableShard implements ShardStore {
   readonly ended: Promise<void>;
   readonly counters: ReadonlyMap<string, number>;
   readonly outboxQueues: readonly string[];
+  readonly history: ShardHistory;
   readonly #claim: TableClaim;
   readonly #sweep = new ExpirySweep();
 
@@ -61,6 +64,7 @@ export class TableShard implements ShardStore {
     this.#claim = claim;
     this.counters = new Map(claim.tables().entries(COUNTERS) as Iterable<readonly [string, number]>);
     this.outboxQueues = Array.from(claim.tables().entries(OUTBOX_QUEUES), ([queue]) => queue);
+    this.history = historyOf(claim);
   }
 
   async load(ids: readonly string[], keys: readonly ActorKey[] = []): Promise<Loaded> {
@@ -113,6 +117,15 @@ export class TableShard implements ShardStore {
   release(): Promise<void> {
     return this.#claim.release();
   }
+}
+
+function historyOf(claim: TableClaim): ShardHistory {
+  const sweep = new HistorySweep();
+  return {
+    incarnations: async (id, limit) => readIncarnations(claim.tables(), id, limit),
+    entries: async (query) => readEntries(claim.tables(), query),
+    expire: (untilMs) => claim.decide((tables) => sweep.decide(tables, untilMs)).catch(failureOf),
+  };
 }
 
 /** A table can be walked only from its start. So the next numbers are looked up, and only a wide gap costs a walk. */

@@ -13,6 +13,7 @@ import {
   toActorEntry,
   toDeadLetterEntry,
 } from "./layout.js";
+import { changeHistory } from "./table-history.js";
 
 const COMMITTED = { status: "committed" } as const;
 
@@ -32,6 +33,7 @@ export function decideCommit(tables: Tables, commit: Commit): Decided<CommitOutc
   for (const letter of deadLetters)
     changes.push({ table: DEAD_LETTERS, key: letter.key, value: toDeadLetterEntry(letter) });
   changeQueues(tables, commit, changes);
+  if (commit.history !== undefined) changeHistory(tables, commit.history, changes);
   return { changes, result: COMMITTED, maySpanRecords: true }; // AST1
 }
 
