@@ -1,4 +1,5 @@
 /** The tables that an application keeps in PostgreSQL, by part. */
+import { HISTORY_LEDGER } from "../actors/state/postgres/history-schema.js";
 import { LEDGER as ACTOR_LEDGER } from "../actors/state/postgres/schema.js";
 import { APP_LEDGER } from "../app/app-schema.js";
 import { LOG_LEDGER } from "../log/postgres/schema.js";
@@ -9,5 +10,6 @@ export const LEDGERS: Readonly<Record<string, Ledger>> = {
   application: APP_LEDGER,
   log: LOG_LEDGER,
   actors: ACTOR_LEDGER,
+  history: HISTORY_LEDGER,
   workflows: WORKFLOW_LEDGER,
 };
