@@ -1,4 +1,5 @@
 /** All that can be read of a tree and done to it. The dashboard and the terminal draw this, and nothing else. */
+import { ACTOR_HISTORY_READINGS } from "./actor-history.js";
 import { ACTOR_ACTIONS, ACTOR_READINGS } from "./actors.js";
 import { AGREEMENT_READINGS } from "./agreement.js";
 import { BULK_ACTOR_ACTIONS, BULK_ACTOR_READINGS } from "./bulk-actors.js";
@@ -23,6 +24,7 @@ export const READINGS = {
   ...MACHINE_READINGS,
   ...ACTOR_READINGS,
   ...BULK_ACTOR_READINGS,
+  ...ACTOR_HISTORY_READINGS,
   ...EXPLANATION_READINGS,
   ...SEQUENCE_READINGS,
 };

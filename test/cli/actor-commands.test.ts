@@ -36,6 +36,7 @@ const machine = createMachine({
 const order = actorKind("order", machine, {
   retry: { maxAttempts: 1 },
   index: ({ context }) => ({ cents: context.cents }),
+  history: {},
 });
 const fail = assign(() => {
   throw new Error("out of tape");
@@ -87,6 +88,19 @@ test("actor sends an event, counts by state, and lists more than one page", asyn
   expect(await cli("actor kinds")).toMatch(/order +1 +203 +0 +0 +paid 1, unpaid 202\n/);
   const listed = JSON.parse(await cli("actor list order --state unpaid --limit 500 --json")) as { id: string }[];
   expect(listed.map(({ id }) => id)).toEqual(ids.slice(1));
+});
+
+test("actor history prints the steps, over more than one page", async () => {
+  expect(await cli("actor history order o-100")).toMatch(
+    /^REVISION +AT +SOURCE +EVENT +STATE +DATA\n1 .* create .* unpaid.*\n2 .* caller +pay +paid +\{"cents":5\}\n$/,
+  );
+  const notes = Array.from({ length: 203 }, () => actors(shop).of(order).send("o-102", { type: "note" }));
+  await Promise.all(notes);
+  const listed = JSON.parse(await cli("actor history order o-102 --after 1 --limit 500 --json")) as {
+    revision: number;
+  }[];
+  expect(listed.map(({ revision }) => revision)).toEqual(notes.map((_, place) => place + 2));
+  expect(await cli("actor history parcel p-1", 1)).toContain("the kind lacks the option history");
 });
 
 test("a paused actor is found by doctor, explained and resumed", async () => {

@@ -165,6 +165,36 @@ test("an actor shows the messages that it cannot deliver", async () => {
   expect(await stage.page.getByRole("link", { name: "stock" }).getAttribute("href")).toBe("#/actors/stock");
 });
 
+test("an actor's history is stepped through on its statechart, and follows the rule for payloads", async () => {
+  const kind = actorKind("audited", order, { history: {} });
+  await actors(stage.node("shop.orders.eu-2")).host([kind]);
+  const orders = actors(stage.client).of("audited");
+  await orders.create("a-1", { id: "a-1" });
+  await Promise.all(Array.from({ length: 24 }, () => orders.send("a-1", { type: "<b>note</b>" })));
+  await orders.send("a-1", { type: "pay", cents: 500, password: "hunter2" });
+  const press = (name: string) => stage.page.getByRole("button", { name, exact: true }).click();
+  await stage.open("actor/a-1?kind=audited");
+  await stage.page.getByRole("link", { name: "History" }).click();
+  await stage.sees(/26.*caller.*pay.*paid\.packing.*"cents": 500.*"password": "\[hidden\]"/s, "Step");
+  await expect.poll(litStates).toEqual(["paid", "paid.packing"]);
+  await press("Previous step");
+  await stage.sees(/25.*<b>note<\/b>/s, "Step");
+  await expect.poll(litStates).toEqual(["unpaid"]);
+  await press("First");
+  await stage.sees(/create.*"id": "a-1"/s, "Step");
+  await stage.look("actor-history");
+  await press("25");
+  await stage.sees(/Revision\s+25/, "Step");
+  await press("Next step");
+  await expect.poll(litStates).toEqual(["paid", "paid.packing"]);
+  stage.mount({ payloads: false });
+  await stage.page.reload();
+  await stage.sees(/pay.*Withheld/s, "Step");
+  stage.mount();
+  await stage.open("history/o-31?kind=order");
+  await stage.sees("the kind lacks the option history");
+});
+
 test("a read-only dashboard sends no event and shows no context", async () => {
   stage.mount({ allowActions: false, payloads: false });
   await stage.open(`machine/${PATH}`);

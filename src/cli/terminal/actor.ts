@@ -3,6 +3,7 @@ import type { Read, ReadingParams } from "../../observe/model.js";
 import { counted } from "../../observe/words.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { actOnMany, BULK_OPTIONS, FILTER_OPTIONS, filterOf } from "./actor-bulk.js";
+import { historyRange, printHistory } from "./actor-history.js";
 import { read, timeOf } from "./list-page.js";
 import { countText, eventData, historyLines, payloadLines } from "./machine-text.js";
 import { checkSelection, type Columns, limitOf, printAction, printList, printRows, verbOf } from "./subcommands.js";
@@ -10,12 +11,13 @@ import { printLines, toJson } from "./text.js";
 import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE =
-  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND --all | migrate KIND | dead-letters KIND";
+  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | history KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND --all | migrate KIND | dead-letters KIND";
 const HELP = `Lists and controls durable actors.
 
   kinds                the kinds, with their hosts and the number of actors in each state
   list KIND            the actors that match the filter, sorted by id
   explain KIND ID      the actor's state, context, timers and recent events, and why it is paused
+  history KIND ID      the actor's steps, oldest first, if its kind has the option history
   send KIND ID TYPE    sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
   resume KIND ID|--all continues a paused actor, or all paused actors that match the filter
   delete KIND --all    deletes all actors that match the filter, for good
@@ -30,6 +32,8 @@ const HELP = `Lists and controls durable actors.
   --all                acts on every actor that matches the filter, which must not be empty
   --per-second-max N   with --all and migrate: how many actors are changed in a second. Default: 1000
   --limit N            how many to list. Default: 50
+  --after REVISION     with history: only later steps
+  --previous N         with history: 1 for the deleted actor that had the id before, 2 for the one before that
   --discard            with resume: drops the timer or message that paused the actor
   --reason TEXT        recorded with resume, delete and migrate`;
 const TEXT = { type: "string" } as const;
@@ -39,6 +43,8 @@ const OPTIONS = {
   ...BULK_OPTIONS,
   limit: TEXT,
   reason: TEXT,
+  after: TEXT,
+  previous: TEXT,
   discard: { type: "boolean" },
 } as const;
 const FILTER = Object.keys(FILTER_OPTIONS);
@@ -47,6 +53,7 @@ const VERBS = {
   kinds: { words: [], flags: [] },
   list: { words: ["KIND"], flags: [...FILTER, "limit"] },
   explain: { words: ["KIND", "ID"], flags: [] },
+  history: { words: ["KIND", "ID"], flags: ["after", "previous", "limit"] },
   send: { words: ["KIND", "ID", "TYPE", "[INPUT]"], flags: [] },
   resume: { words: ["KIND", "[ID]"], flags: [...OF_MANY, "discard"] },
   delete: { words: ["KIND"], flags: OF_MANY },
@@ -91,10 +98,12 @@ export async function actor(args: readonly string[]): Promise<number> {
   if (verb === "migrate" || verb === "delete" || (verb === "resume" && all === true))
     return actOnMany(verb, kind, flags, USAGE);
   const limit = limitOf(flags, USAGE);
+  const steps = historyRange(flags, USAGE);
   const data = await eventData(input, USAGE);
   return visit({ flags, usage: USAGE }, async (here) => {
     if (verb === "kinds") return printRows(flags, await read(here, "actorKinds", {}), KIND_COLUMNS);
     if (verb === "list") return printList({ ...flags, limit }, pagesOf(here, { kind, ...filter }), ACTOR_COLUMNS);
+    if (verb === "history") return printHistory(here, { ...flags, limit }, { kind, id, ...steps });
     if (verb === "send") return printAction(here, flags, "actor.send", { kind, id, type, data });
     if (verb === "resume") return printAction(here, flags, "actor.resume", { kind, id, discard, reason });
     if (verb === "dead-letters")

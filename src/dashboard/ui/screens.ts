@@ -1,6 +1,7 @@
 /** The screens, by the first word of their route. */
 import type { ComponentType } from "preact";
 import type { Route } from "./router.js";
+import { ActorHistoryScreen } from "./screens/actor-history.js";
 import { ActorScreen } from "./screens/actor.js";
 import { ActorsScreen } from "./screens/actors.js";
 import { AgreementScreen } from "./screens/agreement.js";
@@ -54,6 +55,7 @@ export const SCREENS: Readonly<Record<string, Screen>> = {
   machine: { view: MachineScreen, under: "machines" },
   actors: { view: ActorsScreen, under: "machines" },
   actor: { view: ActorScreen, under: "machines" },
+  history: { view: ActorHistoryScreen, under: "machines" },
 };
 
 /** In the order of the keys 1, 2, 3, … */

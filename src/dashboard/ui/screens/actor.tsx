@@ -9,6 +9,7 @@ import { EventFields, eventParams, RecentEvents, Status, Timers, toneOfStatus } 
 import { Loaded } from "../parts/reading.js";
 import { Deadline, Name, Payloads, Prose, Thrown, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
+import { historyHref } from "./actor-history.js";
 
 type Actor = Read<"actor">;
 type Pause = NonNullable<Actor["pause"]>;
@@ -32,6 +33,7 @@ export function ActorScreen({ id, query: { kind = "" } }: Route) {
             {actor && <Status of={actor.status} />}
             {actor?.state}
             <a href={href("actors", kind)}>All {kind} actors</a>
+            {actor && <a href={historyHref(kind, id, actor.revision)}>History</a>}
           </>
         }
       >
