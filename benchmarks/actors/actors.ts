@@ -26,9 +26,11 @@ export const actors: Bench = {
   long: { runs: 7, warmUps: 2 },
   smokeOperations: 4,
   baseline: "bare UPDATE",
-  comparedWith: { "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT },
+  comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT },
   goals: {
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
+    "with history, 256 in flight, rate": times(0.75, "PostgreSQL"),
+    "with history, 1 in flight, rate": times(0.75, "PostgreSQL"),
     "over NATS, 64 in flight, rate": times(5, "Restate"),
     "over NATS, the root's CPU against the host's": { of: "value", is: "<=", limit: 2 },
     [`${MANY}, the host's memory`]: NEAR_FEW,
@@ -40,7 +42,7 @@ export const actors: Bench = {
   chart: ["256 in flight, rate", "64 in flight, rate", "1 in flight, rate"],
   notes: [
     "Every event has an idempotency key and goes to an order with a pending timer. Each sender has four orders of its own. PostgreSQL has its default settings, fsync included. CPU per event is that of the Node process alone.",
-    'The variants "PostgreSQL" and "folder" call a host in the same process. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these four runs for a third of the time before it is measured.',
+    'The variants "PostgreSQL" and "folder" call a host in the same process. "with history" is "PostgreSQL" for a kind with that option. "by hand" locks the row, restores an XState actor, sends the event and saves it, in one transaction. "bare UPDATE" only writes a snapshot. Both use a pool of 10, and have neither keys nor durable timers. Each of these five runs for a third of the time before it is measured.',
     '"over NATS" has a client, a root and a host in three processes, with PostgreSQL. Restate runs the same machine through @restatedev/xstate on Node 22, as one server with four partitions, and is called over HTTP. It also keeps a journal of each call, and gets a quarter of the others\' events to warm up.',
     "The sleeping rows compare 50,000 actors with 5,000, or 1,000,000 with 100,000 in a long run. Each event wakes another actor. Memory is the heap after a collection, plus buffers.",
     "An order with a 50 kB context holds 500 items of four fields each. Its events change the same two numbers as those of a small order.",
@@ -120,7 +122,7 @@ function warmUpOf({ warmUp, operations }: Setting, inFlight: number): Load {
 async function inOneProcess(setting: Setting): Promise<void> {
   const { connectionString, shards, operations } = setting;
   const inFlight = Math.min(256, operations ?? 256);
-  const variants = ["PostgreSQL", "folder", "by hand", "bare UPDATE"] as const;
+  const variants = ["PostgreSQL", "with history", "folder", "by hand", "bare UPDATE"] as const;
   const players = await Promise.all(
     variants.map((variant) => play(setting, "local", { variant, connectionString, shards, inFlight })),
   );

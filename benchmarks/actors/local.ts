@@ -6,10 +6,10 @@ import { scratchFolder } from "../../test/raft/folders.js";
 import { byHand, type Sender } from "./by-hand.js";
 import { hostAlone, order, type Role, sendTo } from "./kit.js";
 import { actorIds, type Load, rateOf, sendEvents } from "./load.js";
-import { largeContents, orderMachine } from "./order.js";
+import { type Contents, largeContents, orderMachine } from "./order.js";
 
 export interface LocalInput {
-  readonly variant: "PostgreSQL" | "folder" | "by hand" | "bare UPDATE";
+  readonly variant: "PostgreSQL" | "with history" | "folder" | "by hand" | "bare UPDATE";
   readonly connectionString: string;
   readonly shards: number;
   /** The most events that will be in flight. */
@@ -39,6 +39,11 @@ export async function local(input: LocalInput): Promise<Role<Load>> {
   };
 }
 
+function kindOf(variant: LocalInput["variant"], contents: Contents | undefined): Parameters<typeof hostAlone>[2] {
+  if (variant === "with history") return actorKind("audited-order", order.machine, { history: {} });
+  return contents === undefined ? order : actorKind("large-order", orderMachine(xstate, contents));
+}
+
 async function senderOf({ variant, connectionString, shards, inFlight, isLarge }: LocalInput): Promise<Sender> {
   const ids = actorIds(inFlight);
   const contents = isLarge === true ? largeContents() : undefined;
@@ -49,7 +54,7 @@ async function senderOf({ variant, connectionString, shards, inFlight, isLarge }
   const host = await hostAlone(
     log === null ? postgresActors({ connectionString, schema: "alone", shards }) : logActors(log),
     undefined,
-    contents === undefined ? order : actorKind("large-order", orderMachine(xstate, contents)),
+    kindOf(variant, contents),
   );
   await Promise.all(ids.map(async (id) => void (await host.orders.create(id))));
   return {
