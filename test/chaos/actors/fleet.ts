@@ -3,6 +3,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as after } from "node:timers/promises";
+import { within } from "../../support/within.js";
 import type { Accounts } from "./gateway.js";
 import type { GatewayCommand, Role } from "./program.js";
 import type { Servers } from "./servers.js";
@@ -205,14 +206,7 @@ export class Fleet implements Disposable {
   }
 }
 
-function within<Value>(limitMs: number, what: string, work: Promise<Value>): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${what} took more than ${limitMs} ms`)), limitMs);
-    void work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
-}
-
-function nextMessage<Message>(child: ChildProcess, role: Role["role"]): Promise<Message> {
+export function nextMessage<Message>(child: ChildProcess, role: string): Promise<Message> {
   return new Promise((resolve, reject) => {
     const gone = (): void => reject(new Error(`a ${role} ended without an answer`));
     if (child.connected) child.once("message", (message) => resolve(message as Message)).once("close", gone);

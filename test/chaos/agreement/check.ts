@@ -34,19 +34,19 @@ export function checkAgreement(records: readonly AgreementRecord[], counts: Coun
     ...of("failed").map(({ process, what }) => `${process} failed: ${what}`),
     ...COUNTERS.flatMap((counter) => checkCounter(records.filter(isAbout(counter)), counter, counts[counter])),
     ...(counts.rows === counts.sql ? [] : [`the table counts ${counts.sql}, but ${counts.rows} have added to it`]),
-    ...checkRootLock(of("holding")),
+    ...checkHolders(of("holding"), "the lock of the roots"),
     ...orderOf(firstImpossible(keyModel, store), "the store"),
   ];
   const numbers = { grants: of("granted").length, refused: of("refused").length, terms: of("leads").length };
   return { violations, ...numbers, added, counts, storeCalls: store.length };
 }
 
-/** No root may still hold the lock after one with a later token was seen holding it. */
-function checkRootLock(records: readonly Of<"holding">[]): readonly string[] {
+/** No process may still hold a lock after one with a later token was seen holding it. */
+export function checkHolders(records: readonly Of<"holding">[], lock: string): readonly string[] {
   const firstSeen = new Map(records.toReversed().map((record) => [record.token, record]));
   return records.flatMap(({ process, token, sinceMs }) => {
     const later = [...firstSeen.values()].find((other) => other.token > token && other.atMs < sinceMs);
-    return later === undefined ? [] : [`${process} and ${later.process} both held the lock of the roots`];
+    return later === undefined ? [] : [`${process} and ${later.process} both held ${lock}`];
   });
 }
 

@@ -19,8 +19,9 @@ import {
 } from "fractal-tree/services";
 import { Client } from "pg";
 import type { KeyOperation } from "../../linearizability/models.js";
+import { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
-import { AgreementJournal, type Counter } from "./records.js";
+import type { AgreementEvent, Counter } from "./records.js";
 
 export interface MemberSettings {
   /** In memory, the first process is the root. */
@@ -59,7 +60,7 @@ const ROOT_ENDS: ReadonlySet<unknown> = new Set(["LEASE_LOST", "NODE_ENDED", "NO
 process.on("disconnect", () => process.exit());
 
 const settings = JSON.parse(process.argv[2] ?? "") as MemberSettings;
-const journal = new AgreementJournal(settings.folder, settings.id);
+const journal = new ProcessJournal<AgreementEvent>(settings.folder, settings.id);
 const ended = new AbortController();
 /** The root that this process runs, if it leads. */
 let root: Node | null = null;

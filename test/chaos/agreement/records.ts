@@ -1,8 +1,6 @@
 /** What the processes of a run write down, so that it survives them. */
-import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
-import { join } from "node:path";
 import type { KeyOperation } from "../../linearizability/models.js";
-import { sharedNowMs } from "../records.js";
+import type { Journaled } from "../process-journal.js";
 
 /** What is counted, each under a lock of its name; `claim` under the claim of a task. */
 export const COUNTERS = ["file", "sql", "claim"] as const;
@@ -33,36 +31,4 @@ export type AgreementEvent =
   | { readonly type: "leads"; readonly term: number }
   | { readonly type: "failed"; readonly what: string };
 
-export type AgreementRecord = AgreementEvent & {
-  /** By a clock that all processes share, milliseconds. */
-  readonly atMs: number;
-  readonly process: string;
-};
-
-const SUFFIX = ".agreement";
-
-export class AgreementJournal {
-  readonly #file: number;
-  readonly #process: string;
-
-  constructor(folder: string, process: string) {
-    this.#process = process;
-    this.#file = openSync(join(folder, `${process}${SUFFIX}`), "a");
-  }
-
-  write(event: AgreementEvent): void {
-    writeSync(this.#file, `${JSON.stringify({ ...event, atMs: sharedNowMs(), process: this.#process })}\n`);
-  }
-
-  close(): void {
-    closeSync(this.#file);
-  }
-}
-
-export function readAgreement(folder: string): readonly AgreementRecord[] {
-  const files = readdirSync(folder).filter((name) => name.endsWith(SUFFIX));
-  const lines = files.flatMap((name) => readFileSync(join(folder, name), "utf8").split("\n"));
-  // The last line of a killed process may be a part.
-  const whole = lines.filter((line) => line.endsWith("}"));
-  return whole.map((line) => JSON.parse(line) as AgreementRecord).toSorted((a, b) => a.atMs - b.atMs);
-}
+export type AgreementRecord = Journaled<AgreementEvent>;

@@ -14,9 +14,10 @@ import { GUARD_TABLE, readGuarded } from "fractal-tree/services";
 import { seededRandom } from "fractal-tree/testing";
 import { type NatsCluster, startNatsCluster } from "../../support/nats-cluster.js";
 import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { readJournals } from "../process-journal.js";
 import { type AgreementFacts, checkAgreement } from "./check.js";
 import type { MemberSettings } from "./member.js";
-import { readAgreement } from "./records.js";
+import type { AgreementEvent } from "./records.js";
 
 export interface AgreementOptions {
   /** Folder of the compiled programs, see `compilePrograms`. */
@@ -66,7 +67,7 @@ export async function runAgreement(options: AgreementOptions): Promise<Agreement
   const inTable = Number((await client.query("select count from counter")).rows[0]);
   const rows = Number((await client.query("select count(*) from added")).rows[0]);
   client.close();
-  const facts = checkAgreement(readAgreement(folder), {
+  const facts = checkAgreement(readJournals<AgreementEvent>(folder), {
     file: await countIn(folder, "file"),
     claim: await countIn(folder, "claim"),
     sql: inTable,
