@@ -1,15 +1,16 @@
-/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE]] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
+/** `npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app] [--minutes N] [--seed N] [--fast] [--keep] [--json]` */
 import { inspect, parseArgs } from "node:util";
 import { compilePrograms } from "../support/programs.js";
 import { type ActorChaosOptions, runActorChaos } from "./actors/run.js";
 import { ACTOR_ENGINES } from "./actors/servers.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
+import { type AppChaosOptions, runAppChaos } from "./app/run.js";
 import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
 import { runChaos } from "./run.js";
 
-const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE]] [--minutes N] [--seed N] [--fast] [--keep] [--json]
+const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --deploys N [--direct] | --actors [ENGINE] | --app] [--minutes N] [--seed N] [--fast] [--keep] [--json]
 
   --agreement   counts under locks, in a file and in PostgreSQL, instead of a tree under load
   --raft        the same with three processes that keep the log by Raft, instead of JetStream
@@ -17,6 +18,7 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --deploys N   so many rolling deploys of a pool of four under 1,000 calls a second, instead of faults
   --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
   --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
+  --app         three replicas of startApp on PostgreSQL alone; accounts for every event, task, workflow run and lock
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run
   --fast        shorter limits than the library's default options, and more faults
@@ -28,13 +30,14 @@ const EXIT_ABORTED = 130;
 class UsageError extends Error {}
 
 async function main(args: readonly string[]): Promise<void> {
-  const { actors, deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
+  const { actors, app, deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
   if (deploys !== null) return await deploy({ deploys, direct }, json);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
   await using programs = await compilePrograms();
   const forMs = minutes * 60_000;
   if (actors !== null) return await account({ engine: actors, programs: programs.folder, seed, forMs, tell }, json);
+  if (app) return await audit({ programs: programs.folder, seed, forMs, pace, keeps, tell }, json);
   if (engine !== null) return await agree({ engine, programs: programs.folder, seed, forMs, tell }, json);
   const result = await runChaos({ programs: programs.folder, seed, forMs, pace, middles: 3, leaves: 4, keeps, tell });
   const report = toReport(result);
@@ -67,6 +70,16 @@ async function account(
   else process.exitCode = 1;
 }
 
+async function audit(options: AppChaosOptions, json: boolean): Promise<void> {
+  const { folder, violations, ...facts } = await runAppChaos(options);
+  const report = { ok: violations.length === 0, seed: options.seed, ...facts, violations: violations.length };
+  console.log(json ? JSON.stringify(report) : inspect(report, { depth: 3 }));
+  if (!report.ok || options.keeps) console.error(`chaos: the journals are in ${folder}`);
+  if (report.ok) return console.error("chaos: nothing was lost or doubled, and the lock never had two holders");
+  console.error(violations.slice(0, 20).join("\n"));
+  process.exitCode = 1;
+}
+
 async function deploy(plan: Pick<DeploysOptions, "deploys" | "direct">, json: boolean): Promise<void> {
   await using programs = await compilePrograms();
   const result = await runDeploys({ programs: programs.folder, ...plan, callsPerSecond: 1_000, calmMs: 4_000 });
@@ -83,6 +96,7 @@ function parse(args: readonly string[]) {
       options: {
         actors: { type: "boolean" },
         agreement: { type: "boolean" },
+        app: { type: "boolean" },
         raft: { type: "boolean" },
         memory: { type: "boolean" },
         deploys: { type: "string" },
@@ -106,6 +120,7 @@ function parse(args: readonly string[]) {
     const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
       actors: values.actors === true ? actorEngine(positionals) : null,
+      app: values.app === true,
       engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
       deploys: values.deploys === undefined ? null : positive("--deploys", values.deploys),
       direct: values.direct === true,
