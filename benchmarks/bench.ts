@@ -14,6 +14,8 @@ export interface BenchOptions {
   readonly minutes: number | null;
   /** Whether those are compared with that must be installed first. */
   readonly peers: boolean;
+  /** The one of the benchmark's `parts` to measure. @default all */
+  readonly part?: string | undefined;
 }
 
 /** One figure of one run. */
@@ -35,7 +37,7 @@ export type Measure = (subjects: readonly Subject[], options?: { readonly isSlow
 
 /**
  * A target that does not depend on the machine's speed. Use `of: "value"` only for a reading that already is a ratio within
- * the run (its unit is "×", "%" or "shares"), or for a count of faults that must be zero.
+ * the run (its unit is "×", "%" or "shares"), for a count of faults that must be zero, or for what timers determine.
  */
 export interface Goal {
   readonly of: "value" | "ratio";
@@ -71,6 +73,8 @@ export interface Bench {
   readonly chart: readonly string[];
   /** What a reader of the results has to know beside the figures. */
   readonly notes?: readonly string[];
+  /** The names of the parts that can be measured alone. */
+  readonly parts?: readonly string[];
   /** Sets the stage, has the subjects measured, and clears up. */
   stage(options: BenchOptions, measure: Measure): Promise<void>;
 }

@@ -4,6 +4,7 @@ import type { Bench } from "./bench.js";
 export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["actors", async () => (await import("./actors/actors.js")).actors],
   ["agreement", async () => (await import("./agreement/agreement.js")).agreement],
+  ["app", async () => (await import("./app/app.js")).app],
   ["codec", async () => (await import("./codec.js")).codec],
   ["commands", async () => (await import("./commands.js")).commands],
   ["consensus", async () => (await import("./consensus/consensus.js")).consensus],

@@ -7,10 +7,10 @@ import { type Bench, type Length, takeReadings } from "./bench.js";
 import { BENCHES } from "./benches.js";
 import { type Environment, nodeWarning, readEnvironment, REFERENCE_NODE, toHeader } from "./environment.js";
 import { readResults, type Result, saveResult, writeReport } from "./results.js";
-import { missing, toRows } from "./rows.js";
+import { missing, type Row, toRows } from "./rows.js";
 import { toTable } from "./table.js";
 
-const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers]
+const USAGE = `Usage: npm run bench -- NAME [--long | --smoke] [--json] [--save] [--runs N] [--operations N] [--minutes N] [--no-peers] [--part NAME]
        npm run bench -- all      measures and saves every benchmark; with --smoke, saves nothing
        npm run bench -- report   regenerates docs/reference/performance.md and the charts from the saved results
 
@@ -24,6 +24,7 @@ A benchmark takes about a minute by default. The reference is Node ${REFERENCE_N
   --operations    how much one measurement does: less is faster and noisier
   --minutes       the duration of a measurement that goes by time
   --no-peers      leaves out the other products, which would have to be installed
+  --part          measures one part of a benchmark that has parts; with --save, updates the result of the same commit
 
 NATS_SERVER selects the nats-server program. test/support/nats-server-current.sh prints the path of a current one.`;
 
@@ -54,11 +55,13 @@ async function measureOne(bench: Bench, options: Arguments): Promise<void> {
   const warning = nodeWarning(process.versions.node);
   if (warning !== null) tell(`warning: ${warning}`);
   const environment = await readEnvironment();
+  checkPart(bench, options.part);
+  const earlier = options.save && options.part !== undefined ? await savedRows(bench, environment) : [];
   const startedAtMs = performance.now();
   const taken = await takeReadings(bench, { ...options, tell });
   const tookSeconds = Math.round((performance.now() - startedAtMs) / 1_000);
   const rows = toRows(bench, taken);
-  for (const label of missing(bench, rows)) tell(`not measured: ${label}`);
+  if (options.part === undefined) for (const label of missing(bench, rows)) tell(`not measured: ${label}`);
   tell(`took ${tookSeconds} s`);
   console.log(options.json ? JSON.stringify(rows) : toPage(bench, environment, toTable(rows)));
   if (options.save)
@@ -67,8 +70,21 @@ async function measureOne(bench: Bench, options: Arguments): Promise<void> {
       length: options.length,
       options: optionArgs(options).join(" "),
       tookSeconds,
-      rows,
+      rows: [...earlier.filter((old) => !rows.some((row) => row.case === old.case)), ...rows],
     });
+}
+
+function checkPart({ name, parts = [] }: Bench, part: string | undefined): void {
+  if (part === undefined || parts.includes(part)) return;
+  throw new UsageError(parts.length === 0 ? `${name} has no parts` : `--part must be one of ${parts.join(", ")}`);
+}
+
+/** The rows that the result of one part joins. A result names one commit and one set-up, so these must be the same. */
+async function savedRows({ name }: Bench, environment: Environment): Promise<readonly Row[]> {
+  const originOf = ({ commit, machine, versions }: Environment): string => [commit, machine, versions[0]].join(", ");
+  const [saved] = await readResults([name]);
+  if (saved === undefined || originOf(saved.environment) === originOf(environment)) return saved?.rows ?? [];
+  throw new UsageError(`the saved result is from ${originOf(saved.environment)}: measure all parts to replace it`);
 }
 
 function toPage({ name, question }: Bench, environment: Environment, table: string): string {
@@ -89,6 +105,7 @@ async function report(): Promise<void> {
 /** Each in a process of its own: none inherits another's heap, and one that fails does not stop the rest. */
 async function measureAll({ json, ...options }: Arguments): Promise<void> {
   if (json) throw new UsageError("all saves what it measures: --json is for one benchmark");
+  if (options.part !== undefined) throw new UsageError("--part is for one benchmark");
   const startedAtMs = performance.now();
   const failed: string[] = [];
   const mode = { smoke: ["--smoke"], short: ["--save"], long: ["--long", "--save"] }[options.length];
@@ -115,6 +132,7 @@ function parse(args: readonly string[]) {
         runs: { type: "string" },
         operations: { type: "string" },
         minutes: { type: "string" },
+        part: { type: "string" },
       },
     });
     if (positionals.length > 1) throw new UsageError("one benchmark at a time");
@@ -127,6 +145,7 @@ function parse(args: readonly string[]) {
       runs: count("--runs", values.runs),
       operations: count("--operations", values.operations),
       minutes: positive("--minutes", values.minutes),
+      part: values.part,
     };
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));

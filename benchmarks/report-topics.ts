@@ -17,6 +17,55 @@ export interface Topic {
 
 export const TOPICS: readonly Topic[] = [
   {
+    title: "Applications",
+    benchmarks: [
+      {
+        name: "app",
+        method:
+          "Each replica of `startApp` is a process that also makes calls, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and the job queues are tuned for throughput. All replicas share the machine's cores, so the rows with 5 and 10 replicas show what more replicas cost, not what more machines gain. It takes about five minutes, and `--part NAME` runs one part.",
+        figures: [
+          ["Workflow steps, 2 replicas", "startApp, workflow steps", { DBOS: "DBOS, workflow steps" }],
+          [
+            "Tasks enqueued in bulk and completed, 2 replicas",
+            "startApp, tasks in bulk",
+            { "pg-boss": "pg-boss, tasks in bulk", "Graphile Worker": "Graphile Worker, tasks in bulk" },
+          ],
+          ...["actor events", "tasks"].flatMap((load) =>
+            ["PostgreSQL", "NATS"].map((transport): Figure => [
+              `2 replicas that talk through ${transport}: ${load}`,
+              `${transport}, 2 replicas, ${load}`,
+              {
+                "5 replicas": `${transport}, 5 replicas, ${load}`,
+                "10 replicas": `${transport}, 10 replicas, ${load}`,
+              },
+            ]),
+          ),
+          [
+            "Longest wait for a call in a rolling deploy",
+            "PostgreSQL, deploy, longest wait",
+            { "with NATS": "NATS, deploy, longest wait", "on JetStream": "JetStream, deploy, longest wait" },
+          ],
+          [
+            "From `kill -9` of the root until all actors answer",
+            "root killed, events resume",
+            { "of a standby": "standby killed, events resume" },
+          ],
+          [
+            "The same until an interrupted task runs again",
+            "root killed, interrupted task runs again",
+            { "of a standby": "standby killed, interrupted task runs again" },
+          ],
+          ["SQL statements of the busiest idle replica", "idle, statements"],
+          [
+            "From process start to the first answer",
+            "PostgreSQL, first answer",
+            { "on a folder": "folder, first answer", "bare Node": "bare Node, first answer" },
+          ],
+        ],
+      },
+    ],
+  },
+  {
     title: "Calls",
     benchmarks: [
       {

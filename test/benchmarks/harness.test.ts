@@ -224,6 +224,7 @@ describe("the program", () => {
     [["commands", "--minutes", "0"], "--minutes must be a number > 0"],
     [["commands", "--smoke", "--long"], "--smoke and --long exclude each other"],
     [["commands", "--smoke", "--save"], "cannot be saved"],
+    [["commands", "--part", "idle"], "commands has no parts"],
     [["all", "--json"], "--json is for one benchmark"],
   ])("refuses %j with its usage", async (args, message) => {
     const { code, stdout, stderr } = await runProgram(...args);

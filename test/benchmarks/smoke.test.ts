@@ -7,13 +7,17 @@ import { runProgram } from "./program.js";
 
 const SUMMARIES = TOPICS.flatMap((topic) => topic.benchmarks);
 
-/** These name their rows after the size of a tree, and a smoke run has smaller trees. */
-const NAMED_BY_SIZE: ReadonlySet<string> = new Set(["fanout", "nodes"]);
+/** Their smoke runs have other rows: `app` measures one variant of each part, and the others have smaller trees. */
+const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes"]);
 
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
-function dependsOnMachine({ goal, unit }: Row): boolean {
+/** These limit what timers and polls determine, such as a pause or the cost of an idle process, in absolute terms. */
+const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app"]);
+
+function dependsOnMachine({ bench, goal, unit }: Row): boolean {
+  if (WITH_ABSOLUTE_GOALS.has(bench)) return false;
   return goal !== null && goal.startsWith("value") && goal !== "value <= 0" && !RATIO_UNITS.has(unit);
 }
 
@@ -24,7 +28,7 @@ describe("a smoke run", () => {
     const rows = JSON.parse(stdout) as readonly Row[];
     expect(rows.filter(({ value }) => Number.isFinite(value))).not.toEqual([]);
     expect(rows.filter(dependsOnMachine)).toEqual([]);
-    if (NAMED_BY_SIZE.has(name)) return;
+    if (WITH_OTHER_ROWS.has(name)) return;
     expect(stderr).not.toContain("not measured");
     const published = SUMMARIES.find((summary) => summary.name === name)?.figures.map(([, row]) => row) ?? [];
     expect(rows.map((row) => row.case)).toEqual(expect.arrayContaining(published));

@@ -1,0 +1,17 @@
+/** One process of another product. */
+import { type Load, sendEvents } from "../actors/load.js";
+import { programInput } from "../child-process.js";
+import { openGraphileQueue, openPgBossQueue } from "../peers/job-queues.js";
+import { openDbos } from "../peers/workflow-engines.js";
+import { serveParent } from "./remote.js";
+import { CHAIN, runsJobs } from "./throughput.js";
+
+const { peer, connectionString } = programInput() as { peer: string; connectionString: string };
+
+if (peer === "DBOS") {
+  // A process recovers the pending workflows that have its executor's id.
+  process.env["DBOS__VMID"] = String(process.pid);
+  const run = await openDbos(connectionString);
+  const stages = CHAIN.map((step) => [step]);
+  serveParent({ runWorkflows: (load: Load) => sendEvents(() => run(stages), load) });
+} else serveParent(runsJobs(await (peer === "pg-boss" ? openPgBossQueue : openGraphileQueue)(connectionString)));

@@ -1,0 +1,60 @@
+/** pg-boss and Graphile Worker as peers, tuned for throughput. Their types are not there until they are installed. */
+import { Pool } from "pg";
+import { requirePeer } from "./moleculer.js";
+
+/** A producer and a worker of jobs that do nothing. */
+export interface JobQueue {
+  enqueue(count: number): Promise<unknown>;
+  /** Whether the completion of every job is stored. */
+  isEmpty(): Promise<boolean>;
+}
+
+interface Boss {
+  start(): Promise<unknown>;
+  createQueue(name: string, options: object): Promise<void>;
+  insert(name: string, jobs: readonly object[]): Promise<unknown>;
+  work(name: string, options: object, handler: () => Promise<void>): Promise<unknown>;
+}
+
+/** Workers take large batches, are woken by notifications, and do not pause while their batches are full. */
+export async function openPgBossQueue(connectionString: string): Promise<JobQueue> {
+  const { PgBoss } = requirePeer("pg-boss") as { readonly PgBoss: new (options: object) => Boss };
+  const boss = new PgBoss({ connectionString, schedule: false, useListenNotify: true });
+  await boss.start();
+  await boss.createQueue("jobs", { notify: true });
+  const polling = { pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5, burstWhenBatchFull: true };
+  await boss.work("jobs", { batchSize: 1_000, localConcurrency: 2, ...polling }, async () => {});
+  return {
+    enqueue: (count) =>
+      boss.insert(
+        "jobs",
+        Array.from({ length: count }, (_, n) => ({ data: { n } })),
+      ),
+    isEmpty: lacksRows(connectionString, "pgboss.job where name = 'jobs' and state < 'completed'"),
+  };
+}
+
+interface Graphile {
+  readonly Logger: new (factory: () => () => void) => object;
+  run(options: object): Promise<unknown>;
+  makeWorkerUtils(options: object): Promise<{ addJobs(jobs: readonly object[]): Promise<unknown> }>;
+}
+
+/** Jobs are fetched into a local queue and completed in batches. Nothing is logged. */
+export async function openGraphileQueue(connectionString: string): Promise<JobQueue> {
+  const graphile = requirePeer("graphile-worker") as Graphile;
+  const shared = { connectionString, logger: new graphile.Logger(() => () => {}) };
+  const batching = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
+  const preset = { worker: { concurrentJobs: 24, maxPoolSize: 25, ...batching } };
+  await graphile.run({ ...shared, preset, noHandleSignals: true, taskList: { job: async () => {} } });
+  const utils = await graphile.makeWorkerUtils(shared);
+  return {
+    enqueue: (count) => utils.addJobs(Array.from({ length: count }, (_, n) => ({ identifier: "job", payload: { n } }))),
+    isEmpty: lacksRows(connectionString, "graphile_worker._private_jobs"),
+  };
+}
+
+function lacksRows(connectionString: string, from: string): () => Promise<boolean> {
+  const pool = new Pool({ connectionString, max: 1 });
+  return async () => (await pool.query(`select from ${from} limit 1`)).rowCount === 0;
+}
