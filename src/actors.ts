@@ -39,6 +39,7 @@ export type {
   ActorRetention,
   ActorRetryOptions,
 } from "./actors/kind/actor-kind.js";
+export type { StreamChunk, StreamOptions, StreamPosition } from "./actors/kind/chunks.js";
 export type { InvocationAttempt } from "./actors/kind/attempt.js";
 export type { ActorHistoryEntry, ActorHistoryOptions } from "./actors/kind/history.js";
 export type {

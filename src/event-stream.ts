@@ -7,6 +7,7 @@ const BUFFER_BYTES_MAX = 134_217_728;
 
 type Resolve<T> = (result: IteratorResult<T, undefined>) => void;
 
+const LIMITS = { countMax: BUFFER_MAX, bytesMax: BUFFER_BYTES_MAX };
 const DONE = { done: true, value: undefined } as const;
 
 export class EventStream<T> implements AsyncIterableIterator<T> {
@@ -14,10 +15,12 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   /** Readers that wait for an event; empty while there is a buffer. */
   readonly #readers: Resolve<T>[] = [];
   readonly #onEnd: () => void;
+  readonly #limits: typeof LIMITS;
   #bytes = 0;
   #isEnded = false;
 
-  constructor(onEnd: () => void) {
+  constructor(onEnd: () => void, limits = LIMITS) {
+    this.#limits = limits;
     this.#onEnd = onEnd;
   }
 
@@ -25,8 +28,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     const reader = this.#readers.shift();
     if (reader !== undefined) return reader({ done: false, value: event });
     this.#bytes += bytes;
-    if (this.#buffer.push({ event, bytes }) > BUFFER_MAX) this.#take();
-    while (this.#bytes > BUFFER_BYTES_MAX && this.#buffer.length > 1) this.#take();
+    if (this.#buffer.push({ event, bytes }) > this.#limits.countMax) this.#take();
+    while (this.#bytes > this.#limits.bytesMax && this.#buffer.length > 1) this.#take();
   }
 
   /** No more events come; what is kept can still be read. */

@@ -7,6 +7,7 @@ import { flag, known, positiveInteger, record } from "../../option-checks.js";
 import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
 import type { MachineChart } from "../../statechart/describe.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
+import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import { encodeImport } from "../shard/import.js";
@@ -29,6 +30,7 @@ import type { ActorOperation } from "./messages.js";
 import type { ActorCall } from "./pending-call.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
 import type { Router } from "./router.js";
+import { Chunks } from "./stream-reader.js";
 import { untilAnswered, withinWait } from "./waits.js";
 import type { Watches } from "./watches.js";
 
@@ -58,6 +60,10 @@ export class KindHandle implements ActorsOf {
     this.kind = client.router.kind;
     this.#client = client;
     this.#queueMax = queueMax;
+  }
+
+  static clientOf(handle: KindHandle): KindClient {
+    return handle.#client;
   }
 
   async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
@@ -96,6 +102,12 @@ export class KindHandle implements ActorsOf {
   watch(id: string, options: Pick<WaitOptions, "signal"> = {}): AsyncIterableIterator<ActorChange> {
     checkCall(id, options, ["signal"]);
     return watchActor({ ...this.#client, id }, options);
+  }
+
+  stream(id: string, options: StreamOptions = {}): AsyncIterableIterator<StreamChunk> {
+    checkCall(id, options, ["signal", "after"]);
+    const { signal } = options;
+    return new Chunks({ ...this.#client, id }, options, () => this.get(id, signal === undefined ? {} : { signal }));
   }
 
   async list(options: ActorListOptions = {}): Promise<readonly ListedActor[]> {

@@ -5,6 +5,7 @@ import type { MachineChart } from "../../statechart/describe.js";
 import type { StateOf } from "../../statechart/view.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../kind/actor-kind.js";
 import type { ActorHistoryEntry } from "../kind/history.js";
+import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type {
   ActorAnswer,
   ActorChange,
@@ -163,6 +164,13 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
    * @throws ActorError if the actor does not exist
    */
   watch(id: string, options?: Pick<WaitOptions, "signal">): AsyncIterableIterator<ActorChange<Machine>>;
+  /**
+   * Yields what an actor's invocations pass to `emit`: the running ones from offset 0, and then every later one, until the
+   * actor is done or deleted, the signal aborts or the node ends. Chunks are not stored, and a jump in `offset` is a gap.
+   *
+   * @throws ActorError if the actor does not exist; WrongStateError if its host runs a release without streams
+   */
+  stream(id: string, options?: StreamOptions): AsyncIterableIterator<StreamChunk>;
   /** Lists the matching actors in the order of their ids. It wakes none. */
   list(options?: ActorListOptions<Machine>): Promise<readonly ListedActor[]>;
   /** Counts the matching actors by status, state and version. */

@@ -116,7 +116,7 @@ function assertStates(machine: AnyStateMachine, goal: StateValue, wanted: readon
   throw new InvalidOptionError("state", goal, `one of the machine's states (${paths.join(", ")})`);
 }
 
-function notFound(kind: string, id: string, isDeleted: boolean): ActorError {
+export function notFound(kind: string, id: string, isDeleted: boolean): ActorError {
   const reason = isDeleted ? "it has been deleted" : "there is no such actor; create it first";
   return new ActorError({ code: "ACTOR_NOT_FOUND", kind, id, reason });
 }

@@ -37,6 +37,7 @@ import { detailsOf } from "./results.js";
 import type { HostCall, LocalHost } from "./router.js";
 import type { ShardKeeper } from "./shard-keeper.js";
 import type { OpenShard } from "./shard-slot.js";
+import { isStreamRequest } from "./stream-follower.js";
 
 export interface Delivery {
   readonly shard: number;
@@ -230,7 +231,8 @@ function isItem(item: RequestItem | null): boolean {
 }
 
 function isWatcher(each: unknown): boolean {
-  return Array.isArray(each) && isUint(each[0]) && isStorableName(each[1]);
+  if (!Array.isArray(each)) return false;
+  return isUint(each[0]) && isStorableName(each[1]) && (each[2] === undefined || isStreamRequest(each[2]));
 }
 
 /** Unlike `Array.isArray`, it leaves the type of the items alone. */

@@ -58,7 +58,16 @@ export interface HostsPort {
   routerOf(kind: string): Router;
 }
 
-const LIMITS = ["maxAwake", "maxPending", "maxOutbox", "awakeBytesMax", "callbackBytesMax", "heldResultsMax"] as const;
+const LIMITS = [
+  "maxAwake",
+  "maxPending",
+  "maxOutbox",
+  "awakeBytesMax",
+  "callbackBytesMax",
+  "heldResultsMax",
+  "actorStreamBytesMax",
+  "hostStreamBytesMax",
+] as const;
 const LEASE_MIN_MS = 1_000;
 
 /** All kinds that one node hosts. */

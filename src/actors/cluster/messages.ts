@@ -1,6 +1,7 @@
 /** What callers and hosts of durable actors send each other. Each operation travels as `ft.actor.<kind>.<operation>`. */
 import type { ActorErrorDetails } from "../../errors.js";
 import type { Meta } from "../../protocol/messages.js";
+import type { StreamStart } from "../shard/stream-cursor.js";
 import type { ActorFilter } from "../state/state.js";
 
 /** The operations on one actor. They take an `ActorRequest`, and answer with an `ItemResult` for each item. */
@@ -89,11 +90,20 @@ export interface WatchPoll extends TakesParts {
   /** The number of the last change that the caller has received. */
   readonly received: number;
   /** The number and actor id of each watcher; null if they are as in the last poll. */
-  readonly watchers: readonly (readonly [watcher: number, id: string])[] | null;
+  readonly watchers: readonly PolledWatcher[] | null;
 }
 
-/** `data` is an encoded `ItemResult` with an `ActorChange`, or with null if there is no such actor. */
-export type WatchedChange = readonly [number: number, watcher: number, data: Uint8Array];
+/** A host of a release without streams ignores `stream`. */
+export type PolledWatcher = readonly [watcher: number, id: string, stream?: StreamRequest];
+
+/** Asks for an actor's chunks besides its changes. */
+export interface StreamRequest extends StreamStart {
+  /** If false, a change has only the actor's status, revision and times. */
+  readonly needsViews: boolean;
+}
+
+/** `data` is an encoded `ItemResult` with an `ActorChange`, or with null if there is no such actor; or a `StreamItem`. */
+export type WatchedChange = readonly [number: number, watcher: number, data: Uint8Array, isStreamItem?: true];
 
 /** Null if the host does not know the session. */
 export type WatchAnswer = readonly WatchedChange[] | null;

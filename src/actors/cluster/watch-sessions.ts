@@ -3,11 +3,19 @@ import { ActorError } from "../../errors.js";
 import { encodeKept } from "../../protocol/payload.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock, Timer } from "../../time/clock.js";
-import type { ActorChange } from "../kind/views.js";
+import type { ActorChange, ActorView } from "../kind/views.js";
 import type { Shard } from "../shard/ports.js";
-import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
+import {
+  type ItemResult,
+  POLL_MS,
+  type PolledWatcher,
+  type WatchAnswer,
+  type WatchedChange,
+  type WatchPoll,
+} from "./messages.js";
 import { detailsOf } from "./results.js";
 import type { HostCall } from "./router.js";
+import { SessionStreams } from "./session-streams.js";
 
 /** Beyond this, a session keeps only the latest change of each watcher. One commit can bring thousands at once. */
 const BUFFER_BYTES_MAX = 134_217_728;
@@ -60,6 +68,7 @@ export class WatchSessions {
 interface Subscribed {
   readonly id: string;
   readonly unsubscribe: () => void;
+  readonly needsViews: boolean;
 }
 
 class Session {
@@ -69,6 +78,7 @@ class Session {
   readonly #clock: Clock;
   readonly #forget: () => void;
   readonly #watchers = new Map<number, Subscribed>();
+  readonly #streams: SessionStreams;
   #buffer: WatchedChange[] = [];
   #bytes = 0;
   #bytesMax = BUFFER_BYTES_MAX;
@@ -81,6 +91,12 @@ class Session {
     this.#shard = shard;
     this.#clock = clock;
     this.#forget = forget;
+    this.#streams = new SessionStreams(shard, {
+      push: (watcher, data) => this.#append([++this.#count, watcher, data, true]),
+      hasCapacity: () => this.#buffer.length < ANSWER_CHANGES_MAX && this.#bytes < ANSWER_BYTES_MAX,
+      bytes: () => this.#bytes,
+      wake: () => this.wake(),
+    });
   }
 
   async poll({ round, received, watchers, takesParts }: WatchPoll, call: HostCall): Promise<WatchAnswer> {
@@ -89,9 +105,11 @@ class Session {
     this.wake();
     if (this.#expiry !== null) this.#clock.clearTimeout(this.#expiry);
     this.#dropThrough(received);
-    if (watchers !== null) this.#follow(new Map(watchers));
+    if (watchers !== null) this.#follow(new Map(watchers.map((each) => [each[0], each])));
+    this.#streams.fill();
     if (this.#buffer.length === 0) await this.#untilNews(call);
     if (round !== this.#round) return [];
+    this.#streams.fill();
     const answer = this.#answer(takesParts === true ? ANSWER_BYTES_MAX : SMALL_ANSWER_BYTES_MAX);
     if (this.#isClosed) return answer.length === 0 ? null : answer;
     this.#expiry = this.#clock.setTimeout(() => this.close(), IDLE_MS);
@@ -107,29 +125,34 @@ class Session {
     this.wake();
   }
 
-  #follow(wanted: ReadonlyMap<number, string>): void {
+  #follow(wanted: ReadonlyMap<number, PolledWatcher>): void {
     for (const [watcher, { unsubscribe }] of this.#watchers) {
       if (wanted.has(watcher)) continue;
       unsubscribe();
       this.#watchers.delete(watcher);
     }
-    for (const [watcher, id] of wanted) if (!this.#watchers.has(watcher)) this.#subscribe(watcher, id);
+    for (const [watcher, polled] of wanted) if (!this.#watchers.has(watcher)) this.#subscribe(polled);
   }
 
   /** A change that is committed while the current state is read takes the place of that state. */
-  #subscribe(watcher: number, id: string): void {
+  #subscribe([watcher, id, stream]: PolledWatcher): void {
     let hasChanged = false;
-    const unsubscribe = this.#shard.subscribe(id, (value) => {
+    const stopChanges = this.#shard.subscribe(id, (value) => {
       hasChanged = true;
-      this.#push(watcher, encodeChange(value));
+      this.#pushChange(watcher, value);
     });
-    this.#watchers.set(watcher, { id, unsubscribe });
+    const unsubscribe = (): void => {
+      stopChanges();
+      this.#streams.remove(watcher);
+    };
+    this.#watchers.set(watcher, { id, unsubscribe, needsViews: stream?.needsViews !== false });
+    if (stream !== undefined) this.#streams.add(watcher, id, stream);
     this.#read(watcher, id, () => !hasChanged && this.#watchers.get(watcher)?.unsubscribe === unsubscribe);
   }
 
   #read(watcher: number, id: string, isNeeded: () => boolean): void {
     this.#shard.get(id).then(
-      (view) => isNeeded() && this.#push(watcher, encodeChange(view && { ...view, emitted: [] })),
+      (view) => isNeeded() && this.#pushChange(watcher, view && { ...view, emitted: [] }),
       (error: unknown) => {
         if (!(error instanceof ActorError) || error.code === "ACTOR_UNAVAILABLE") return this.close();
         if (error.code !== "ACTOR_OVERLOADED") return this.#push(watcher, encodeResult({ error: detailsOf(error) }));
@@ -139,17 +162,26 @@ class Session {
     );
   }
 
+  #pushChange(watcher: number, change: ActorChange | null): void {
+    const isBrief = change !== null && this.#watchers.get(watcher)?.needsViews === false;
+    this.#streams.beforeView(watcher, change?.revision ?? Infinity);
+    this.#push(watcher, isBrief ? encodeBrief(change) : encodeChange(change));
+  }
+
   #push(watcher: number, data: Uint8Array): void {
-    if (!this.#watchers.has(watcher)) return;
-    this.#buffer.push([++this.#count, watcher, data]);
-    this.#bytes += CHANGE_BYTES + data.length;
+    if (this.#watchers.has(watcher)) this.#append([++this.#count, watcher, data]);
+  }
+
+  #append(change: WatchedChange): void {
+    this.#buffer.push(change);
+    this.#bytes += CHANGE_BYTES + change[2].length;
     if (this.#bytes > this.#bytesMax) this.#keepLatest();
     this.wake();
   }
 
   #keepLatest(): void {
-    const latest = new Map(this.#buffer.map(([number, watcher]) => [watcher, number]));
-    this.#buffer = this.#buffer.filter(([number, watcher]) => latest.get(watcher) === number);
+    const latest = new Map(this.#buffer.flatMap(([number, watcher, , isItem]) => (isItem ? [] : [[watcher, number]])));
+    this.#buffer = this.#buffer.filter(([number, watcher, , isItem]) => isItem || latest.get(watcher) === number);
     this.#bytes = bytesOf(this.#buffer);
     this.#bytesMax = Math.max(BUFFER_BYTES_MAX, 2 * this.#bytes);
   }
@@ -188,6 +220,10 @@ function encodeChange(change: ActorChange | null): Uint8Array {
   const data = encodedChanges.get(change) ?? encodeResult({ value: change });
   encodedChanges.set(change, data);
   return data;
+}
+
+function encodeBrief({ status, revision, createdAtMs, updatedAtMs }: ActorView): Uint8Array {
+  return encodeResult({ value: { status, revision, createdAtMs, updatedAtMs } });
 }
 
 function encodeResult(result: ItemResult): Uint8Array {

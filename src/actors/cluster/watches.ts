@@ -9,12 +9,23 @@ import { ActorError } from "../../errors.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { randomId } from "../../time/clock.js";
 import type { ActorChange } from "../kind/views.js";
+import type { StreamItem } from "../shard/streams.js";
 import { attemptInParts } from "./large-answers.js";
-import { type ItemResult, POLL_MS, type WatchAnswer, type WatchedChange, type WatchPoll } from "./messages.js";
+import {
+  type ItemResult,
+  POLL_MS,
+  type PolledWatcher,
+  type WatchAnswer,
+  type WatchedChange,
+  type WatchPoll,
+} from "./messages.js";
 import type { Router } from "./router.js";
+import type { StreamFollower } from "./stream-follower.js";
 
 export interface Watcher {
   readonly id: string;
+  /** Present if the watcher also reads the actor's stream. */
+  readonly stream?: StreamFollower;
   /** Gets null if the actor does not exist, or has been deleted. `bytes` is the size of the encoded change. */
   changed(change: ActorChange | null, bytes?: number): void;
   failed(error: unknown): void;
@@ -29,6 +40,8 @@ interface Following {
 
 /** What surrounds the id of a watcher in a poll. */
 const WATCHER_BYTES = 16;
+/** The same for the request of a stream with a few runs. */
+const STREAM_BYTES = 128;
 /** After so many changes, the readers get a turn of the event loop. A host on the same node answers without one. */
 const CHANGES_PER_TURN = 128;
 
@@ -156,9 +169,7 @@ class ShardPolls {
   }
 
   #nextPoll(): WatchPoll {
-    const watchers = this.#isChanged
-      ? Array.from(this.#watchers.values(), ({ number, watcher }) => [number, watcher.id] as const)
-      : null;
+    const watchers = this.#isChanged ? Array.from(this.#watchers.values(), toPolled) : null;
     this.#isChanged = false;
     const position = { session: this.#session, round: ++this.#round, received: this.#received };
     return { shard: this.#shard, shards: this.#shards, ...position, watchers, takesParts: true };
@@ -170,10 +181,13 @@ class ShardPolls {
     this.#isChanged = true;
   }
 
-  #receive([number, watcherNumber, data]: WatchedChange): void {
+  #receive([number, watcherNumber, data, isStreamItem]: WatchedChange): void {
     this.#received = number;
     const following = this.#watchers.get(watcherNumber);
     if (following === undefined) return;
+    const { stream } = following.watcher;
+    if (isStreamItem) return stream?.receive(this.#session, decodePayload(data, "chunk") as StreamItem, data.length);
+    stream?.checkHost(this.#session, this.#router.ownerOf(this.#shard));
     const result = decodePayload(data, "change") as ItemResult;
     if ("error" in result) return following.watcher.failed(new ActorError(result.error));
     const change = result.value as ActorChange | null;
@@ -194,6 +208,10 @@ class ShardPolls {
   }
 }
 
-function bytesOf({ id }: Watcher): number {
-  return WATCHER_BYTES + Buffer.byteLength(id);
+function toPolled({ number, watcher: { id, stream } }: Following): PolledWatcher {
+  return stream === undefined ? [number, id] : [number, id, stream.request()];
+}
+
+function bytesOf({ id, stream }: Watcher): number {
+  return WATCHER_BYTES + (stream === undefined ? 0 : STREAM_BYTES) + Buffer.byteLength(id);
 }

@@ -9,6 +9,7 @@ import type { HistoryRecorder } from "./history-recorder.js";
 import type { MemoryBudget } from "./memory-budget.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { ShardEnd, ShardObserver } from "./ports.js";
+import type { Streams } from "./streams.js";
 import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./wind-down.js";
 
@@ -21,6 +22,7 @@ export interface ShardContext extends Surroundings {
   readonly budget: MemoryBudget;
   readonly host: InvocationHost;
   readonly windDown: WindDown;
+  readonly streams: Streams;
   /** Undefined if the node has no telemetry. */
   readonly tracing: Tracing | undefined;
   /** Undefined if the kind keeps no history. */

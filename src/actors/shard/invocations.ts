@@ -16,6 +16,7 @@ import { Admission } from "./admission.js";
 import type { ShardContext } from "./context.js";
 import { type ActorRecord, invocationKey } from "./record.js";
 import type { Input } from "./steps.js";
+import type { StreamWriter } from "./streams.js";
 import { endInvocation } from "./tracing.js";
 
 export interface InvocationsPort {
@@ -36,6 +37,8 @@ interface Run {
   readonly events: AnyEventObject[];
   invocation?: RunningInvocation;
   measured?: Measured | undefined;
+  /** Absent until the invocation emits. */
+  stream?: StreamWriter;
 }
 
 /** How many events are kept for a callback that waits for admission. They are delivered at most once in any case. */
@@ -75,6 +78,7 @@ export class Invocations {
     const run = this.#runs.get(serial);
     this.#runs.delete(serial);
     run?.invocation?.stop(code);
+    run?.stream?.end();
     run?.measured?.end({ status: "cancelled" });
     run?.admission.release();
   }
@@ -128,7 +132,11 @@ export class Invocations {
       details,
       node,
       system: () => latest().system,
-      emit: (event) => latest().emit(event),
+      emit: (event) => {
+        run.stream ??= this.#context.streams.write(record.id, nameOf(spec, record), record.revision);
+        run.stream.emit(event);
+        latest().emit(event);
+      },
       report: (report) => {
         if (this.#isDueToStop(report)) return run.admission.release();
         const ended = measured && endInvocation(measured, report);

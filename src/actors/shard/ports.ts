@@ -10,6 +10,7 @@ import type { ShardStore } from "../state/state.js";
 import type { HandoffPort } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { Answered, SentEvent } from "./steps.js";
+import type { StreamCursor, StreamStart } from "./stream-cursor.js";
 import type { Tracing } from "./tracing.js";
 
 /**
@@ -47,6 +48,8 @@ export interface Shard {
   receive(batch: MessageBatch): Promise<number>;
   /** Calls the listener with each committed revision, and with null for a deletion. Returns a function that ends this. */
   subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
+  /** Returns a cursor in what the actor's invocations emit. `notify` is called when there is more, until it is closed. */
+  readStream(id: string, start: StreamStart, notify: () => void): StreamCursor;
   /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
   confirm(): void;
   stats(): ShardStats;
@@ -138,6 +141,10 @@ export interface ShardLimits {
    * paused ones. At this number new tasks or runs wait, while those that have started still end. @default 10_000
    */
   readonly heldResultsMax?: number;
+  /** How many bytes of one actor's stream are kept for readers. A chunk counts 256 more than its size. @default 4_194_304 */
+  readonly actorStreamBytesMax?: number;
+  /** The largest streams lose their oldest chunks while those of all the node's actors take more. @default 67_108_864 */
+  readonly hostStreamBytesMax?: number;
 }
 
 export interface ShardOptions extends ShardLimits {

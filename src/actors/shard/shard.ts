@@ -29,6 +29,8 @@ import { Receiver } from "./receiver.js";
 import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
+import type { StreamCursor, StreamStart } from "./stream-cursor.js";
+import { Streams } from "./streams.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 import { WindDown } from "./wind-down.js";
@@ -154,6 +156,10 @@ class OwnedShard implements Shard {
     return this.#feed.subscribe(id, listener);
   }
 
+  readStream(id: string, start: StreamStart, notify: () => void): StreamCursor {
+    return this.#context.streams.read(id, start, notify);
+  }
+
   confirm(): void {
     if (this.#closed === null) void this.#committer.barrier();
   }
@@ -202,6 +208,7 @@ class OwnedShard implements Shard {
       observer: guardObserver(observer),
       host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
       windDown: new WindDown(clock),
+      streams: new Streams(options),
       tracing,
       recorder: kind.settings.history && new HistoryRecorder(options, kind.settings.history),
       // Work that can wait leaves most of `maxPending` to callers.
@@ -320,6 +327,7 @@ class OwnedShard implements Shard {
     this.#inputs = 0;
     this.#residents.stop();
     this.#context.budget.release();
+    this.#context.streams.stop();
     void this.#context.store.release().then(() => this.#resolveEnded({ cause, reason }));
   }
 }

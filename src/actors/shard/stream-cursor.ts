@@ -1,0 +1,70 @@
+/** Decides which entries of an actor's stream buffer a reader gets next. */
+import type { StreamBuffer, StreamEntry } from "./stream-buffer.js";
+
+/** Where a reader starts. */
+export interface StreamStart {
+  /** The next offset of each run that the reader has begun. */
+  readonly next: readonly (readonly [run: string, offset: number])[];
+  /** Runs that have ended within this time are read too. They were running while the reader's request was on its way. */
+  readonly missedMs: number;
+  /** So are runs that have started after this revision of the actor. */
+  readonly revision?: number | undefined;
+}
+
+interface CursorPort {
+  /** The shard's sequence number when the reader came. */
+  readonly sequence: number;
+  /** Runs that ended until this monotonic time are skipped, unless the reader has begun them. */
+  readonly sinceMs: number;
+  /** Runs that started after this revision are never skipped. */
+  readonly revision: number;
+  buffer(): StreamBuffer | undefined;
+  close(): void;
+}
+
+/** One reader's place in the stream of one actor. It holds no chunks. */
+export class StreamCursor {
+  readonly #next: ReadonlyMap<string, number>;
+  readonly #port: CursorPort;
+  #sequence = 0;
+
+  constructor(next: ReadonlyMap<string, number>, port: CursorPort) {
+    this.#next = next;
+    this.#port = port;
+  }
+
+  /** Those of the reader's runs that it can read on. */
+  knownRuns(): readonly string[] {
+    if (this.#next.size === 0) return [];
+    return Array.from(this.#port.buffer()?.runs() ?? [], ({ id }) => id).filter((id) => this.#next.has(id));
+  }
+
+  /** Returns the next entry and moves past it, if there is one and `isDue` accepts it. */
+  take(isDue?: (entry: StreamEntry) => boolean): StreamEntry | undefined {
+    for (;;) {
+      const entry = this.#port.buffer()?.after(this.#sequence);
+      if (entry === undefined) return undefined;
+      const isWanted = this.#isWanted(entry);
+      if (isWanted && isDue?.(entry) === false) return undefined;
+      this.#sequence = entry.sequence;
+      if (isWanted) return entry;
+    }
+  }
+
+  /** The sequence number of the last unread entry that matches; 0 if there is none. */
+  lastUnread(matches: (entry: StreamEntry) => boolean): number {
+    const last = this.#port.buffer()?.lastAfter(this.#sequence, (entry) => this.#isWanted(entry) && matches(entry));
+    return last?.sequence ?? 0;
+  }
+
+  close(): void {
+    this.#port.close();
+  }
+
+  #isWanted({ run: { id, end, revision }, offset, sequence }: StreamEntry): boolean {
+    const next = this.#next.get(id);
+    if (next !== undefined) return offset >= next || sequence === end?.sequence;
+    if (end === null || revision > this.#port.revision) return true;
+    return end.sequence > this.#port.sequence || end.atMs > this.#port.sinceMs;
+  }
+}
