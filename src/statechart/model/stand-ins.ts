@@ -11,11 +11,12 @@ import {
 import { isMachine } from "../describe.js";
 import { type ListedActors, originals } from "../listed-actors.js";
 
-/** What an invocation may do: resolve with an output, fail with an error, or send an event to its parent and go on. */
+/** What an invocation may do: resolve with an output, fail with an error, or go on after it sends an event to its parent or emits a chunk. */
 export type InvocationOutcome =
   | { readonly output: unknown }
   | { readonly error: unknown }
-  | { readonly event: AnyEventObject };
+  | { readonly event: AnyEventObject }
+  | { readonly emit: AnyEventObject };
 
 export interface StandIn {
   /** The logic's name in `actors`. For inline logic, the `id` of its `invoke`, or else the key of its state. */
@@ -81,9 +82,12 @@ export class StandIns {
   }
 
   #standIn(name: string): AnyActorLogic {
-    const callback: AnyActorLogic = fromCallback(({ self, input, sendBack }) => {
-      const act = (outcome: InvocationOutcome): void =>
-        "event" in outcome ? sendBack(outcome.event) : (self as AnyActorRef).send({ type: END, outcome });
+    const callback: AnyActorLogic = fromCallback(({ self, input, sendBack, emit }) => {
+      const act = (outcome: InvocationOutcome): void => {
+        if ("event" in outcome) sendBack(outcome.event);
+        else if ("emit" in outcome) emit(outcome.emit);
+        else (self as AnyActorRef).send({ type: END, outcome });
+      };
       const standIn = { name, id: self.id, input, act };
       this.running.add(standIn);
       return () => void this.running.delete(standIn);

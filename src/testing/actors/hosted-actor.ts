@@ -4,6 +4,7 @@
  */
 import { actors } from "../../actors/cluster/actors.js";
 import type { ActorsOf } from "../../actors/cluster/api.js";
+import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
 import { memoryActors } from "../../actors/state/memory.js";
 import { memoryLog } from "../../log/memory-log.js";
@@ -27,6 +28,8 @@ const ignore = (): void => {};
 
 export class HostedActor {
   readonly world: SimulatedWorld;
+  /** What a reader on the root has received. */
+  readonly chunks: StreamChunk[] = [];
   readonly #settings: TestSettings;
   readonly #state = memoryActors();
   readonly #actors: ActorsOf;
@@ -59,6 +62,7 @@ export class HostedActor {
     } else if (step.type === "send") await this.#settle(this.#actors.send(ACTOR_ID, step.event, within));
     else if (step.type === "resume") await this.#settle(this.#actors.resume(ACTOR_ID, within));
     else if (step.type === "wait") this.#dateMs += step.ms;
+    else if ("emit" in step.outcome) await this.#emit(step);
     else this.#act(step);
   }
 
@@ -94,6 +98,16 @@ export class HostedActor {
     const standIn = standInFor(this.#standIns.running, step);
     if (standIn === undefined) throw new Error(`the invocation ${step.name} is not running`);
     standIn.act(copyOf(step.outcome));
+  }
+
+  /** A chunk that cannot be sent never arrives, and `read` then throws the reason. */
+  async #emit(step: InvocationStep): Promise<void> {
+    this.#act(step);
+    if (this.#failure !== null) return;
+    const reader = this.#actors.stream(ACTOR_ID, { after: this.chunks });
+    const { value } = await this.#settle(reader.next());
+    await reader.return?.();
+    this.chunks.push(value as StreamChunk);
   }
 
   async #startHost(): Promise<void> {

@@ -2,6 +2,7 @@
 import type { AnyEventObject, AnyStateMachine, ContextFrom } from "xstate";
 import { checkKind } from "../../actors/cluster/host.js";
 import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
+import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
 import { InvalidOptionError } from "../../errors.js";
 import { callable, known, list, positiveInteger, record } from "../../option-checks.js";
@@ -44,8 +45,11 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
   stopWhen?(this: void, state: ModelState<Machine>): boolean;
   /** How many states the model may have. @default 500 */
   readonly maxStates?: number;
-  /** Your own assertions. It receives the hosted actor after each step, as `explain` returns it, and throws to fail the path. */
-  check?(this: void, view: ActorExplanation<Machine>): unknown;
+  /**
+   * Your own assertions, which throw to fail the path. After each step it receives the hosted actor, as `explain` returns
+   * it, and the chunks that a reader of `stream` has received on this path.
+   */
+  check?(this: void, view: ActorExplanation<Machine>, chunks: readonly StreamChunk[]): unknown;
   /** What happens between any two steps. @default both */
   readonly faults?: readonly ActorFault[];
   /** Determines the order of the faults and the delays of the network. @default 1 */
@@ -98,11 +102,12 @@ export function outcomesOf(
   const given = Object.hasOwn(invocations, name) ? invocations[name] : undefined;
   const outcomes = typeof given === "function" ? given(input as never, attempt) : given;
   if (Array.isArray(outcomes) && outcomes.every(isOutcome)) return outcomes;
-  const rule = "a list of what this invocation may do: { output }, { error } or { event }; [] if it does nothing";
+  const rule =
+    "a list of what this invocation may do: { output }, { error }, { event } or { emit }; [] if it does nothing";
   throw new InvalidOptionError(`invocations.${name}`, outcomes, rule);
 }
 
 function isOutcome(value: unknown): value is InvocationOutcome {
   const fields = typeof value === "object" && value !== null ? Object.keys(value) : [];
-  return fields.length === 1 && ["output", "error", "event"].includes(fields.join());
+  return fields.length === 1 && ["output", "error", "event", "emit"].includes(fields.join());
 }

@@ -39,7 +39,7 @@ async function hostedFailure(path: readonly Visit[], settings: TestSettings): Pr
     for (const visit of path) {
       taken.push(describeStep(visit.step));
       await actor.take(visit.step);
-      await settings.check(await compare(visit));
+      await settings.check(await compare(visit), [...actor.chunks]);
       for (const fault of actor.world.random() < 0.5 ? settings.faults : settings.faults.toReversed()) {
         taken.push(fault);
         await actor.inject(fault);

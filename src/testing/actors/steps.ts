@@ -30,6 +30,7 @@ export function describeStep(step: Step): string {
   if (step.type === "wait") return `wait ${durationText(step.ms)}`;
   const { name, outcome, isUnhandled } = step;
   if ("event" in outcome) return `${name} sends ${describeEvent(outcome.event)}`;
+  if ("emit" in outcome) return `${name} emits ${describeEvent(outcome.emit)}`;
   if ("error" in outcome) return `${name} fails with ${canonical(outcome.error)}${isUnhandled ? " (no onError)" : ""}`;
   return outcome.output === undefined ? `${name} resolves` : `${name} resolves with ${canonical(outcome.output)}`;
 }
