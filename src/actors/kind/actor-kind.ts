@@ -130,8 +130,8 @@ export interface KindSettings extends Pick<
 }
 
 /** A kind of durable actor, as `actorKind` returns it. */
-export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine> {
-  readonly name: string;
+export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine, Name extends string = string> {
+  readonly name: Name;
   readonly machine: Machine;
   /** The machine's `version`; empty if it has none. */
   readonly version: string;
@@ -166,11 +166,11 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
  *
  * @throws InvalidOptionError
  */
-export function actorKind<Machine extends AnyStateMachine>(
-  name: string,
+export function actorKind<Machine extends AnyStateMachine, Name extends string = string>(
+  name: Name,
   machine: Machine,
   options: ActorKindOptions<Machine> = {},
-): ActorKind<Machine> {
+): ActorKind<Machine, Name> {
   assertKindName("name", name);
   assertSupportedMachine("machine", machine);
   const version: unknown = machine.version ?? "";
