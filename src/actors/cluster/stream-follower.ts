@@ -42,6 +42,11 @@ export class StreamFollower {
     this.#receivedAtMs = router.clock.now();
   }
 
+  /** Asks for a run from its start. Call it before the first request. */
+  include(run: string): void {
+    this.#next.set(run, 0);
+  }
+
   request(): StreamRequest {
     const missedMs = Math.max(0, this.#router.clock.now() - this.#receivedAtMs);
     return { next: [...this.#next], missedMs, revision: this.startRevision, needsViews: this.#needsViews };

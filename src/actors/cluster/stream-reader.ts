@@ -17,7 +17,9 @@ export interface ActorListener extends ChunkListener {
 /** How far the consumer of `stream` may fall behind before its oldest chunks are dropped. */
 const READER_LIMITS = { countMax: 16_000, bytesMax: 16_777_216 };
 
-interface SubscribeOptions extends StreamOptions {
+export interface SubscribeOptions extends StreamOptions {
+  /** Runs that are read from offset 0 even if they have just ended. */
+  readonly runs?: readonly string[];
   /** If false, a change has only its status, revision and times. */
   readonly needsViews: boolean;
   /**
@@ -31,7 +33,7 @@ interface SubscribeOptions extends StreamOptions {
 export function subscribe(
   { router, watches, id }: Followed,
   listener: ActorListener,
-  { after, signal, needsViews, read }: SubscribeOptions,
+  { after, signal, needsViews, read, runs = [] }: SubscribeOptions,
 ): () => void {
   let isOpen = true;
   let remove: (() => void) | undefined;
@@ -56,6 +58,7 @@ export function subscribe(
     unsupported: (error) => isOpen && listener.unsupported?.(error),
   };
   const stream = new StreamFollower(router, whileOpen, after, needsViews);
+  for (const run of runs) stream.include(run);
   const deadline = beginWait(router, signal === undefined ? {} : { signal }, {
     id,
     defaultMs: null,

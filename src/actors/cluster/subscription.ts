@@ -1,10 +1,9 @@
 /** One ordered subscription to an actor's views and chunks, for the layers above. It is not public. */
 import { InvalidOptionError } from "../../errors.js";
-import type { StreamOptions } from "../kind/chunks.js";
 import { checkId } from "../shard/checks.js";
 import { KindHandle } from "./actors-of.js";
 import type { ActorsOf } from "./api.js";
-import { type ActorListener, subscribe } from "./stream-reader.js";
+import { type ActorListener, subscribe, type SubscribeOptions } from "./stream-reader.js";
 
 export type { ActorListener };
 
@@ -18,9 +17,9 @@ export function subscribeToActor(
   handle: Pick<ActorsOf, "kind">,
   id: string,
   listener: ActorListener,
-  { after }: Pick<StreamOptions, "after"> = {},
+  options: Pick<SubscribeOptions, "after" | "runs"> = {},
 ): () => void {
   if (!(handle instanceof KindHandle)) throw new InvalidOptionError("actors", handle, "the result of actors(node).of");
   checkId(id);
-  return subscribe({ ...KindHandle.clientOf(handle), id }, listener, { after, needsViews: true });
+  return subscribe({ ...KindHandle.clientOf(handle), id }, listener, { ...options, needsViews: true });
 }
