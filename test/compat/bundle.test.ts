@@ -12,7 +12,9 @@ const PROGRAM = `
 import { backupLog, childProcess, createNode, memoryLog, memoryTransport, restoreLog, runChild, workerThread } from "fractal-tree";
 import { actorKind, actors, logActors } from "fractal-tree/actors";
 import { startApp } from "fractal-tree/app";
+import { connectActors } from "fractal-tree/browser";
 import { dashboard } from "fractal-tree/dashboard";
+import { actorGateway, expose } from "fractal-tree/gateway";
 import { coordinationMachine } from "fractal-tree/machines";
 import { connectNats, jetStreamLog } from "fractal-tree/nats";
 import { openTelemetryMetrics } from "fractal-tree/opentelemetry";
@@ -61,6 +63,10 @@ else {
 
   const app = await startApp({ name: "till", storage: "file:till", actors: [order] });
   seen.app = (await app.actors.of(order).create("o-2")).revision;
+  const gateway = actorGateway(app, { authenticate: () => "ann", kinds: [expose(order, { allow: () => true })] });
+  const browser = connectActors("http://localhost/actors", { fetch: (url, init) => gateway.fetch(new Request(url, init)) });
+  seen.browser = (await browser.ref("order", "o-2").ready).status;
+  browser.close();
   await app.stop();
   seen.withoutPg = await postgresLog().migrate().catch((error) => error.message.split("; ").at(-1));
 
@@ -110,6 +116,7 @@ it("runs every entry point in one bundle", async () => {
     restored: "shop",
     recovered: "a",
     app: 1,
+    browser: "active",
     withoutPg: "run npm install pg",
     simulated: true,
     machine: "coordination",

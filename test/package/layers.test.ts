@@ -16,7 +16,9 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
  */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
-  entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app"],
+  entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app", "gateway"],
+  gateway: ["actors/cluster", "browser"],
+  browser: [],
   app: ["workflows", "actors/cluster", "raft", "log/postgres", "transport/postgres"],
   "log/postgres": ["log", "postgres"],
   "transport/postgres": ["transport", "postgres"],

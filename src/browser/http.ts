@@ -1,0 +1,82 @@
+/** One HTTP request to the gateway, and the pauses between attempts. */
+import type { ActorClientOptions } from "./api.js";
+import { ActorClientError, failure } from "./error.js";
+import { HEARTBEAT_MS, type WireError } from "./wire.js";
+
+export interface Endpoint extends ActorClientOptions {
+  readonly url: string;
+}
+
+/** A connection that is silent for so long is dead. */
+const SILENCE_MS = 2.5 * HEARTBEAT_MS;
+const BACKOFF_MIN_MS = 500;
+const BACKOFF_MAX_MS = 15_000;
+
+/**
+ * Posts a body, and lets `read` consume a successful response. A long response calls `heard` whenever bytes arrive.
+ *
+ * @throws ActorClientError if the gateway rejects the request; anything else if the gateway cannot be reached
+ */
+export async function post<Result>(
+  endpoint: Endpoint,
+  route: "send" | "watch",
+  body: string,
+  signal: AbortSignal,
+  read: (response: Response, heard: () => void) => Promise<Result>,
+): Promise<Result> {
+  signal.throwIfAborted();
+  const attempt = new AbortController();
+  const abort = (): void => attempt.abort();
+  let timer = setTimeout(abort, SILENCE_MS);
+  const heard = (): void => {
+    clearTimeout(timer);
+    timer = setTimeout(abort, SILENCE_MS);
+  };
+  signal.addEventListener("abort", abort);
+  try {
+    // The race also ends an attempt whose `headers` never resolve.
+    return await new Promise<Result>((resolve, reject) => {
+      attempt.signal.addEventListener("abort", () => reject(attempt.signal.reason as Error));
+      request(endpoint, route, body, attempt.signal)
+        .then((response) => read(response, heard))
+        .then(resolve, reject);
+    });
+  } finally {
+    abort();
+    clearTimeout(timer);
+    signal.removeEventListener("abort", abort);
+  }
+}
+
+async function request(endpoint: Endpoint, route: string, body: string, signal: AbortSignal): Promise<Response> {
+  const { url, credentials = "same-origin", fetch: send = fetch } = endpoint;
+  const headers = new Headers(await endpoint.headers?.());
+  headers.set("content-type", "application/json");
+  const response = await send(`${url}/${route}`, { method: "POST", headers, body, credentials, signal });
+  const { ok, status } = response;
+  const type = response.headers.get("content-type") ?? "";
+  if (ok && type.includes(route === "send" ? "application/json" : "text/event-stream")) return response;
+  const error = type.includes("application/json") ? ((await response.json()) as { error?: WireError })?.error : null;
+  if (typeof error?.code === "string") throw new ActorClientError(error);
+  const isTemporary = status >= 500 || status === 408 || status === 429;
+  const code = isTemporary ? "UNAVAILABLE" : status === 401 ? "UNAUTHENTICATED" : "BAD_RESPONSE";
+  throw failure(code, `the answer with status ${status} is not from a gateway`);
+}
+
+/** Doubles with each failure. The jitter spreads the clients that a deploy has cut off together. */
+export function backoffMs(failures: number): number {
+  return Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** failures) * (0.25 + 0.75 * Math.random());
+}
+
+/** Resolves after the delay, or when the signal aborts. */
+export function pause(delayMs: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, signal.aborted ? 0 : delayMs);
+    signal.addEventListener("abort", end);
+  });
+}

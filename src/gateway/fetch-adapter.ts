@@ -1,0 +1,61 @@
+/** Serves a gateway as a function from `Request` to `Response`. */
+import { whenAborted } from "../async/abort.js";
+import { BodyBuffer } from "./body.js";
+import type { ResponseStream } from "./exchange.js";
+import { Rejection } from "./rejection.js";
+import type { Routes } from "./routes.js";
+
+const QUEUE_BYTES = 65_536;
+const encoder = new TextEncoder();
+
+export async function serveFetch(routes: Routes, request: Request): Promise<Response> {
+  const { status, headers, body } = await routes.answer({
+    request,
+    readBody: (bytesMax, signal) => readBody(request, bytesMax, signal),
+  });
+  const isStream = typeof body === "object" && body !== null;
+  return new Response(isStream ? toReadable(body, request.signal) : body, { status, headers });
+}
+
+async function readBody(request: Request, bytesMax: number, signal: AbortSignal): Promise<string> {
+  const buffer = new BodyBuffer(bytesMax, request);
+  if (request.bodyUsed)
+    throw new Rejection("INTERNAL", { why: "the request's body was read before the gateway got it" });
+  const reader = (request.body as ReadableStream<Uint8Array> | null)?.getReader();
+  if (reader === undefined) return "";
+  // Cancelling the body would make some servers close the connection before the answer.
+  const forget = whenAborted(signal, () => reader.releaseLock());
+  try {
+    for (let read = await reader.read(); !read.done; read = await reader.read()) buffer.add(read.value);
+    return buffer.text();
+  } finally {
+    forget();
+    reader.releaseLock();
+  }
+}
+
+function toReadable(stream: ResponseStream, gone: AbortSignal): ReadableStream<Uint8Array> {
+  let isCancelled = false;
+  const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
+    const hasRoom = (): boolean => (controller.desiredSize ?? 0) > 0;
+    stream.open({
+      mustEnd: false,
+      write: (text) => {
+        controller.enqueue(encoder.encode(text));
+        return hasRoom();
+      },
+      end: () => {
+        if (isCancelled) return;
+        if (hasRoom()) controller.close();
+        else controller.error(new Error("the browser does not read its stream"));
+      },
+    });
+    whenAborted(gone, () => stream.close());
+  };
+  const cancel = (): void => {
+    isCancelled = true;
+    stream.close();
+  };
+  const strategy = new ByteLengthQueuingStrategy({ highWaterMark: QUEUE_BYTES });
+  return new ReadableStream<Uint8Array>({ start, pull: () => stream.drained(), cancel }, strategy);
+}

@@ -1,0 +1,32 @@
+/** Logs why a request was not served, which the browser is not told. */
+import { textOf, toError } from "../mishaps.js";
+import type { Logger } from "../node/options/options.js";
+import type { Clock } from "../time/clock.js";
+import { RateLimit } from "../time/rate-limit.js";
+import { Rejection, rejectionOf } from "./rejection.js";
+
+const REPEAT_MS = 10_000;
+
+export class Reporter {
+  readonly #logger: Logger;
+  readonly #repeats: RateLimit;
+
+  constructor(logger: Logger, clock: Clock) {
+    this.#logger = logger;
+    this.#repeats = new RateLimit(clock, REPEAT_MS);
+  }
+
+  /** Logs an error, and returns what the browser gets for it. `during` is a route, or the name of an exposed kind. */
+  reject(thrown: unknown, during: string): Rejection {
+    const rejection = rejectionOf(thrown) ?? new Rejection("INTERNAL");
+    const { code } = rejection;
+    const isFault = code === "INTERNAL" || (!(thrown instanceof Rejection) && FAULTS.has(code));
+    if (!isFault) this.#logger.debug({ event: "gateway.rejected", during, code }, rejection.message);
+    else if (this.#repeats.allows(`${during} ${code}`)) {
+      this.#logger.error({ event: "gateway.failed", during, code, err: toError(thrown) }, textOf(thrown));
+    }
+    return rejection;
+  }
+}
+
+const FAULTS: ReadonlySet<string> = new Set(["UNAVAILABLE", "ACTOR_STEP_FAILED"]);

@@ -1,0 +1,191 @@
+/** Answers the two routes of a gateway, and owns its streams, its feeds and the one timer that serves them all. */
+import { actors } from "../actors/cluster/actors.js";
+import { runtimeOf } from "../actors/cluster/directory-client.js";
+import type { ActorView } from "../actors/kind/views.js";
+import { type Deadline, withDeadline } from "../async/deadline.js";
+import { encode } from "../browser/codec.js";
+import type { NodeCore } from "../node/core/core.js";
+import type { Endpoint } from "../node/node.js";
+import type { Clock, Timer } from "../time/clock.js";
+import { ActorFeed } from "./actor-feed.js";
+import { type GatewayContext, identify } from "./context.js";
+import { checkOrigin, preflightHeaders } from "./cors.js";
+import type { Answer, Incoming } from "./exchange.js";
+import type { GatewaySettings } from "./options.js";
+import { Rejection } from "./rejection.js";
+import { Reporter } from "./reporter.js";
+import { parseSend, parseWatch } from "./requests.js";
+import { kindOf, ServedKind, type Visitor } from "./served-kind.js";
+import { StreamConnection } from "./stream-connection.js";
+import { UserLimits } from "./user-limits.js";
+
+type Route = "send" | "watch";
+
+const TICK_MS = 500;
+const COMMON_HEADERS = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
+const JSON_HEADERS = { ...COMMON_HEADERS, "content-type": "application/json" };
+/** The last one keeps nginx from holding events back. */
+const STREAM_HEADERS = { ...COMMON_HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
+
+export class Routes implements GatewayContext {
+  readonly settings: GatewaySettings;
+  readonly clock: Clock;
+  readonly reporter: Reporter;
+  readonly kinds: ReadonlyMap<string, ServedKind>;
+  readonly #core: NodeCore;
+  readonly #limits: UserLimits;
+  readonly #feeds = new Map<string, ActorFeed>();
+  readonly #connections = new Set<StreamConnection>();
+  readonly #stopListening: () => void;
+  #timer: Timer | null = null;
+  #isClosed = false;
+
+  constructor(node: Endpoint, settings: GatewaySettings) {
+    this.#core = runtimeOf(node).core;
+    this.settings = settings;
+    this.clock = node.clock;
+    this.reporter = new Reporter(this.#core.log, node.clock);
+    this.kinds = new Map(
+      settings.kinds.map(({ kind, exposure }) => [kind.name, new ServedKind(actors(node).of(kind), exposure)]),
+    );
+    this.#limits = new UserLimits(node.clock, settings);
+    this.#stopListening = node.on("node.ended", () => this.close());
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.#core.isLeaving || this.#core.isOver;
+  }
+
+  routeOf(path: string): Route | null {
+    const { basePath } = this.settings;
+    return path === `${basePath}/send` ? "send" : path === `${basePath}/watch` ? "watch" : null;
+  }
+
+  /** Never rejects. */
+  async answer(incoming: Incoming): Promise<Answer> {
+    const { request } = incoming;
+    const route = this.routeOf(new URL(request.url).pathname);
+    let cors = {};
+    try {
+      if (route === null) throw new Rejection("ROUTE_NOT_FOUND");
+      cors = checkOrigin(request, this.settings.origins);
+      const answer = await this.#answerRoute(route, incoming);
+      return { ...answer, headers: { ...answer.headers, ...cors } };
+    } catch (thrown) {
+      return errorAnswer(this.reporter.reject(thrown, route ?? "routing"), cors);
+    } finally {
+      this.#schedule();
+    }
+  }
+
+  feedOf(kind: ServedKind, id: string): ActorFeed {
+    const { clock, reporter, settings } = this;
+    const key = `${kind.actors.kind}/${id}`;
+    const feed =
+      this.#feeds.get(key) ?? new ActorFeed({ clock, reporter, bufferBytesMax: settings.bufferBytesMax }, kind, id);
+    this.#feeds.set(key, feed);
+    return feed;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopListening();
+    if (this.#timer !== null) this.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+    for (const connection of this.#connections) connection.close();
+    for (const feed of this.#feeds.values()) feed.close();
+    this.#feeds.clear();
+  }
+
+  async #answerRoute(route: Route, incoming: Incoming): Promise<Answer> {
+    const { request } = incoming;
+    if (request.method === "OPTIONS") return { status: 204, headers: preflightHeaders(request), body: null };
+    if (request.method !== "POST") throw new Rejection("METHOD_NOT_ALLOWED");
+    this.#checkOpen();
+    let isReading = false;
+    const work = async (deadline: Deadline): Promise<Answer> => {
+      const visitor = await identify(this.settings, request);
+      checkContentType(request);
+      (route === "send" ? this.#limits.events : this.#limits.watches).take(visitor.userId, 1);
+      isReading = true;
+      const body = await incoming.readBody(this.settings.bodyBytesMax, deadline.signal);
+      isReading = false;
+      deadline.signal.throwIfAborted();
+      this.#checkOpen();
+      return route === "send" ? await this.#send(visitor, body, deadline.signal) : this.#watch(visitor, body, request);
+    };
+    const wait = { clock: this.clock, what: `the answer to a browser's ${route}` };
+    return await withDeadline({ timeoutMs: this.settings.timeoutMs }, wait, work).catch((thrown: unknown) => {
+      throw isReading && !(thrown instanceof Rejection) ? new Rejection("REQUEST_TIMEOUT") : thrown;
+    });
+  }
+
+  async #send(visitor: Visitor, body: string, signal: AbortSignal): Promise<Answer> {
+    const request = parseSend(body, this.settings.eventBytesMax);
+    const kind = kindOf(this.kinds, request);
+    const view = await kind.send(visitor, request, signal);
+    return { status: 200, headers: JSON_HEADERS, body: request.view ? await this.#show(kind, visitor, view) : "{}" };
+  }
+
+  /** The event is committed, so nothing that goes wrong here may be reported as its failure. */
+  async #show(kind: ServedKind, visitor: Visitor, view: ActorView): Promise<string> {
+    try {
+      if (await kind.allows(visitor, view.id, "watch")) return encode({ view: kind.viewFor(visitor, view) });
+    } catch (thrown) {
+      this.reporter.reject(thrown, kind.actors.kind);
+    }
+    return "{}";
+  }
+
+  #watch(visitor: Visitor, body: string, request: Request): Answer {
+    const { userId } = visitor;
+    const limits = this.#limits;
+    const watch = parseWatch(body, this.settings.actorsMax);
+    limits.watches.charge(userId, watch.actors.length - 1);
+    limits.events.take(userId, watch.actors.filter(({ create }) => create).length);
+    limits.connect(userId);
+    const connection = new StreamConnection(this, { request, visitor, watch }, (closed) => {
+      this.#connections.delete(closed);
+      limits.disconnect(userId);
+    });
+    this.#connections.add(connection);
+    return { status: 200, headers: STREAM_HEADERS, body: connection };
+  }
+
+  #checkOpen(): void {
+    if (this.isClosed) throw new Rejection("UNAVAILABLE", { why: "the gateway is closed" });
+  }
+
+  #schedule(): void {
+    const isIdle = this.#connections.size === 0 && this.#feeds.size === 0 && this.#limits.isEmpty;
+    if (this.#timer !== null || this.#isClosed || isIdle) return;
+    this.#timer = this.clock.setTimeout(() => this.#tick(), Math.min(TICK_MS, this.settings.recheckMs));
+  }
+
+  #tick(): void {
+    this.#timer = null;
+    if (this.isClosed) return this.close();
+    const nowMs = this.clock.now();
+    for (const connection of this.#connections) connection.tick(nowMs);
+    for (const [key, feed] of this.#feeds) if (!feed.tick(nowMs)) this.#feeds.delete(key);
+    this.#limits.sweep(nowMs);
+    this.#schedule();
+  }
+}
+
+export function errorAnswer(rejection: Rejection, cors: Readonly<Record<string, string>> = {}): Answer {
+  const { status } = rejection;
+  const headers = {
+    ...JSON_HEADERS,
+    ...cors,
+    ...(status === 405 && { allow: "POST, OPTIONS" }),
+    ...((status === 429 || status === 503) && { "retry-after": "1" }),
+  };
+  return { status, headers, body: JSON.stringify({ error: rejection.toWire() }) };
+}
+
+/** A form on another site cannot send this type, and a script there needs a preflight for it. */
+function checkContentType({ headers }: Request): void {
+  const isJson = /^application\/json\s*(?:;|$)/i.test(headers.get("content-type") ?? "");
+  if (!isJson) throw new Rejection("UNSUPPORTED_MEDIA_TYPE");
+}

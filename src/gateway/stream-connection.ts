@@ -1,0 +1,128 @@
+/**
+ * One browser's server-sent event stream, which carries all its actors.
+ *
+ * GW7. Nothing is queued for a browser that does not read. It continues from the feeds when it reads again.
+ * GW8. A stream goes on only while `authenticate` keeps returning the same user, in time.
+ */
+import { withDeadline } from "../async/deadline.js";
+import { HEARTBEAT_MS, type WatchRequest } from "../browser/wire.js";
+import { type GatewayContext, identify } from "./context.js";
+import type { ResponseStream, Sink } from "./exchange.js";
+import type { Visitor } from "./served-kind.js";
+import { WatchedActor, type WatchPort } from "./watched-actor.js";
+
+const COMMENT = ":\n\n";
+/** A poll does not wait longer for an actor that is slow to load. */
+const POLL_WAIT_MS = 1_000;
+
+export class StreamConnection implements ResponseStream, WatchPort {
+  readonly context: GatewayContext;
+  readonly isPoll: boolean;
+  visitor: Visitor;
+  readonly #request: Request;
+  readonly #actors: readonly WatchedActor[];
+  readonly #onClose: (connection: StreamConnection) => void;
+  /** The actors that may have frames, in the order of their turns. */
+  readonly #waiting = new Set<WatchedActor>();
+  readonly #openedAtMs: number;
+  #sink: Sink | null = null;
+  #isClosed = false;
+  #blockedAtMs: number | null = null;
+  #hasWritten = false;
+  #activeAtMs: number;
+  #recheckAtMs: number;
+
+  constructor(
+    context: GatewayContext,
+    { request, visitor, watch }: { readonly request: Request; readonly visitor: Visitor; readonly watch: WatchRequest },
+    onClose: (connection: StreamConnection) => void,
+  ) {
+    this.context = context;
+    this.visitor = visitor;
+    this.isPoll = watch.once;
+    this.#request = request;
+    this.#onClose = onClose;
+    this.#actors = watch.actors.map((target, index) => new WatchedActor(this, index, target));
+    this.#openedAtMs = this.#activeAtMs = context.clock.now();
+    this.#recheckAtMs = this.#openedAtMs + context.settings.recheckMs;
+  }
+
+  open(sink: Sink): void {
+    if (this.#isClosed) return sink.end();
+    this.#sink = sink;
+    this.#write(COMMENT);
+    for (const actor of this.#actors) void actor.check();
+  }
+
+  wake(actor: WatchedActor): void {
+    if (this.#blockedAtMs === null) this.#send(actor);
+    else this.#waiting.add(actor); // GW7
+    this.#endPoll();
+  }
+
+  drained(): void {
+    this.#blockedAtMs = null;
+    for (const actor of this.#waiting) {
+      if (this.#blockedAtMs !== null) break;
+      this.#waiting.delete(actor);
+      this.#send(actor);
+    }
+    this.#endPoll();
+  }
+
+  tick(nowMs: number): void {
+    const isStalled = nowMs - (this.#blockedAtMs ?? nowMs) >= this.context.settings.stallTimeoutMs;
+    const isOverdue = this.isPoll && this.#blockedAtMs === null && nowMs - this.#openedAtMs >= POLL_WAIT_MS;
+    if (isStalled || isOverdue || this.#sink?.mustEnd === true) return this.close();
+    if (this.#hasWritten) this.#activeAtMs = nowMs;
+    this.#hasWritten = false;
+    if (nowMs - this.#activeAtMs >= HEARTBEAT_MS && this.#blockedAtMs === null) this.#write(COMMENT);
+    if (nowMs >= this.#recheckAtMs) void this.#recheck();
+    for (const actor of this.#actors) if (actor.needsRetry) void actor.check();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const actor of this.#actors) actor.close();
+    this.#sink?.end();
+    this.#sink = null;
+    this.#onClose(this);
+  }
+
+  #send(actor: WatchedActor): void {
+    for (let text = actor.take(); text !== ""; text = actor.take()) {
+      if (!this.#write(text)) return void this.#waiting.add(actor);
+    }
+  }
+
+  #write(text: string): boolean {
+    this.#hasWritten = true;
+    if (this.#sink?.write(text) === true) return true;
+    this.#blockedAtMs = this.context.clock.now();
+    return false;
+  }
+
+  #endPoll(): void {
+    if (this.isPoll && this.#blockedAtMs === null && this.#actors.every(({ isAnswered }) => isAnswered)) this.close();
+  }
+
+  /** If the credentials have expired, the browser reconnects with new ones. */
+  async #recheck(): Promise<void> {
+    const { clock, settings, reporter } = this.context;
+    this.#recheckAtMs = Infinity;
+    try {
+      const wait = { clock, what: "authenticate" };
+      const visitor = await withDeadline({ timeoutMs: settings.timeoutMs }, wait, () =>
+        identify(settings, this.#request),
+      );
+      if (this.#isClosed || visitor.userId !== this.visitor.userId) return this.close(); // GW8
+      this.visitor = visitor;
+      this.#recheckAtMs = clock.now() + settings.recheckMs;
+      for (const actor of this.#actors) void actor.check();
+    } catch (thrown) {
+      reporter.reject(thrown, "watch");
+      this.close();
+    }
+  }
+}
