@@ -62,6 +62,8 @@ export class ShardKeeper {
   readonly #setbacks = new Map<number, Setback>();
   /** The versions that have written actors which this host cannot run, by shard. */
   readonly #tooNew = new Map<number, string>();
+  /** When a lost shard was last logged as a warning, by cause. One outage ends all shards, and deserves one line. */
+  readonly #warnedAtMs = new Map<ShardEnd["cause"], number>();
   #floors: readonly VersionFloor[] = [];
   #placement: readonly string[] = [];
   /** The claims of the other hosts. */
@@ -302,7 +304,9 @@ export class ShardKeeper {
     this.#setbacks.set(shard, { end, atMs, pauseMs });
     const fields = { event: "actors.shardLost", path: core.path, kind, shard, cause: end.cause };
     const text = `shard ${shard} of ${kind} has stopped: ${end.reason}`;
-    if (isRepeated) core.log.debug(fields, text);
-    else core.log.warn(fields, text);
+    const isReported = atMs - (this.#warnedAtMs.get(end.cause) ?? -Infinity) < this.#port.leaseMs;
+    if (isRepeated || isReported) return core.log.debug(fields, text);
+    this.#warnedAtMs.set(end.cause, atMs);
+    core.log.warn(fields, text);
   }
 }
