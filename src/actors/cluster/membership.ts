@@ -3,10 +3,11 @@
  *
  * AM1. Without the root, the last list stays in force.
  * AM2. A root that did not know this host may be new, or may have been cut off from all hosts. Hosts that it does not
- *      list yet are then assumed to live until the list is one lease old.
+ *      list yet are then assumed to live until the list is one lease old, or a hint says that they have died.
  */
 import type { HostEntry, HostRejection, HostReport } from "../../../machines/actors/hosts.js";
-import { actorOperation, type Registration } from "../../node/directory/protocol.js";
+import { deathHintsOf } from "../../node/directory/death-hints.js";
+import { actorOperation, type Registration, RENEWALS_PER_LEASE } from "../../node/directory/protocol.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import { rootOf } from "../../protocol/path.js";
 import { endSubject } from "../../protocol/subjects.js";
@@ -27,7 +28,6 @@ export interface MembershipPort {
   failed(error: unknown): void;
 }
 
-const RENEWALS_PER_LEASE = 5;
 /** The first pause of a host that waits for news or for the root, in milliseconds. It doubles. */
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 1_000;
@@ -131,6 +131,7 @@ export class Membership {
     for (const [path, { untilMs }] of this.#assumed) {
       if (untilMs <= nowMs || hosts.some((host) => host.path === path)) this.#assumed.delete(path);
     }
+    if (this.#assumed.size > 0) void this.#forgetDead(); // DH2
     const assumed = Array.from(this.#assumed.values(), ({ host }) => host);
     this.others = [...hosts.filter(({ path }) => path !== core.path), ...assumed];
     this.isAdmitted = rejection === null;
@@ -139,6 +140,11 @@ export class Membership {
     if (needsRenewal || this.#port.runtime.isRoot) return;
     const { transport } = core.options;
     this.#rootEnds ??= transport.subscribe(endSubject(transport, rootOf(core.path)), () => this.renew());
+  }
+
+  async #forgetDead(): Promise<void> {
+    const dead = (await deathHintsOf(this.#port.runtime.core)?.dead()) ?? [];
+    for (const path of dead) if (this.#assumed.delete(path)) this.renew(); // AM2, DH1
   }
 
   /** Null if only the root's notification or an event of the node can bring news. */

@@ -4,6 +4,7 @@
  *
  * HD1. An entry ends when its host leaves, when the host's end is announced, or after its lease. Time in which the root
  *      was stalled or disconnected does not count.
+ *      The entry of an overdue host also ends at a hint that its process has died.
  * HD2. Kinds and hosts are bounded.
  */
 import { type HostEntry, rejectionOf } from "../../../machines/actors/hosts.js";
@@ -15,7 +16,15 @@ import type { Caller } from "../caller/caller.js";
 import { exits } from "../caller/exits.js";
 import type { NodeCore } from "../core/core.js";
 import { type Executor, InvalidInput, type PreparedHandler } from "../handlers/executor.js";
-import { directoryEvents, type KindListing, LIST_KINDS, type Registration, toHostReport } from "./protocol.js";
+import { deathHintsOf } from "./death-hints.js";
+import {
+  directoryEvents,
+  type KindListing,
+  LIST_KINDS,
+  type Registration,
+  RENEWALS_PER_LEASE,
+  toHostReport,
+} from "./protocol.js";
 
 export interface HostDirectoryPort {
   readonly core: NodeCore;
@@ -60,6 +69,7 @@ class HostDirectory {
   /** The paths to notify at the end of this turn, by kind. */
   readonly #unnotified = new Map<string, Set<string>>();
   #isTicking = false;
+  #isAwaitingHints = false;
 
   constructor(port: HostDirectoryPort) {
     this.#port = port;
@@ -144,19 +154,33 @@ class HostDirectory {
     const { core } = this.#port;
     this.#isTicking = false;
     if (core.isOver) return;
+    let isAnyOverdue = false;
     for (const [kind, hosts] of this.#kinds) {
       for (const [path, host] of hosts) {
         if (!host.needsRenewal) continue;
         host.silentMs = core.options.transport.connected ? host.silentMs + TICK_MS : 0;
-        if (host.silentMs > host.entry.leaseMs) this.#expire(kind, path);
+        if (host.silentMs > host.entry.leaseMs) this.#expire(kind, path, "is silent");
         else if (!this.#isTicking) this.#tickLater();
+        isAnyOverdue ||= isOverdue(host);
+      }
+    }
+    if (isAnyOverdue && !this.#isAwaitingHints) void this.#expireDead(); // DH2
+  }
+
+  async #expireDead(): Promise<void> {
+    this.#isAwaitingHints = true;
+    const dead = (await deathHintsOf(this.#port.core)?.dead()) ?? [];
+    this.#isAwaitingHints = false;
+    for (const [kind, hosts] of this.#kinds) {
+      for (const [path, host] of hosts) {
+        if (dead.includes(path) && isOverdue(host)) this.#expire(kind, path, "has died"); // HD1, DH1
       }
     }
   }
 
-  #expire(kind: string, host: string): void {
+  #expire(kind: string, host: string, why: string): void {
     const { log, path } = this.#port.core;
-    log.warn({ event: "actors.hostLost", path, kind, host }, `${host} is silent: its shards of ${kind} move`);
+    log.warn({ event: "actors.hostLost", path, kind, host }, `${host} ${why}: its shards of ${kind} move`);
     this.#remove(kind, host);
   }
 
@@ -183,6 +207,11 @@ class HostDirectory {
     for (const hosts of this.#kinds.values()) for (const host of hosts.values()) host.endNotices.unsubscribe();
     this.#kinds.clear();
   }
+}
+
+/** Whether a renewal is late by more than the resolution of `silentMs`. */
+function isOverdue({ silentMs, entry }: Registered): boolean {
+  return silentMs > entry.leaseMs / RENEWALS_PER_LEASE + 2 * TICK_MS;
 }
 
 /** A host that misses the call learns of the change with its next renewal. */

@@ -18,6 +18,9 @@ export function actorOperation(kind: string, name: string): string {
   return `ft.actor.${kind}.${name}`;
 }
 
+/** How many times a host registers within its lease. */
+export const RENEWALS_PER_LEASE = 5;
+
 export interface KindListing {
   readonly kind: string;
   /** Whether the kind has had a host since this root started. */
