@@ -67,10 +67,14 @@ export class LeaseBook {
   get silence(): Silence {
     const sinceMs = new Map<string, number>();
     for (const [id, lease] of this.#leases) {
-      const isOverdue = this.#listenedMs - lease.sinceMs > lease.lengthMs / 2;
-      if (lease.isInherited || isOverdue) sinceMs.set(id, lease.sinceMs);
+      if (lease.isInherited || this.#isOverdue(lease)) sinceMs.set(id, lease.sinceMs);
     }
     return { listenedMs: this.#listenedMs, sinceMs };
+  }
+
+  /** The leases that had been silent for half of their length at the last look. */
+  get overdue(): readonly string[] {
+    return [...this.#leases].flatMap(([id, lease]) => (this.#isOverdue(lease) ? [id] : []));
   }
 
   /** Takes over the leases in the log, given by id and length, and the silence that earlier hosts logged. */
@@ -127,6 +131,10 @@ export class LeaseBook {
   /** It is not in the log any more. */
   forget(id: string): void {
     this.#leases.delete(id);
+  }
+
+  #isOverdue({ sinceMs, lengthMs }: Lease): boolean {
+    return this.#listenedMs - sinceMs > lengthMs / 2;
   }
 
   /** If the next look discards the interval, the result lies in the future, which only delays an expiry. */

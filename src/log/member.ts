@@ -45,6 +45,7 @@ export class Member implements LogReader {
   /** What it knows is wrong, until the log begins anew. */
   #isStale = false;
   #isStanding = false;
+  #followsSilence = false;
   #error: Error | null = null;
 
   constructor(options: MemberOptions) {
@@ -100,6 +101,11 @@ export class Member implements LogReader {
     return this.#isStanding;
   }
 
+  /** Whether the present term replaced a leader that had not resigned. */
+  get followsSilence(): boolean {
+    return this.#followsSilence;
+  }
+
   /** Wants to hold the log, or not any more. */
   stand(isStanding: boolean): void {
     this.#isStanding = isStanding;
@@ -143,7 +149,9 @@ export class Member implements LogReader {
     if (this.#isUnread) return;
     // Records arrive again, so an error that was reported after catching up has passed.
     if (this.isCaughtUp) this.#error = null;
+    const { holder } = this.place;
     const reading = this.#candidate.read(record, this.#options.clock.now());
+    if (reading.verdict === "counts" && record.kind === "lead") this.#followsSilence = holder !== "";
     if (reading.verdict === "odd") this.#log.check();
     if (reading.verdict === "counts") this.#author = author;
     if (reading.verdict === "counts") this.#counted(record, content, { sequence, bytes: bytes.length, reading });

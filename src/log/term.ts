@@ -67,6 +67,11 @@ export function endRequested(term: Term): Promise<void> {
   return term instanceof HeldTerm ? Promise.race([term.ended, term.endRequested]) : term.ended;
 }
 
+/** Whether the leader before this term was replaced without having resigned, so that its process may have died. */
+export function followsSilence(term: Term): boolean {
+  return term instanceof HeldTerm && term.followsSilence;
+}
+
 export class HeldTerm implements Term {
   readonly log: string;
   readonly number: number;
@@ -75,6 +80,7 @@ export class HeldTerm implements Term {
   readonly holder: string;
   readonly ended: Promise<void>;
   readonly endRequested: Promise<void>;
+  readonly followsSilence: boolean;
   readonly #member: Member;
   readonly #controller = guardedController("a term");
   readonly #listeners = new Set<(isSure: boolean) => void>();
@@ -90,6 +96,7 @@ export class HeldTerm implements Term {
     this.follows = member.place.follows ?? 0;
     this.token = member.place.token;
     this.holder = member.candidate;
+    this.followsSilence = member.followsSilence;
     this.ended = new Promise((resolve) => (this.#end = resolve));
     this.endRequested = new Promise((resolve) => (this.#requestEnd = resolve));
   }

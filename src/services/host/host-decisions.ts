@@ -236,6 +236,16 @@ export class HostDecisions {
     };
   }
 
+  /** The lease's workers keep their tasks, and get no new ones until they answer. */
+  suspectWorkers(lease: string): Decide<With<null>> {
+    return (tables, facts) => {
+      if (leaseOf(tables, lease) === undefined) return only(null);
+      const { changes = [], result } = this.#stepsOf("tasks").doubted(tables, lease, facts);
+      const { changes: tells, consequences } = follow(tables, "tasks", result, facts);
+      return { changes: [...changes, ...tells], maySpanRecords: true, result: { consequences, result: null } };
+    };
+  }
+
   /** Each service takes back what it kept of the lease. */
   #end(tables: Tables, lease: string, facts: Facts): Decided<With<null>> {
     if (leaseOf(tables, lease) === undefined) return only(null);

@@ -4,13 +4,15 @@
  *
  * HS1. It answers only what a record has confirmed that was written after the question came. Whoever is not sure answers nothing but its `status`.
  * HS2. It decides that a lease has ended only while it is sure, and never for a silence in which it could hear nobody.
+ * HS4. Among replicas, a worker that may have died gets no new task until it answers: after half a lease of silence, and
+ *      after a root was replaced without having resigned. It keeps its tasks until its lease ends.
  */
 import { hostname } from "node:os";
 import { LeaseBook } from "../../../machines/log/lease-book.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import type { Decide } from "../../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../../log/machine-alarms.js";
-import type { Term } from "../../log/term.js";
+import { followsSilence, type Term } from "../../log/term.js";
 import { codeOf, surface } from "../../mishaps.js";
 import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
@@ -50,10 +52,14 @@ export interface HostPort {
   readonly machines: readonly Machine[];
   readonly leaseMs: number;
   readonly store: StoreOptions;
+  /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
+  readonly isAmongReplicas: boolean;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
 const LENGTHENING_MAX = 4;
+/** The same among replicas: an election and such a lease together take less than twice `leaseMs`. */
+const REPLICA_LENGTHENING_MAX = 1.2;
 
 /** How often a host that can hear nobody looks whether it can again, milliseconds. */
 const DEAF_MS = 100;
@@ -74,6 +80,8 @@ export class Host {
   readonly #forget: (() => void)[] = [];
   /** Leases that sent a request before the first decision counted; null from then on. */
   #heardEarly: Set<string> | null = new Set();
+  /** The leases that were overdue at the last look. */
+  #overdue: ReadonlySet<string> = new Set();
   #isOpen = true;
 
   constructor(port: HostPort) {
@@ -129,6 +137,8 @@ export class Host {
         if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
       }),
     );
+    if (this.#port.isAmongReplicas && followsSilence(term))
+      await Promise.all(estate.leases.map(([lease]) => this.#suspectWorkers(lease))); // HS4
   }
 
   /** What its own node held is given back: that is decided before the term is. */
@@ -221,8 +231,9 @@ export class Host {
 
   /** Never shorter than the host's own. */
   #lengthFor(wantedMs: number): number {
-    const { leaseMs } = this.#port;
-    return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), LENGTHENING_MAX * leaseMs);
+    const { leaseMs, isAmongReplicas } = this.#port;
+    const maxMs = isAmongReplicas ? Math.ceil(REPLICA_LENGTHENING_MAX * leaseMs) : LENGTHENING_MAX * leaseMs;
+    return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), maxMs);
   }
 
   async #end(decide: Decide<With<null>>): Promise<Gone> {
@@ -270,7 +281,21 @@ export class Host {
     if (!this.#port.term.isSure || !this.#port.node.status.connected) return nowMs + DEAF_MS;
     for (const lease of this.#leases.look(nowMs)) this.#expire(lease);
     this.#logSilence();
+    if (this.#port.isAmongReplicas) this.#suspectOverdue(); // HS4
     return this.#leases.wakeAtMs;
+  }
+
+  #suspectOverdue(): void {
+    const before = this.#overdue;
+    this.#overdue = new Set(this.#leases.overdue);
+    for (const lease of this.#overdue) if (!before.has(lease)) void this.#suspectWorkers(lease);
+  }
+
+  /** If the log is busy, the workers get tasks until their lease ends. */
+  async #suspectWorkers(lease: string): Promise<void> {
+    await this.#decide(this.#decisions.suspectWorkers(lease)).catch((error: unknown) => {
+      if (codeOf(error) !== "LOG_BUSY") unlessOver(error);
+    });
   }
 
   /** If the log is busy, the next look writes the count. */

@@ -27,6 +27,14 @@ import { releaseOwnLease, setOwnHost } from "./own-host.js";
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
 
+/** The replica of an application that a root runs in. */
+export interface HostingReplica {
+  /** Its id in the election. */
+  readonly id: string;
+  /** The id of the replica that is to lead when this root has stopped; empty for any. */
+  successor(): string;
+}
+
 /**
  * Has a root host the services of its tree: locks, barriers, elections, a store, tasks and workstreams. The state is in the log.
  *
@@ -41,6 +49,11 @@ export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtens
  * ```
  */
 export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
+  return hostingIn(null, on, options);
+}
+
+/** As `hosting`, for a root in one of several replicas; null for any other. @throws InvalidOptionError */
+export function hostingIn(replica: HostingReplica | null, on: Log | Term, options: HostingOptions): Hosting {
   known("options", options, [
     "leaseMs",
     "locks",
@@ -60,9 +73,17 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
-    const election = "open" in on ? elect(node.path, { log: on, clock: node.clock }) : null;
+    const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
+    const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
     term = election === null ? (on as Term) : await firstTerm(election, signal);
-    const host = new Host({ node, term, machines, leaseMs, store: options.store ?? {} });
+    const host = new Host({
+      node,
+      term,
+      machines,
+      leaseMs,
+      store: options.store ?? {},
+      isAmongReplicas: replica !== null,
+    });
     setOwnHost(node, host.handlers);
     const surety = term.onSurety(onSurety);
     node.onStop("host", async (stop) => {
@@ -70,6 +91,7 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
       surety.unsubscribe();
       setOwnHost(node, null);
       host.close();
+      if (replica !== null) term?.resign({ to: replica.successor() });
       await election?.close();
     });
     node.serve(hostContractAt(node.path), host.handlers);
