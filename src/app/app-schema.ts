@@ -18,6 +18,11 @@ export const APP_LEDGER: Ledger = {
         id text primary key, host text not null, transport text not null,
         renewed_at timestamptz not null, lease interval not null)`,
     },
+    {
+      name: "replica connections",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.replicas add pids integer[], add server_started_at timestamptz`,
+    },
   ],
 };
 

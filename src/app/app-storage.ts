@@ -12,6 +12,10 @@ export interface AppStorage {
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */
   readonly workflows: StateManager | undefined;
+  /** Returns the paths of the replicas whose connections to the storage have closed. */
+  readonly findDead?: () => Promise<readonly string[]>;
+  /** Rejects unless the storage answers in time. */
+  readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Resolves if this replica may no longer use the storage. */
   readonly revoked?: Promise<Error>;
 }

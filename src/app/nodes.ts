@@ -1,29 +1,33 @@
 /** The two nodes of a replica: a candidate for the root, and a member of the root's one pool, which runs all user code. */
 import { propertyOf } from "../mishaps.js";
 import { createNode } from "../node/create-node.js";
+import type { DeathHints } from "../node/directory/death-hints.js";
 import type { Node, NodeExtension } from "../node/node.js";
 import type { Logger, NodeOptions } from "../node/options/options.js";
 import { pool } from "../node/pool.js";
-import { memberPath } from "../node/pools/member-path.js";
-import { hosting } from "../services/host/hosting.js";
-import type { ResolvedAppOptions } from "./options.js";
+import { hostingIn, type HostingReplica } from "../services/host/hosting.js";
+import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 
 type Parts = Pick<AppStorage, "transport" | "log">;
 
-const REPLICAS = "replicas";
+/** What speeds up a change of the root. A storage that only one process can use has neither. */
+interface Failover {
+  readonly hints: DeathHints | null;
+  readonly replica: HostingReplica | null;
+}
 
 export function createMember(options: ResolvedAppOptions, { transport }: Parts): Node {
-  const { name, shutdownTimeoutMs, parts } = options;
-  const path = memberPath(`${name}.${REPLICAS}`);
+  const { path, shutdownTimeoutMs, parts } = options;
   return createNode({ ...sharedOptions(options), shutdownTimeoutMs, ...parts.node, path, transport });
 }
 
 export function createRoot(
   options: ResolvedAppOptions,
   { transport, log }: Parts,
+  replica: HostingReplica | null = null,
   onSurety?: (isSure: boolean) => void,
 ): Node {
   const { root = {}, services = {} } = options.parts;
@@ -33,14 +37,22 @@ export function createRoot(
     onSurety?.(isSure);
     services.onSurety?.(isSure);
   };
-  const hosted = hosting(log, { leaseMs, ...services, onSurety: notify });
+  const hosted = hostingIn(replica, log, { leaseMs, ...services, onSurety: notify });
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 
-export function createCandidate(options: ResolvedAppOptions, parts: Parts): RootCandidate {
+export function createCandidate(
+  options: ResolvedAppOptions,
+  parts: Parts,
+  { hints, replica }: Failover,
+): RootCandidate {
   const { name: app, logger } = options;
   return new RootCandidate({
-    create: (onSurety) => createRoot(options, parts, onSurety),
+    create: (onSurety) => {
+      const root = createRoot(options, parts, replica, onSurety);
+      hints?.attach(root);
+      return root;
+    },
     leading: ({ epoch }) => logger.info({ event: "app.leading", app, epoch }, `this replica is the root of ${app}`),
     suretyChanged: (isSure) => {
       if (isSure) logger.info({ event: "app.resumed", app }, "the storage confirms writes again");

@@ -7,6 +7,7 @@ import { WARNING_NAME } from "../mishaps.js";
 import type { NodeExtension } from "../node/node.js";
 import { GuardedLogger } from "../node/options/guarded.js";
 import type { Logger, NodeOptions } from "../node/options/options.js";
+import { memberPath } from "../node/pools/member-path.js";
 import {
   abortSignal,
   atLeast,
@@ -104,7 +105,12 @@ type Defaulted = "canBeRoot" | "failoverMs" | "shutdownTimeoutMs" | "startTimeou
 
 export interface ResolvedAppOptions extends Omit<AppOptions, Defaulted>, Required<Pick<AppOptions, Defaulted>> {
   readonly address: StorageAddress;
+  /** The path of `app.node`, which no other process has. */
+  readonly path: string;
 }
+
+/** The id of the root's one pool. */
+export const REPLICAS = "replicas";
 
 const HOSTED = ["actors", "tasks", "workflows", "schedules"];
 const STORAGE = ["storage", "nats", "schema", "autoMigrate", "listenUrl"];
@@ -140,6 +146,7 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   return {
     ...options,
     address,
+    path: memberPath(`${options.name}.${REPLICAS}`),
     canBeRoot,
     failoverMs,
     shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),

@@ -36,7 +36,7 @@ export async function openPostgres(
   const shared = { pool, schema, autoMigrate };
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
-  const registration = closers.add(new Registration(database, options));
+  const registration = closers.add(new Registration(database, pool, options));
   const workflows = closers.add(postgresState({ ...shared, leaseMs }));
   const prepare = async (): Promise<void> => {
     await claimSchema(database, name);
@@ -49,6 +49,8 @@ export async function openPostgres(
     log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs })),
     actors: closers.add(postgresActors(shared)),
     workflows,
+    findDead: () => registration.findDead(),
+    ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     revoked: registration.revoked,
   };
 }

@@ -1,13 +1,19 @@
 /**
  * A replica's row in the table `replicas`. Replicas on PostgreSQL's transport and replicas on NATS cannot hear each other,
  * and would keep taking each other's shards, so only those of one transport may run at a time.
+ *
+ * Each renewal also lists the replica's pooled connections. Once all of them have closed, the replica has probably died.
+ *
+ * AY1. Connections through a pooler are not listed: the server's end of them says nothing about the replica.
+ * AY2. A live replica whose pool has closed all listed connections withdraws the list at once.
+ * AY3. A list from before a restart or a failover of the database is ignored.
  */
-import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { sleep } from "../async/sleep.js";
 import { InvalidOptionError } from "../errors.js";
 import type { Database } from "../postgres/database.js";
-import { queryJson, type SqlSession } from "../postgres/session.js";
+import { PoolBackends } from "../postgres/pool-backends.js";
+import { queryJson, type SqlPool, type SqlSession } from "../postgres/session.js";
 import { realClock } from "../time/real-clock.js";
 import type { ResolvedAppOptions } from "./options.js";
 
@@ -26,13 +32,24 @@ export class Registration {
   readonly revoked: Promise<Error>;
   readonly #database: Database;
   readonly #options: ResolvedAppOptions;
-  readonly #id = randomUUID();
+  readonly #id: string;
+  readonly #backends: PoolBackends;
   readonly #closed = new AbortController();
   #revoke: (error: Error) => void = () => {};
   /** Null until the row is written. */
   #renewing: Promise<void> | null = null;
+  /** The connections that the last renewal has sent. */
+  #listed: readonly number[] = [];
+  /** Ends the wait for the next renewal. */
+  #pause = new AbortController();
 
-  constructor(database: Database, options: ResolvedAppOptions) {
+  /** `pool` is the one that `database` uses. */
+  constructor(database: Database, pool: SqlPool, options: ResolvedAppOptions) {
+    this.#id = options.path;
+    this.#backends = new PoolBackends(pool, () => {
+      const { pids } = this.#backends;
+      if (this.#listed.length > 0 && !this.#listed.some((pid) => pids.has(pid))) this.#pause.abort(); // AY2
+    });
     this.#database = database;
     this.#options = options;
     this.revoked = new Promise((resolve) => void (this.#revoke = resolve));
@@ -50,9 +67,24 @@ export class Registration {
     this.#renewing = this.#keepRenewing();
   }
 
+  /** Returns the paths of the replicas whose listed connections have all closed. @throws StateManagerError */
+  findDead(): Promise<readonly string[]> {
+    // The crash of one server process ends all sessions and keeps the start time, so an older session must be left (AY3).
+    return this.#database.heartbeat<string>(
+      `select to_json(id)::text as json from ${this.#database.schema}.replicas
+       where pids is not null and not exists (select from pg_stat_activity where pid = any (pids))
+         and server_started_at = pg_postmaster_start_time()
+         and exists (select from pg_stat_activity where backend_type = 'client backend' and backend_start < renewed_at)`,
+      [],
+      Math.ceil(this.#options.failoverMs),
+    );
+  }
+
   /** A row that cannot be deleted expires. */
   async close(): Promise<void> {
     this.#closed.abort();
+    this.#pause.abort();
+    this.#backends.close();
     if (this.#renewing === null) return;
     await this.#renewing;
     const statement = `delete from ${this.#database.schema}.replicas where id = $1`;
@@ -97,20 +129,25 @@ export class Registration {
   }
 
   async #keepRenewing(): Promise<void> {
-    const { signal } = this.#closed;
-    for (;;) {
-      await sleep(realClock, this.#options.failoverMs / RENEWALS_PER_LEASE, signal);
-      if (signal.aborted) return;
+    while (!this.#closed.signal.aborted) {
+      // A pause that was cut short is followed by a whole one, however often the pool closes connections.
+      this.#listed = this.#pause.signal.aborted ? [] : [...this.#backends.pids];
+      this.#pause = new AbortController();
       // The log and the transport report an outage, and the next renewal tries again.
       const conflict = await this.#renew().catch(() => null);
       if (conflict !== null) return this.#revoke(conflict);
+      await sleep(realClock, this.#options.failoverMs / RENEWALS_PER_LEASE, this.#pause.signal);
     }
   }
 
   async #renew(): Promise<Error | null> {
+    // The ids are the server's own if they include that of this session, or one that was accepted before (AY1).
     const renewed = await this.#database.heartbeat(
-      `update ${this.#database.schema}.replicas set renewed_at = clock_timestamp() where id = $1 returning 'true' as json`,
-      [this.#id],
+      `update ${this.#database.schema}.replicas
+       set renewed_at = clock_timestamp(), server_started_at = pg_postmaster_start_time(),
+         pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end
+       where id = $1 returning 'true' as json`,
+      [this.#id, this.#listed],
       Math.ceil(this.#options.failoverMs),
     );
     return renewed.length > 0 ? null : this.#join(this.#closed.signal);

@@ -8,6 +8,7 @@ import { actors } from "../actors/cluster/actors.js";
 import type { Actors } from "../actors/cluster/api.js";
 import { unlessAborted } from "../async/abort.js";
 import { textOf, toError } from "../mishaps.js";
+import { DeathHints } from "../node/directory/death-hints.js";
 import type { Node, StopOptions } from "../node/node.js";
 import type { Health } from "../node/obstacles.js";
 import { type Locks, locks } from "../services/locks/locks.js";
@@ -21,8 +22,10 @@ import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
 import { createCandidate, createMember } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
+import { OutageCutoff } from "./outage-cutoff.js";
 import type { RootCandidate } from "./root-candidate.js";
 import { StartGate } from "./start-gate.js";
+import { Succession } from "./succession.js";
 import type { AppStorage } from "./app-storage.js";
 
 export class Replica implements App {
@@ -34,6 +37,7 @@ export class Replica implements App {
   readonly #candidate: RootCandidate;
   readonly #stopStanding = new AbortController();
   readonly #gate = new StartGate();
+  readonly #cutoff: OutageCutoff;
   #standing: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
 
@@ -42,8 +46,15 @@ export class Replica implements App {
     this.node = createMember(options, storage);
     this.#options = options;
     this.#storage = storage;
-    this.#candidate = createCandidate(options, storage);
+    this.#cutoff = new OutageCutoff(this.node, options, storage.ping);
+    const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
+    hints?.attach(this.node);
+    const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
+    const succession = isShared ? new Succession(this.node, options) : null;
+    this.#candidate = createCandidate(options, storage, { hints, replica: succession });
     this.ended = this.node.ended.then(async (reason) => {
+      const { root } = this.#candidate;
+      if (root !== null) await succession?.choose(root);
       this.#stopStanding.abort(); // AZ1, AZ2
       await this.#standing;
       await closers.closeAll();
@@ -136,7 +147,7 @@ export class Replica implements App {
     const state = this.#storage.workflows;
     const onError = (error: unknown): void =>
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
-    const held = this.#gate.hold(executors);
+    const held = this.#gate.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
     // In order, because two definitions of one name get their versions by it.
     for (const definition of definitions) await service.define(definition, { signal });
@@ -146,6 +157,6 @@ export class Replica implements App {
   async #work(signal: AbortSignal): Promise<void> {
     const { tasks: handlers = {} } = this.#options;
     if (Object.keys(handlers).length > 0)
-      await this.tasks.work(this.#gate.hold(handlers), workOptionsOf(this.#options), { signal });
+      await this.tasks.work(this.#gate.hold(this.#cutoff.track(handlers)), workOptionsOf(this.#options), { signal });
   }
 }

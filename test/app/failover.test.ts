@@ -1,0 +1,218 @@
+/** Replicas in simulated processes, with the default timeouts. The storage reports a killed process as dead. */
+import { assert, expect, it } from "vitest";
+import { Closers } from "../../src/app/closers.js";
+import { resolveAppOptions } from "../../src/app/options.js";
+import { Replica } from "../../src/app/replica.js";
+import { memoryActors } from "../../src/actors/state/memory.js";
+import { sleep } from "../../src/async/sleep.js";
+import { type SimulatedHost, SimulatedWorld } from "../../src/testing/index.js";
+import { simulatedLog } from "../log/simulation/simulated-log.js";
+import { SimulatedServer } from "../log/simulation/simulated-server.js";
+import { counter, double, recorder } from "./shop.js";
+
+const IDS = Array.from({ length: 12 }, (_, n) => `c${n}`);
+
+interface Process {
+  readonly app: Replica;
+  readonly host: SimulatedHost;
+}
+
+class Fleet {
+  readonly world: SimulatedWorld;
+  readonly processes: Process[] = [];
+  readonly log = recorder();
+  /** Each attempt of the task `endless`. */
+  readonly attempts: { readonly id: string; readonly host: SimulatedHost; readonly signal: AbortSignal }[] = [];
+  /** For each attempt of the task `slow` that has ended, whether it was aborted. */
+  readonly slowEnds: boolean[] = [];
+  /** The processes that have become the root, in order. */
+  readonly roots: SimulatedHost[] = [];
+  lookups = 0;
+  isStorageDown = false;
+  readonly #server: SimulatedServer;
+  readonly actors = memoryActors({ shards: 8 });
+
+  constructor() {
+    this.world = new SimulatedWorld({ seed: 1 });
+    this.#server = new SimulatedServer(this.world.clock, this.world.random, { added: () => {}, cut: () => {} });
+    this.#server.isCalm = true;
+  }
+
+  /** The first one is the root. */
+  async startThree(): Promise<[Process, Process, Process]> {
+    const three: [Process, Process, Process] = [await this.start(), await this.start(), await this.start()];
+    await this.within(5_000, Promise.all(IDS.map((id) => three[0].app.actors.of(counter).create(id))));
+    await this.world.run(1_000 + 4_000 * this.world.random());
+    return three;
+  }
+
+  async start(canBeRoot = true): Promise<Process> {
+    const host = this.world.network.host(`replica-${this.processes.length}`);
+    const { clock, transport, random } = host;
+    const info = (fields: object): void =>
+      void ("event" in fields && fields.event === "app.leading" && this.roots.push(host));
+    const options = resolveAppOptions({
+      name: "shop",
+      storage: "postgres://simulated/shop",
+      canBeRoot,
+      actors: [counter],
+      tasks: {
+        ...double.handler(({ input }) => 2 * input),
+        slow: ({ signal }) => sleep(clock, 5_000, signal).then(() => this.slowEnds.push(signal.aborted)),
+        endless: ({ id, signal }) => (this.attempts.push({ id, host, signal }), sleep(clock, 3_600_000, signal)),
+      },
+      logger: { ...this.log.logger, info },
+      parts: { node: { random }, root: { random } },
+    });
+    const storage = {
+      transport,
+      log: { ...simulatedLog(this.#server, host, { cutUntilMs: 0 }), recordBytesMax: 1_048_576 },
+      actors: this.actors,
+      workflows: undefined,
+      findDead: () => this.#findDead(),
+      ping: () => (this.isStorageDown ? Promise.reject(new Error("down")) : Promise.resolve()),
+    };
+    const path = `shop.replicas.r${this.processes.length}`;
+    const app = new Replica({ ...options, path, clock }, storage, new Closers(clock, () => {}));
+    this.processes.push({ app, host });
+    await this.within(20_000, app.start(new AbortController().signal));
+    return { app, host };
+  }
+
+  async within<Value>(withinMs: number, promise: Promise<Value>): Promise<Value> {
+    let isSettled = false;
+    const note = (): void => void (isSettled = true);
+    promise.then(note, note);
+    assert(await this.world.until(() => isSettled, { withinMs }), `not settled within ${withinMs} ms`);
+    return promise;
+  }
+
+  /** Gives each of three replicas one task that never ends. */
+  async occupy({ app }: Process): Promise<void> {
+    await this.within(1_000, Promise.all([1, 2, 3].map(() => app.tasks.create({ type: "endless" }))));
+    await this.world.run(500);
+    assert.equal(new Set(this.attempts.map(({ host }) => host)).size, 3);
+  }
+
+  #findDead(): Promise<readonly string[]> {
+    this.lookups++;
+    return Promise.resolve(this.processes.filter(({ host }) => !host.isAlive).map(({ app }) => app.node.path));
+  }
+}
+
+function sendEvents({ app }: Process): Promise<unknown> {
+  return Promise.all(IDS.map((id) => app.actors.of(counter).send(id, { type: "add" })));
+}
+
+function runTasks({ app }: Process): Promise<unknown> {
+  return Promise.all(IDS.map(async (_, n) => (await app.tasks.create(double, n)).result));
+}
+
+it("resumes events and new tasks within 8 s after the root's replica is killed", async () => {
+  const fleet = new Fleet();
+  const [root, caller] = await fleet.startThree();
+  await fleet.occupy(caller);
+  root.host.kill();
+  await fleet.within(8_000, Promise.all([sendEvents(caller), runTasks(caller)]));
+  await fleet.world.run(4_000);
+  expect(fleet.attempts.filter(({ host, signal }) => host.isAlive && signal.aborted)).toEqual([]);
+});
+
+it("moves another killed replica's shards and avoids its worker, but keeps its lock", async () => {
+  const fleet = new Fleet();
+  const [, caller, victim] = await fleet.startThree();
+  await fleet.within(1_000, victim.app.locks.acquire("till"));
+  victim.host.kill();
+  let isLocked = false;
+  void caller.app.locks.acquire("till").then(() => (isLocked = true));
+  const killedAtMs = fleet.world.clock.now();
+  await fleet.within(5_000, sendEvents(caller));
+  await fleet.world.run(killedAtMs + 7_500 - fleet.world.clock.now());
+  await fleet.within(500, runTasks(caller));
+  expect(isLocked).toBe(false);
+  expect(await fleet.world.until(() => isLocked, { withinMs: 5_000 })).toBe(true);
+});
+
+it("runs an interrupted task again within 20 s, at each of two kills of the root", async () => {
+  const fleet = new Fleet();
+  await fleet.occupy((await fleet.startThree())[1]);
+  for (let kill = 0; kill < 2; kill++) {
+    const root = fleet.roots.at(-1) as SimulatedHost;
+    const before = fleet.attempts.length;
+    // Only first attempts: after two interruptions a task waits for an empty worker.
+    const held = fleet.attempts.slice(0, 3).filter(({ host }) => host === root);
+    const hasRunAgain = (id: string): boolean => fleet.attempts.slice(before).some((each) => each.id === id);
+    root.kill();
+    await fleet.world.run(10_000);
+    expect(held.filter(({ id }) => hasRunAgain(id))).toEqual([]);
+    expect(await fleet.world.until(() => held.every(({ id }) => hasRunAgain(id)), { withinMs: 10_000 })).toBe(true);
+    await fleet.world.run(5_000);
+  }
+});
+
+it.each([0, 2] as const)("leaves shards and tasks with replica %i while it stalls for 5 s", async (place) => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  await fleet.occupy(three[1]);
+  const shares = async (): Promise<unknown> => (await fleet.within(1_000, three[1].app.actors.kinds()))[0]?.hosts;
+  const before = await shares();
+  three[place].host.pause();
+  await fleet.world.run(5_000);
+  three[place].host.resume();
+  await fleet.world.run(12_000);
+  expect(await shares()).toEqual(before);
+  expect(fleet.log.warnings.filter(({ event }) => event?.startsWith("actors."))).toEqual([]);
+  expect(fleet.attempts.map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
+  await fleet.within(1_000, runTasks(three[1]));
+});
+
+it("looks for dead replicas only while one is late", async () => {
+  const fleet = new Fleet();
+  await fleet.startThree();
+  await fleet.world.run(12_000);
+  expect(fleet.lookups).toBe(0);
+});
+
+it("moves the root once in a rolling deploy, and pauses no call for a second", async () => {
+  const fleet = new Fleet();
+  const old = await fleet.startThree();
+  const fresh: Process[] = [];
+  for (const { app } of old) {
+    fresh.push(await fleet.start());
+    // The newest process is no candidate.
+    const caller = fresh.length === 1 ? await fleet.start(false) : (fresh[0] as Process);
+    const stopping = app.stop();
+    for (let round = 0; round < 4; round++) {
+      await fleet.within(1_000, Promise.all([sendEvents(caller), runTasks(caller)]));
+      await fleet.world.run(20);
+    }
+    await fleet.within(1_000, stopping);
+  }
+  expect(fleet.roots.map(({ name }) => name)).toEqual([old[0].host.name, fresh[0]?.host.name]);
+});
+
+it.each([
+  { tasks: 0, withinMs: 5_000 },
+  { tasks: 3, withinMs: 10_000 },
+])("stops soon without its storage, after its running tasks (case %#)", async ({ tasks, withinMs }) => {
+  const fleet = new Fleet();
+  const three = await fleet.startThree();
+  const { app } = three[1];
+  await fleet.within(1_000, Promise.all(Array.from({ length: tasks }, () => app.tasks.create({ type: "slow" }))));
+  await fleet.world.run(100);
+  fleet.isStorageDown = true;
+  for (const { host } of three) host.disconnect();
+  await fleet.within(withinMs, app.stop());
+  expect(fleet.slowEnds).toEqual(Array.from({ length: tasks }, () => false));
+  expect(fleet.log.warnings.filter(({ event }) => event === "app.handoverSkipped")).toHaveLength(1);
+});
+
+it("warns once when the shards of a kind are lost together", async () => {
+  const fleet = new Fleet();
+  const only = await fleet.start();
+  await fleet.within(1_000, Promise.all(IDS.map((id) => only.app.actors.of(counter).create(id))));
+  const store = await fleet.actors.open(counter.name, { clock: fleet.world.clock, random: fleet.world.random });
+  for (let shard = 0; shard < store.shards; shard++) await store.claim(shard, { signal: new AbortController().signal });
+  await fleet.within(5_000, sendEvents(only));
+  expect(fleet.log.warnings).toMatchObject([{ event: "actors.shardLost" }]);
+});

@@ -1,0 +1,98 @@
+/** Which replicas count as dead by their closed connections. */
+import { Pool, type PoolConfig } from "pg";
+import { afterEach, beforeAll, expect, it } from "vitest";
+import { APP_LEDGER } from "../../src/app/app-schema.js";
+import { resolveAppOptions } from "../../src/app/options.js";
+import { Registration } from "../../src/app/registration.js";
+import { Database } from "../../src/postgres/database.js";
+import { eventually } from "../support/eventually.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { startTcpProxy } from "../support/tcp-proxy.js";
+
+let postgres: Postgres;
+let admin: Pool;
+const opened: (() => Promise<void>)[] = [];
+
+beforeAll(async () => {
+  postgres = await startPostgres(await findPostgres());
+  admin = new Pool({ connectionString: postgres.connectionString }).on("error", () => {});
+  return async () => {
+    await admin.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+afterEach(async () => {
+  for (const close of opened.splice(0)) await close();
+  await admin.query("delete from fractal_tree.replicas");
+});
+
+interface Registered {
+  readonly registration: Registration;
+  /** Closes the connections, and allows no new ones. */
+  kill(): Promise<void>;
+}
+
+/** Only the first renewal happens while a test runs. */
+async function register(path: string, config: PoolConfig = {}, prepare?: (pool: Pool) => void): Promise<Registered> {
+  const proxy = await startTcpProxy(`${postgres.folder}/.s.PGSQL.5432`);
+  const address = { host: "127.0.0.1", port: proxy.port, user: "test", database: "postgres" };
+  const pool = new Pool({ ...address, application_name: path, idleTimeoutMillis: 0, ...config });
+  prepare?.(pool);
+  const options = { ...resolveAppOptions({ name: "shop", storage: pool, failoverMs: 3_600_000 }), path };
+  const registration = new Registration(new Database({ pool }, APP_LEDGER, 30_000), pool, options);
+  opened.push(async () => {
+    await registration.close();
+    await pool.end();
+    await proxy.close();
+  });
+  await registration.register(new AbortController().signal);
+  await expectRows(`fractal_tree.replicas where id = '${path}' and server_started_at is not null`, 1);
+  const kill = async (): Promise<void> => {
+    await proxy.close();
+    await expectRows(`pg_stat_activity where application_name = '${path}'`, 0);
+  };
+  return { registration, kill };
+}
+
+async function expectRows(from: string, count: number): Promise<void> {
+  await eventually(async () => expect((await admin.query(`select from ${from}`)).rowCount).toBe(count));
+}
+
+it("reports a replica whose connections have closed, and no idle one", async () => {
+  const [{ registration }, victim] = [await register("observer"), await register("victim"), await register("idle")];
+  expect(await registration.findDead()).toEqual([]);
+  await victim.kill();
+  expect(await registration.findDead()).toEqual(["victim"]);
+});
+
+it("does not report a replica whose pool has closed its idle connections", async () => {
+  const { registration } = await register("observer");
+  await register("thrifty", { idleTimeoutMillis: 50 });
+  await expectRows("fractal_tree.replicas where id = 'thrifty' and pids is null", 1);
+  await expectRows("pg_stat_activity where application_name = 'thrifty'", 0);
+  expect(await registration.findDead()).toEqual([]);
+});
+
+it("does not report a replica whose connections have the made-up process ids of a pooler", async () => {
+  const { registration } = await register("observer");
+  await register("pooled", {}, (pool) => pool.on("connect", (client) => Object.assign(client, { processID: -7 })));
+  expect(await registration.findDead()).toEqual([]);
+});
+
+it.each([
+  ["a restart", () => postgres.restart(0)],
+  ["the crash of a server process", crashOwnBackend],
+])("reports no replica after %s", async (_, disrupt) => {
+  const [{ registration }, victim] = [await register("observer"), await register("victim")];
+  await victim.kill();
+  await disrupt();
+  await eventually(async () => expect(await registration.findDead()).toEqual([]));
+  await expectRows("fractal_tree.replicas where id = 'victim' and pids is not null", 1);
+});
+
+/** The server ends all sessions and recovers, and its start time stays. */
+async function crashOwnBackend(): Promise<void> {
+  const { rows } = await admin.query<{ pid: number }>("select pg_backend_pid() as pid");
+  process.kill((rows[0] as { pid: number }).pid, "SIGKILL");
+}
