@@ -33,7 +33,7 @@ type KindsByName<Kinds extends readonly ExposedKind[]> = {
  *
  * @throws InvalidOptionError
  */
-export function actorGateway<User, const Kinds extends readonly ExposedKind[]>(
+export function actorGateway<User = never, const Kinds extends readonly ExposedKind[] = readonly ExposedKind[]>(
   app: { readonly node: Endpoint } | Endpoint,
   options: ActorGatewayOptions<User, Kinds>,
 ): ActorGateway<KindsByName<Kinds>> {

@@ -115,7 +115,7 @@ export function expose<
 >(
   kind: ActorKind<Machine, Name>,
   options: ExposeOptions<Machine, User, Rules, Context, Output, Emits>,
-): ExposedKind<User, Name, ExposedTypes<Machine, Rules, Context, Output, Emits>> {
+): ExposedKind<NoInfer<User>, Name, NoInfer<ExposedTypes<Machine, Rules, Context, Output, Emits>>> {
   checkKind("kind", kind);
   known("options", record("options", options), ["allow", "events", "emits", ...HOOKS]);
   callable("allow", options.allow);
