@@ -5,7 +5,9 @@ import type { Clock } from "../time/clock.js";
 import { RateLimit } from "../time/rate-limit.js";
 import { Rejection, rejectionOf } from "./rejection.js";
 
+/** Browsers can repeat a request at will, so repeats within this time are logged at the debug level. */
 const REPEAT_MS = 10_000;
+const FAULTS: ReadonlySet<string> = new Set(["UNAVAILABLE", "ACTOR_STEP_FAILED"]);
 
 export class Reporter {
   readonly #logger: Logger;
@@ -21,12 +23,11 @@ export class Reporter {
     const rejection = rejectionOf(thrown) ?? new Rejection("INTERNAL");
     const { code } = rejection;
     const isFault = code === "INTERNAL" || (!(thrown instanceof Rejection) && FAULTS.has(code));
-    if (!isFault) this.#logger.debug({ event: "gateway.rejected", during, code }, rejection.message);
-    else if (this.#repeats.allows(`${during} ${code}`)) {
-      this.#logger.error({ event: "gateway.failed", during, code, err: toError(thrown) }, textOf(thrown));
-    }
+    const isLimited = rejection.status === 413 || rejection.status === 429;
+    if (!(isFault || isLimited) || !this.#repeats.allows(`${during} ${code}`)) {
+      this.#logger.debug({ event: "gateway.rejected", during, code }, rejection.message);
+    } else if (isLimited) this.#logger.warn({ event: "gateway.limited", during, code }, rejection.message);
+    else this.#logger.error({ event: "gateway.failed", during, code, err: toError(thrown) }, textOf(thrown));
     return rejection;
   }
 }
-
-const FAULTS: ReadonlySet<string> = new Set(["UNAVAILABLE", "ACTOR_STEP_FAILED"]);
