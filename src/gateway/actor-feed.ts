@@ -63,6 +63,8 @@ export class ActorFeed {
   readonly #readers = new Set<() => void>();
   readonly #runs = new Map<string, Run>();
   #unsubscribe: (() => void) | null = null;
+  /** Whether the actor may have been created after the current lookup began. */
+  #mayBeNew = false;
   #bytes = 0;
   #isNotifying = false;
   /** The readers have been notified of the entries below this position. */
@@ -88,7 +90,8 @@ export class ActorFeed {
     const isOutdated = this.state === null ? create : this.state.value instanceof Rejection;
     if (this.#unsubscribe !== null && !isOutdated) return;
     this.state = null;
-    this.#subscribe(runs.slice(-RESUMED_RUNS_MAX).map(([run]) => run));
+    if (this.#unsubscribe !== null) this.#mayBeNew = true;
+    else this.#subscribe(runs.slice(-RESUMED_RUNS_MAX).map(([run]) => run));
   }
 
   leave(notify: () => void): void {
@@ -117,15 +120,12 @@ export class ActorFeed {
   #subscribe(runs: readonly string[] = []): void {
     this.close();
     this.#retryAtMs = Infinity;
-    let hasView = false;
+    this.#mayBeNew = false;
     const listener: ActorListener = {
-      changed: (change) => {
-        if (change !== null) this.#change(change);
-        else this.#miss(hasView);
-        hasView = true;
-      },
+      changed: (change) => (change === null ? this.#miss() : this.#change(change)),
       chunk: (chunk) => this.#chunk(chunk),
       runEnded: (name) => this.#endRun(name),
+      unsupported: (error) => this.#context.reporter.reject(error, this.kind.actors.kind),
       failed: (error) => this.#fail(this.#context.reporter.reject(error, this.kind.actors.kind)),
     };
     this.#unsubscribe = subscribeToActor(this.kind.actors, this.#id, listener, { runs });
@@ -135,17 +135,18 @@ export class ActorFeed {
     const { createdAtMs, revision } = change;
     const emitted = change.emitted.filter(({ type }: { readonly type: string }) => this.kind.emits.has(type));
     this.#retries = 0;
+    // If it is deleted, another actor may take its id at once.
+    this.#mayBeNew = true;
     if (change.status === "done") this.close();
     this.#setState(change);
     if (emitted.length === 0) return;
     this.#append({ ...this.#frame({ emitted, createdAtMs, revision }), run: null, createdAtMs, revision });
   }
 
-  #miss(wasDeleted: boolean): void {
+  #miss(): void {
     this.close();
     while (this.log.length > 0) this.#dropOldest();
-    if (!wasDeleted) return this.#fail(new Rejection("ACTOR_NOT_FOUND"));
-    // Another actor may have the id by now.
+    if (!this.#mayBeNew) return this.#fail(new Rejection("ACTOR_NOT_FOUND"));
     this.state = null;
     this.#subscribe();
   }

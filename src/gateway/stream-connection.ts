@@ -61,6 +61,7 @@ export class StreamConnection implements ResponseStream, WatchPort {
   }
 
   drained(): void {
+    if (this.#blockedAtMs === null) return;
     this.#blockedAtMs = null;
     for (const actor of this.#waiting) {
       if (this.#blockedAtMs !== null) break;
