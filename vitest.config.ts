@@ -10,6 +10,7 @@ const RELEASE = [
   "test/**/mutation-runs.test.ts",
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
   "test/examples/**/*.test.ts",
+  "test/gateway/page.test.ts",
   "test/{nats,postgres}/app.test.ts",
   "test/cli/application.test.ts",
   "test/compat/{previous-examples,rolling-deploy,stored-data,surface}.test.ts",
@@ -18,7 +19,7 @@ const RELEASE = [
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
-  "test/{benchmarks,cli,compat,dashboard,nats,postgres}/**/*.test.ts",
+  "test/{benchmarks,cli,compat,dashboard,gateway,nats,postgres}/**/*.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/supervision/separate-*.test.ts",
   "test/telemetry/traces.test.ts",

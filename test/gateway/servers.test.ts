@@ -1,0 +1,88 @@
+/** The gateway on node:http, Express and Fastify, and how its streams end. */
+import { once } from "node:events";
+import { request } from "node:http";
+import express from "express";
+import Fastify from "fastify";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import type { App } from "../../src/app.js";
+import { eventually } from "../support/eventually.js";
+import { type ChatGateway, chatGateway, connect, listen, outcomeOf, post, startChats } from "./stage.js";
+
+let app: App;
+beforeAll(async () => void (app = await startChats()));
+afterAll(() => app.stop());
+
+const HEADERS = { authorization: "ann", "content-type": "application/json" };
+const WATCH = JSON.stringify({ actors: [{ kind: "chat", id: "ann/1", create: true }] });
+const watch = (url: string): Promise<Response> =>
+  fetch(`${url}/watch`, { method: "POST", headers: HEADERS, body: WATCH });
+
+async function startFastify(gateway: ChatGateway): Promise<{ url: string; close(): Promise<unknown> }> {
+  const server = Fastify().all("/actors/*", gateway.fastify);
+  onTestFinished(() => server.close());
+  return { url: `${await server.listen({ host: "127.0.0.1", port: 0 })}/actors`, close: () => server.close() };
+}
+
+it.each<[string, (gateway: ChatGateway) => Promise<{ url: string }>]>([
+  ["node:http", (gateway) => listen(gateway.node)],
+  ["Express", (gateway) => listen(express().use(gateway.node))],
+  [
+    "Express behind a body parser and a path",
+    (gateway) => listen(express().use(express.json()).use("/actors", gateway.node)),
+  ],
+  ["Fastify", startFastify],
+])("serves a client on %s", async (name, start) => {
+  const { url } = await start(chatGateway(app, { bodyBytesMax: 1_000 }));
+  const watcher = connect(url, "bob").ref("chat", `all/${name}`, { create: true });
+  await watcher.ready;
+  const sender = connect(url, "ann").ref("chat", `all/${name}`);
+  await expect(sender.request({ type: "note", value: "x".repeat(50_000) })).rejects.toMatchObject({
+    code: "BODY_TOO_LARGE",
+  });
+  await sender.request({ type: "note", value: 1n });
+  await eventually(() => expect(watcher.getSnapshot().context).toEqual({ notes: [1n], by: "ann", reader: "bob" }));
+});
+
+it("leaves other paths to Express", async () => {
+  const server = express().use(chatGateway(app).node);
+  const { url } = await listen(server.get("/actors/list", (_, response) => void response.send("mine")));
+  expect(await (await fetch(`${url}/list`)).text()).toBe("mine");
+});
+
+it("answers an endless body and an invalid host at once", async () => {
+  const { url } = await listen(chatGateway(app, { bodyBytesMax: 100 }).node);
+  for (const [headers, status] of [
+    [HEADERS, 413],
+    [{ ...HEADERS, host: "a b" }, 400],
+  ] as const) {
+    const sending = request(`${url}/send`, { method: "POST", headers }).on("error", () => {});
+    sending.write(" ".repeat(101));
+    expect(await once(sending, "response")).toMatchObject([{ statusCode: status }]);
+    sending.destroy();
+  }
+});
+
+it("frees the place of a browser that has gone", async () => {
+  const { url } = await listen(chatGateway(app, { connectionsMax: 1 }).node);
+  await (await watch(url)).body?.cancel();
+  await eventually(async () => expect(await outcomeOf(watch(url))).toBe("200"));
+});
+
+it("ends its streams when the HTTP server closes", async () => {
+  const { url, server } = await listen(chatGateway(app).node);
+  const fastify = await startFastify(chatGateway(app));
+  const streams = await Promise.all([watch(url), watch(fastify.url)]);
+  await Promise.all([once(server.close(), "close"), fastify.close()]);
+  for (const stream of streams) expect(await stream.text()).toContain('"view"');
+});
+
+it.each(["close", "stop"])("ends its streams at %s, and answers later requests with 503", async (how) => {
+  await using own = await startChats();
+  const gateway = chatGateway(own);
+  const { url } = await listen(gateway.node);
+  const streams = [await watch(url), await post(gateway, "watch", WATCH)];
+  if (how === "close") gateway.close();
+  else await own.stop();
+  await Promise.all(streams.map((stream) => stream.text()));
+  expect(await outcomeOf(watch(url))).toBe("503 UNAVAILABLE");
+});
