@@ -3,12 +3,31 @@
  *
  * It first takes a permit of its concurrency limit, then an allowance of its rate limit. While it lacks one it is
  * `limited`, and holds no worker slot. A task of a paused type holds neither, because other types may share its keys.
+ *
+ * A task with a fair key or with `limits` passes its limits one by one, and waits in the lines of `limit-lines.ts`.
  */
 import type { Board } from "./board.js";
 import { place } from "./claims.js";
+import {
+  type Gate,
+  gateOf,
+  gateWaitOf,
+  hasLines,
+  isHeldInLine,
+  isRateGate,
+  joinLine,
+  keyOfGate,
+  leaveLine,
+  limitAt,
+  linesAt,
+  mayDeadlock,
+  nextAt,
+} from "./limit-lines.js";
 import { dequeue, givePermitBack, nextPermitted, takePermit } from "./queues.js";
 import { nextThrottled, returnAllowances, takeAllowance, throttledTable } from "./rate-limits.js";
-import type { Stand, Task } from "./rows.js";
+import type { RateLimit, TaskLimit } from "./requests.js";
+import { isRate, limitsOf, type Stand, type Task, usesFairness } from "./rows.js";
+import { endTurn } from "./turns.js";
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
@@ -20,27 +39,104 @@ export function limitWait(board: Board, { id, waitMs }: Task): void {
   if (waitMs !== null && board.stand(id).state !== "running") board.wakeAfter(board.alarmOf("wait", id), waitMs);
 }
 
-export function isKeyed({ limit, rateLimit }: Task): boolean {
-  return limit !== null || rateLimit !== null;
+export function isKeyed({ limit, rateLimit, limits }: Task): boolean {
+  return limit !== null || rateLimit !== null || limits !== null;
 }
 
 export function passLimits(board: Board, task: Task): void {
-  if (task.limit !== null && !takePermit(board, task.limit)) hold(board, task.id, `limited ${task.limit.key}`);
+  if (usesFairness(task) && isKeyed(task)) passGates(board, task, []);
+  else if (task.limit !== null && !takePermit(board, task.limit)) hold(board, task.id, `limited ${task.limit.key}`);
   else if (!isKeyed(task) || !board.isPaused(task.type)) passRateLimit(board, task);
   else parkPermitted(board, task);
 }
 
 /** The task has a permit if it needs one. */
-export function passRateLimit(board: Board, task: Task): void {
+function passRateLimit(board: Board, task: Task): void {
   const { rateLimit } = task;
   if (rateLimit === null) return place(board, task);
+  const gate = gateOf(rateLimit);
+  // TK13: `throttled` would hide that this task holds a permit.
+  if (hasLines(board, gate) || isHeldInLine(board, gate)) return passGates(board, task, permitGates(task));
   const table = throttledTable(rateLimit.key);
   if (board.size(table) === 0 && takeAllowance(board, rateLimit)) place(board, task);
   else hold(board, task.id, table);
 }
 
+/** An interrupted task goes on with the permits that it had, unless its type is paused. */
+export function passAgain(board: Board, task: Task): void {
+  if (isKeyed(task) && (usesFairness(task) || board.isPaused(task.type))) passGates(board, task, permitGates(task));
+  else passRateLimit(board, task);
+}
+
+function permitGates(task: Task): readonly Gate[] {
+  return limitsOf(task)
+    .filter((limit) => !isRate(limit))
+    .map(gateOf);
+}
+
+/** Takes the limits that the task does not hold yet, and waits at the first that is full or has others waiting. */
+function passGates(board: Board, task: Task, passed: readonly Gate[]): void {
+  if (board.isPaused(task.type)) {
+    park(board, task);
+    return freeGates(board, passed);
+  }
+  const held = [...passed];
+  for (const limit of limitsOf(task)) {
+    const gate = gateOf(limit);
+    if (held.includes(gate)) continue;
+    if (linesAt(board, gate).length > 0 || !take(board, limit)) return waitAt(board, task, gate, held);
+    held.push(gate);
+  }
+  place(board, task);
+}
+
+function waitAt(board: Board, task: Task, gate: Gate, held: readonly Gate[]): void {
+  const mustYield = mayDeadlock(board, [gate, held]); // TK13
+  const isBehindOthers = linesAt(board, gate).length > 0;
+  joinLine(board, task, [gate, mustYield ? [] : held]);
+  markLimited(board, task.id);
+  if (mustYield) freeGates(board, held);
+  // The task may now be the first, and have a higher `max` than the one before.
+  if (isBehindOthers && limitAt(task, gate).max > usedAt(board, gate)) board.wake(gate, 0);
+}
+
+function usedAt(board: Board, gate: Gate): number {
+  return Number(board.get(isRateGate(gate) ? "allowances" : "permits", keyOfGate(gate)) ?? 0);
+}
+
+function take(board: Board, limit: TaskLimit | RateLimit): boolean {
+  return isRate(limit) ? takeAllowance(board, limit) : takePermit(board, limit);
+}
+
+/** The last one first, so that it goes to a task that already waits for it. */
+function freeGates(board: Board, gates: readonly Gate[]): void {
+  for (const gate of gates.toReversed()) {
+    if (isRateGate(gate)) freeAllowances(board, keyOfGate(gate), 1);
+    else freePermit(board, keyOfGate(gate));
+  }
+}
+
+/** Lets tasks through a gate that has lines, in turns (TK12). */
+function placeInTurns(board: Board, gate: Gate): void {
+  while (!board.isFull) {
+    const turn = nextAt(board, gate);
+    if (turn === null) return;
+    const task = board.task(turn.task);
+    const isPaused = board.isPaused(task.type);
+    if (!isPaused && !take(board, limitAt(task, gate))) return;
+    const held = leaveLine(board, task, gate) ?? (isRateGate(gate) ? permitGates(task) : []);
+    endTurn(board, turn);
+    passGates(board, task, isPaused ? held : [...held, gate]);
+  }
+  board.wake(gate, 0);
+}
+
 function hold(board: Board, id: string, table: string): void {
   board.set(table, id, true);
+  markLimited(board, id);
+}
+
+function markLimited(board: Board, id: string): void {
   if (board.stand(id).state !== "limited") board.move(id, "task.limited");
 }
 
@@ -58,9 +154,8 @@ function parkPermitted(board: Board, task: Task): void {
 }
 
 /** A task that has passed its limits will not start after all. */
-export function releaseLimits(board: Board, { limit, rateLimit }: Task): void {
-  if (rateLimit !== null) freeAllowances(board, rateLimit.key, 1);
-  if (limit !== null) freePermit(board, limit.key);
+export function releaseLimits(board: Board, task: Task): void {
+  if (isKeyed(task)) freeGates(board, limitsOf(task).map(gateOf));
 }
 
 /** Removes a task that ends while it is `waiting` or `limited` from wherever it waits. */
@@ -69,7 +164,13 @@ export function withdraw(board: Board, task: Task, { state, queue }: Stand): voi
   if (queue !== null) dequeue(board, id, queue);
   if (state === "waiting") return releaseLimits(board, task);
   if (board.drop(`parked ${type}`, id)) return;
-  if (rateLimit !== null && board.drop(throttledTable(rateLimit.key), id)) {
+  const wait = gateWaitOf(board, id);
+  if (wait !== undefined) {
+    const [gate, held] = wait;
+    leaveLine(board, task, gate);
+    placeInTurns(board, gate);
+    freeGates(board, held);
+  } else if (rateLimit !== null && board.drop(throttledTable(rateLimit.key), id)) {
     placeThrottled(board, rateLimit.key);
     if (limit !== null) freePermit(board, limit.key);
   } else if (limit !== null) {
@@ -86,6 +187,7 @@ export function freePermit(board: Board, key: string): void {
 
 export function placePermitted(board: Board, key: string): void {
   while (!board.isFull) {
+    if (hasLines(board, `permit ${key}`)) return placeInTurns(board, `permit ${key}`);
     const next = nextPermitted(board, key);
     if (next === null) return;
     if (board.isPaused(next.type)) parkPermitted(board, next);
@@ -101,6 +203,7 @@ export function freeAllowances(board: Board, key: string, count: number): void {
 
 export function placeThrottled(board: Board, key: string): void {
   while (!board.isFull) {
+    if (hasLines(board, `throttle ${key}`)) return placeInTurns(board, `throttle ${key}`);
     const next = nextThrottled(board, key);
     if (next === null) return;
     if (!board.isPaused(next.type)) place(board, next);

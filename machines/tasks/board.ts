@@ -5,7 +5,7 @@
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts`, `trail.ts`, `rate-limits.ts`, `pauses.ts`, `coalescing.ts`,
- * `counters.ts`, `retention.ts`, `holds.ts` and `handoffs.ts`.
+ * `counters.ts`, `retention.ts`, `turns.ts`, `limit-lines.ts`, `reserve.ts`, `holds.ts` and `handoffs.ts`.
  */
 import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
@@ -98,6 +98,8 @@ export class Board extends Draft<TaskNotice> {
   usesFlowControl = false;
   /** This decision writes what a root of version 3 would misread. */
   usesHandoffs = false;
+  /** This decision writes what a root of version 4 would misread. */
+  usesFairness = false;
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
   /** Fast because: to look up tables by their names was a fifth of a decision. */

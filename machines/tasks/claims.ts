@@ -2,10 +2,11 @@
 import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
-import { dequeue, enqueue, findQueue, nextTask, openQueue, queueFor } from "./queues.js";
+import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
-import { type Load, type Stand, type Task, toLoadRow } from "./rows.js";
+import { isRate, limitsOf, type Load, type Stand, type Task, toLoadRow } from "./rows.js";
+import { endTurn, hasFairLines } from "./turns.js";
 
 /** Interruptions after which a task runs alone (TK10). */
 const ALONE_AFTER = 2;
@@ -19,7 +20,7 @@ export function place(board: Board, task: Task): void {
   const queue = queueFor(task, board.stand(task.id));
   const queueId = findQueue(board, queue);
   const worker = queueId === undefined && !board.isPaused(task.type) ? findWorker(board, task, queue) : null;
-  if (worker === null) enqueue(board, task.id, queueId ?? openQueue(board, queue));
+  if (worker === null) enqueue(board, task, queueId ?? openQueue(board, queue));
   else give(board, task, worker);
 }
 
@@ -36,10 +37,13 @@ export function fill(board: Board, id: string): void {
   if (worker === undefined) return;
   for (;;) {
     const room = roomOf(worker, board.load(id));
-    const next = room <= 0 ? null : nextTask(board, worker, room);
+    if (room <= 0) return;
+    const turn = hasFairLines(board) ? nextFairTask(board, worker, room) : undefined;
+    const next = turn === undefined ? nextTask(board, worker, room) : (turn?.task ?? null);
     if (next === null) return;
     if (board.isFull) return board.wake(`fill ${id}`, 0);
     give(board, board.task(next), worker);
+    if (turn) endTurn(board, turn);
   }
 }
 
@@ -62,11 +66,15 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
   if (queue !== null) dequeue(board, id, queue);
   if (task.waitMs !== null) board.wake(board.alarmOf("wait", id), null);
   board.move(id, "task.claimed", { worker, token, lease });
-  board.setClaim({ lease, token, task: id, worker, cost: taken, key: task.limit?.key ?? null, isVoid: false, isOffer });
+  const key = task.limit?.key ?? null;
+  const moreKeys = task.limits?.filter((limit) => !isRate(limit)).map((limit) => limit.key);
+  board.setClaim({ lease, token, task: id, worker, cost: taken, key, isVoid: false, isOffer, moreKeys });
+  if (task.limits !== null) board.count(weigh(task.limits));
   const load = board.load(worker);
   setLoad(board, owner, { ...load, used: load.used + taken, asked: Math.max(0, load.asked - answered) });
   if (task.runMs !== null) board.wakeAfter(board.alarmOf("run", id), task.runMs);
-  if (task.rateLimit !== null) awaitStart(board, token, task.rateLimit);
+  const rates = task.limits?.some(isRate) === true ? limitsOf(task).filter(isRate) : task.rateLimit;
+  if (rates !== null) awaitStart(board, token, rates);
   board.note("task.claimed", id, worker);
   board.notes.took(waitedMs);
   board.counters.claimed(waitedMs, task.worker !== null);
@@ -87,7 +95,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     meta: meta ?? undefined,
     queuedMs: owner.isMeasured === true ? waitedMs : undefined,
     runMs: task.runMs ?? undefined,
-    isRated: task.rateLimit !== null || undefined,
+    isRated: rates !== null || undefined,
     aloneMs,
   };
 }

@@ -14,11 +14,12 @@ import {
 import { endEarly, shortEnd } from "./ends.js";
 import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
-import { dequeue, findQueue, queueFor } from "./queues.js";
+import { dequeue, findQueue, joinQueue, queueFor } from "./queues.js";
 import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
+import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
-import { type Task, termsOf, toTask, toTaskRow, usesFlowControl } from "./rows.js";
+import { type Task, termsOf, toTask, toTaskRow, usesFairness, usesFlowControl } from "./rows.js";
 import { CREATED } from "./short-forms.js";
 
 const VERSION = /@\d+$/;
@@ -54,8 +55,10 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
     replacePredecessor(board, task);
     rememberLatest(board, task);
   }
+  if (usesFairness(task)) board.usesFairness = true;
   const queueId = avoids === null ? queueToJoin(board, task) : null;
   board.add(id, toTaskRow(task, terms, queueId));
+  countUnfinished(board, task.type, 1);
   if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
   if (avoids !== null) board.setStand(id, { ...board.stand(id), avoids });
   board.note("task.created", id, task.worker);
@@ -107,7 +110,7 @@ function queueToJoin(board: Board, task: Task): string | null {
 function begin(board: Board, task: Task, queueId: string | null): void {
   if (task.delayMs > 0) return wakeWhenDue(board, task.id, board.nowMs + task.delayMs);
   if (queueId === null) return admit(board, task);
-  board.tableOf("queue", queueId).set(task.id, true);
+  joinQueue(board, task, queueId);
   limitWait(board, task);
 }
 
@@ -183,9 +186,10 @@ export function pinTask(board: Board, id: string, worker: string | null): TaskOu
 /** Queues an ended task again with all its attempts. A due time in the future stays. */
 export function redriveTask(board: Board, id: string): TaskOutcome {
   const { state, round } = board.stand(id);
-  const refusal = board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board);
-  if (refusal !== null) return { refusal };
   const task = board.task(id);
+  const refusal =
+    board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board, task.type);
+  if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
   const dueMs = retryDueMs(board, task);
@@ -199,6 +203,7 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
     round: round + 1,
   });
   board.ends.delete(id);
+  countUnfinished(board, task.type, 1);
   board.delete("progress", id);
   board.note("task.redriven", id, null);
   replacePredecessor(board, task);

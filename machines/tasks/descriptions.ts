@@ -31,6 +31,10 @@ export interface TaskDescription extends TaskSummary {
   /** The node that created it, if known. */
   readonly by: string | null;
   readonly priority: number;
+  /** The key with which it takes turns, if it has one. */
+  readonly fairKey?: string;
+  /** All its limits in the order in which it passes them, if it was created with `limits`. A rate limit has `perMs`. */
+  readonly limits?: readonly { readonly key: string; readonly max: number; readonly perMs?: number }[];
   readonly cost: number;
   readonly needs: Needs;
   /** Failed ones. */

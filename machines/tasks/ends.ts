@@ -1,5 +1,5 @@
 /** How tasks end or are tried again. */
-import { admit, freePermit, isKeyed, limitWait, park, passRateLimit, withdraw } from "./admission.js";
+import { admit, freePermit, limitWait, passAgain, withdraw } from "./admission.js";
 import { backoffOf, isRetryable } from "./backoff.js";
 import { type Board, weigh } from "./board.js";
 import { refill } from "./claims.js";
@@ -8,6 +8,7 @@ import type { TaskFailure } from "./descriptions.js";
 import { offerResult } from "./holds.js";
 import { beginWindow } from "./rate-limits.js";
 import { INLINE_BYTES_MAX, type RequestOf, type TaskEnd } from "./requests.js";
+import { countUnfinished } from "./reserve.js";
 import { keepEnd } from "./retention.js";
 import type { Claim, Stand, Task } from "./rows.js";
 
@@ -41,6 +42,7 @@ export function endTask(board: Board, id: string, { state, message, by = null, r
   for (const lease of followers) board.notify(lease, shortEnd(board, end));
   if (followers.length > 0) board.delete("follows", id);
   keepEnd(board, whole);
+  countUnfinished(board, task.type, -1);
 }
 
 /** As it fits into a notice. */
@@ -150,11 +152,7 @@ export function interruptClaim(board: Board, claim: Claim): void {
   beginWindow(board, claim.token);
   board.note("task.interrupted", task.id, claim.worker);
   takeBack(board, task, { interruptions });
-  if (!isKeyed(task) || !board.isPaused(task.type)) passRateLimit(board, task);
-  else {
-    park(board, task);
-    if (claim.key !== null) freePermit(board, claim.key);
-  }
+  passAgain(board, task);
   limitWait(board, task);
 }
 
@@ -181,6 +179,7 @@ export function closeClaim(board: Board, claim: Claim, how: "completed" | "faile
   beginWindow(board, claim.token);
   // First, so that the next task with this key is among those of which the worker gets the most urgent.
   if (claim.key !== null) freePermit(board, claim.key);
+  if (claim.moreKeys !== undefined) for (const key of claim.moreKeys.toReversed()) freePermit(board, key);
   const worker = board.worker(claim.worker);
   // Another process may have registered by this id since.
   if (worker?.lease !== claim.lease) return;

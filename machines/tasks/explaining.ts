@@ -3,12 +3,14 @@ import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
 import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
+import { type GateWait, gateWaitOf, keyOfGate, limitAt, lineOf, linesAt } from "./limit-lines.js";
 import { findObstacle } from "./obstacles.js";
 import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
 import { oldestWindowMs, throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
-import type { Stand, Task } from "./rows.js";
+import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
+import { describeTurns } from "./turns.js";
 
 export function summaryOf({ id, type }: Task, { state, sinceMs, worker }: Stand): TaskSummary {
   return { id, type, state, sinceMs, worker };
@@ -29,6 +31,8 @@ export function describeTask(board: Board, id: string): TaskDescription {
     dueMs: stand.state === "delayed" ? dueMsOf(board, task, stand) : null,
     ...(progress !== undefined && { progress }),
     ...(actor !== undefined && { actor }),
+    ...(task.fairKey !== null && { fairKey: task.fairKey }),
+    ...(task.limits !== null && { limits: limitsOf(task) }),
     failures: board.failures(id),
   };
 }
@@ -80,7 +84,23 @@ function explainPause(board: Board, { type }: Task): string | null {
   return paused === undefined ? null : `${describePause(paused)}: it waits until the type is resumed`;
 }
 
-function explainLimit(board: Board, { id, limit, rateLimit }: Task): string {
+function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
+  const limit = limitAt(task, gate);
+  const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
+  const rule = isRate(limit)
+    ? `the rate limit ${limit.key} allows ${limit.max} starts in ${limit.perMs} ms`
+    : `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${limit.max} may`;
+  return [
+    `${rule}: ${waiting} tasks wait for it`,
+    ...(task.fairKey === null ? [] : [describeTurns(board, lineOf(task, gate), task.fairKey)]),
+    ...(held.length === 0 ? [] : [`it has passed ${held.map(keyOfGate).join(", ")}`]),
+  ].join("; ");
+}
+
+function explainLimit(board: Board, task: Task): string {
+  const { id, limit, rateLimit } = task;
+  const wait = gateWaitOf(board, id);
+  if (wait !== undefined) return explainGate(board, task, wait);
   if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined)
     return explainRateLimit(board, id, rateLimit);
   if (limit === null) return "waits for others with its key";
@@ -106,7 +126,9 @@ function explainRateLimit(board: Board, id: string, own: RateLimit): string {
 }
 
 function explainWait(board: Board, task: Task, stand: Stand): string {
-  const others = `${board.size(`queue ${stand.queue}`) - 1} tasks like it wait, too`;
+  const line = `queue ${stand.queue}`;
+  const turns = task.fairKey === null ? "" : `; ${describeTurns(board, line, task.fairKey)}`;
+  const others = `${board.size(line) - 1} tasks like it wait, too${turns}`;
   const busy = board.size("doubted") > 0 ? "busy or taken for dead" : "busy";
   if (task.worker !== null) return `${task.worker} is ${busy}; ${others}`;
   const isLeft = stand.avoids !== null && isAvoided(board, stand.avoids, queueFor(task, stand));

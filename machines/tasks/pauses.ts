@@ -9,7 +9,7 @@ import { fill } from "./claims.js";
 import type { Demand } from "./crew.js";
 import type { PausedType } from "./descriptions.js";
 import type { RequestOf, TaskAnswer } from "./requests.js";
-import type { Task } from "./rows.js";
+import { limitsOf, type Task } from "./rows.js";
 
 export function pauseType(board: Board, { taskType: type, reason, by }: RequestOf<"type.pause">): TaskAnswer {
   if (board.isPaused(type)) return { type: "type.switched", isChanged: false };
@@ -54,7 +54,7 @@ export function parkWaiting(board: Board, type: string): void {
       break;
     }
     park(board, task);
-    board.count(3 * ((task.limit?.key.length ?? 0) + (task.rateLimit?.key.length ?? 0)));
+    board.count(3 * limitsOf(task).reduce((sum, { key }) => sum + key.length, 0));
     parked.push(task);
   }
   for (const task of parked) releaseLimits(board, task);

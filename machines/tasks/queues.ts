@@ -11,25 +11,31 @@ import { type Demand, isAble, isAvoided } from "./crew.js";
 import { exactLabel, exactNeed } from "./fitting.js";
 import type { TaskLimit } from "./requests.js";
 import { NO_NEEDS, type Stand, type Task } from "./rows.js";
+import { hasFairLines, joinTurns, leaveTurns, nextTurn, rankOf, type Turn } from "./turns.js";
 
 interface Queue extends Demand {
   readonly priority: number;
   /** Its tasks were claimed before: they were due long ago, and go before others. */
   readonly isAgain: boolean;
+  /** Its tasks have fair keys: see `turns.ts`. */
+  readonly isFair?: true;
 }
 
 export function queueFor(
-  { type, needs, cost, worker, priority }: Task,
+  { type, needs, cost, worker, priority, fairKey }: Task,
   { avoids, token }: Pick<Stand, "avoids" | "token">,
 ): Queue {
-  return { type, needs, cost, worker, avoids, priority, isAgain: token !== null };
+  const queue = { type, needs, cost, worker, avoids, priority, isAgain: token !== null };
+  return fairKey === null ? queue : { ...queue, isFair: true };
 }
 
 /** Names have no line breaks. The usual queue is named by its type alone, which need not be put together for each task. */
-function textOf({ type, needs, cost, worker, avoids, priority, isAgain }: Queue): string {
+function textOf({ type, needs, cost, worker, avoids, priority, isAgain, isFair }: Queue): string {
   const needed = needs === NO_NEEDS ? "{}" : JSON.stringify(needs);
-  if (needed === "{}" && (worker ?? avoids) === null && cost === 1 && priority === 0 && !isAgain) return type;
-  return `${type}\n${needed}\n${worker ?? ""}\n${avoids ?? ""}\n${cost} ${priority} ${isAgain}`;
+  const fair = isFair === true ? " fair" : "";
+  if (needed === "{}" && (worker ?? avoids) === null && cost === 1 && priority === 0 && !isAgain && fair === "")
+    return type;
+  return `${type}\n${needed}\n${worker ?? ""}\n${avoids ?? ""}\n${cost} ${priority} ${isAgain}${fair}`;
 }
 
 function tableOf({ type, needs, worker }: Queue): string {
@@ -50,14 +56,21 @@ export function openQueue(board: Board, queue: Queue): string {
   return queueId;
 }
 
-export function enqueue(board: Board, id: string, queueId: string): void {
-  board.tableOf("queue", queueId).set(id, true);
+export function joinQueue(board: Board, { id, fairKey }: Task, queueId: string): void {
+  if (fairKey === null) board.tableOf("queue", queueId).set(id, true);
+  else joinTurns(board, `queue ${queueId}`, id, fairKey);
+}
+
+export function enqueue(board: Board, task: Task, queueId: string): void {
+  const { id } = task;
+  joinQueue(board, task, queueId);
   const stand = board.stand(id);
   if (stand.state === "waiting") board.setStand(id, { ...stand, queue: queueId });
   else board.move(id, "task.queued", { queue: queueId });
 }
 
 export function dequeue(board: Board, id: string, queueId: string): void {
+  if (hasFairLines(board)) leaveTurns(board, `queue ${queueId}`, id);
   board.tableOf("queue", queueId).delete(id);
   if (board.tableOf("queue", queueId).size > 0) return;
   const queue = board.queues.get(queueId) as Queue;
@@ -86,10 +99,29 @@ export function nextTask(board: Board, worker: Worker, room: number): string | n
       const task = headFor(board, worker, room, queueId);
       if (task === null) continue;
       const queue = board.queues.get(queueId) as Queue;
-      // Both age alike: what is older by `ageingMs` is as urgent as what has a priority greater by 1.
-      const rank = board.past(board.stand(task).dueMs) - queue.priority * board.limits.ageingMs;
+      const rank = rankOf(board, task, queue.priority);
       if (rank < nextRank) [next, nextRank] = [task, rank];
     }
+  }
+  return next;
+}
+
+/** As `nextTask`, where tasks have fair keys. Each type offers the task whose turn it is (TK12), and the most urgent wins. */
+export function nextFairTask(board: Board, worker: Worker, room: number): Turn | null {
+  const linesByType = new Map<string, string[]>();
+  for (const table of tablesFor(worker)) {
+    for (const [queueId] of board.entries(table)) {
+      if (headFor(board, worker, room, queueId) === null) continue;
+      const { type } = board.queues.get(queueId) as Queue;
+      const lines = linesByType.get(type) ?? [];
+      lines.push(`queue ${queueId}`);
+      linesByType.set(type, lines);
+    }
+  }
+  let next: Turn | null = null;
+  for (const lines of linesByType.values()) {
+    const turn = nextTurn(board, lines);
+    if (turn !== null && (next === null || turn.rank < next.rank)) next = turn;
   }
   return next;
 }

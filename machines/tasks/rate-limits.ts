@@ -39,16 +39,20 @@ export function nextThrottled(board: Board, key: string): Task | null {
   return next;
 }
 
-export function awaitStart(board: Board, token: number, rateLimit: RateLimit): void {
+export function awaitStart(board: Board, token: number, rateLimit: RateLimit | readonly RateLimit[]): void {
   board.starting.set(String(token), rateLimit);
 }
 
 /** The claim's handler has started, or never will: its window begins. Does nothing the second time. */
 export function beginWindow(board: Board, token: number): void {
   if (board.starting.size === 0) return;
-  const rateLimit = board.starting.get(String(token)) as RateLimit | undefined;
-  if (rateLimit === undefined) return;
+  const rates = board.starting.get(String(token)) as RateLimit | readonly RateLimit[] | undefined;
+  if (rates === undefined) return;
   board.starting.delete(String(token));
+  for (const rateLimit of [rates].flat()) cool(board, rateLimit);
+}
+
+function cool(board: Board, rateLimit: RateLimit): void {
   const window = `${board.nowMs} ${rateLimit.perMs} ${rateLimit.key}`;
   const count = (board.get("cooling", window) as Cooling | undefined)?.[1] ?? 0;
   board.set("cooling", window, [rateLimit.key, count + 1] satisfies Cooling);

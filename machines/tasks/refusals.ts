@@ -3,6 +3,7 @@ import type { Refusal } from "../state/log-machine.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { describeNeed, missingLabel } from "./fitting.js";
 import { TASK_NAME_LENGTH_MAX, type WorkerWish } from "./requests.js";
+import { hasRoomFor } from "./reserve.js";
 import type { Task } from "./rows.js";
 
 export type TaskRefusalCode =
@@ -68,7 +69,7 @@ export function refuseTask(board: Board, { id, type, input, idempotencyKey }: Ta
     refuseName("type", type) ??
     (idempotencyKey === null ? null : refuseName("idempotencyKey", idempotencyKey)) ??
     refuseValue(board, "input", input) ??
-    refuseMore(board)
+    refuseMore(board, type)
   );
 }
 
@@ -78,9 +79,9 @@ export function refuseBlocker(board: Board, id: string): TaskRefusal | null {
   return { code: "TOO_MANY_BLOCKERS", message, details: { id } };
 }
 
-export function refuseMore(board: Board): TaskRefusal | null {
+export function refuseMore(board: Board, type: string): TaskRefusal | null {
   const { tasksMax } = board.limits;
-  if (board.tasks.size - board.ends.size < tasksMax) return null;
+  if (hasRoomFor(board, type)) return null;
   const message = `${tasksMax} tasks are unfinished, which is the limit (tasksMax): try again later, or raise it in the root's hosting options`;
   return { code: "TOO_MANY_TASKS", message, details: { tasksMax } };
 }

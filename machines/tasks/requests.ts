@@ -147,6 +147,10 @@ export interface TaskTerms {
   readonly retry: RetryShape | null;
   readonly debounce: Debounce | null;
   readonly replace: Replace | null;
+  /** Keys take turns among the waiting tasks of a type. Tasks with null share one key. */
+  readonly fairKey?: string | null;
+  /** Passed in this order, before `limit` and `rateLimit`. No two limits of a task have the same kind and key. */
+  readonly limits?: readonly (TaskLimit | RateLimit)[] | null;
 }
 
 export interface WorkerWish {
@@ -198,6 +202,8 @@ export type TaskRequest =
   | { readonly type: "task.create"; readonly task: TaskWish }
   /** As `task.create`, for a task with terms that a root of version 2 would ignore. */
   | { readonly type: "task.add"; readonly task: TaskWish }
+  /** As `task.create`, for a task with terms that a root of version 4 would ignore. */
+  | { readonly type: "task.submit"; readonly task: TaskWish }
   /** Reserves a task that has not started for one worker, or with null for none. */
   | { readonly type: "task.pin"; readonly task: string; readonly worker: string | null }
   | ({
@@ -412,6 +418,8 @@ export interface TasksOptions {
   readonly pushTimeoutMs?: number;
   /** Tasks that have not ended. @default 100_000 */
   readonly tasksMax?: number;
+  /** How many tasks are accepted above `tasksMax`, of types that have fewer than half this many. @default tasksMax / 10 */
+  readonly reserveMax?: number;
   /** The largest input, result or progress; 262_144 at most. @default 65_536 */
   readonly valueBytesMax?: number;
   /** How long a task waits to be as urgent as one with a priority that is greater by 1, milliseconds. @default 60_000 */

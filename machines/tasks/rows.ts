@@ -1,10 +1,10 @@
 /** What the log keeps of each task: lists instead of objects, and no defaults. The names of the fields would be most of a record. */
 import type { TaskFailure } from "./descriptions.js";
 import type { Needs } from "./fitting.js";
-import type { TaskActor, TaskTerms, TaskWish } from "./requests.js";
+import type { RateLimit, TaskActor, TaskLimit, TaskTerms, TaskWish } from "./requests.js";
 import type { TaskState } from "./task.js";
 
-export interface Task extends TaskTerms {
+export interface Task extends Required<TaskTerms> {
   readonly id: string;
   readonly type: string;
   /** The path of the node that created it, and that node's lease. */
@@ -46,6 +46,20 @@ export function usesFlowControl({ rateLimit, retry, debounce, replace }: TaskWis
   return (rateLimit ?? retry ?? debounce ?? replace ?? null) !== null;
 }
 
+/** Whether a root of version 4 would misread the stored task. */
+export function usesFairness({ fairKey, limits }: TaskWish | Task): boolean {
+  return (fairKey ?? limits ?? null) !== null;
+}
+
+/** All limits of a task, in the order in which it passes them. */
+export function limitsOf({ limits, limit, rateLimit }: Task): readonly (TaskLimit | RateLimit)[] {
+  return [...(limits ?? []), limit, rateLimit].filter((each) => each !== null);
+}
+
+export function isRate(limit: TaskLimit | RateLimit): limit is RateLimit {
+  return "perMs" in limit;
+}
+
 export function termsOf(wish: TaskWish): Terms | null {
   if (!hasTerms(wish)) return null;
   const { id: _id, type: _type, input: _input, ...terms } = wish;
@@ -85,6 +99,8 @@ export function toTask(id: string, row: TaskRow): Task {
     retry: wish.retry ?? null,
     debounce: wish.debounce ?? null,
     replace: wish.replace ?? null,
+    fairKey: wish.fairKey ?? null,
+    limits: wish.limits ?? null,
     by: row[2],
     creator: row[3],
     createdMs: row[4],
@@ -182,16 +198,29 @@ export interface Claim {
   readonly isVoid: boolean;
   /** Its handler has certainly not begun: the worker is to say so first. */
   readonly isOffer: boolean;
+  /** The keys of the concurrency limits in its task's `limits`. */
+  readonly moreKeys?: readonly string[] | undefined;
 }
 
 export type ClaimRow = ReturnType<typeof toClaimRow>;
 
-export function toClaimRow({ task, worker, cost, key, isVoid, isOffer }: Claim) {
-  return [task, worker, cost, key, isVoid, isOffer] as const;
+export function toClaimRow({ task, worker, cost, key, isVoid, isOffer, moreKeys }: Claim) {
+  if (moreKeys === undefined) return [task, worker, cost, key, isVoid, isOffer] as const;
+  return [task, worker, cost, key, isVoid, isOffer, moreKeys] as const;
 }
 
 export function toClaim(lease: string, token: number, row: ClaimRow): Claim {
-  return { lease, token, task: row[0], worker: row[1], cost: row[2], key: row[3], isVoid: row[4], isOffer: row[5] };
+  const claim = {
+    lease,
+    token,
+    task: row[0],
+    worker: row[1],
+    cost: row[2],
+    key: row[3],
+    isVoid: row[4],
+    isOffer: row[5],
+  };
+  return row.length === 6 ? claim : { ...claim, moreKeys: row[6] };
 }
 
 export type EndRow = readonly [stand: StandRow, message: string, by: string | null, result?: unknown];

@@ -13,6 +13,8 @@
  * TK9. No task of a paused type is assigned, and none that waits keeps a task of another type from its limits.
  * TK10. A task that was interrupted repeatedly takes all slots of its worker, so that a task that kills its process dies alone.
  * TK11. A task starts no attempt once a newer task has its type and its debounce or replace key.
+ * TK12. Fair keys take turns: a key gets no second task from a queue or a limit while another key has waited there since its first.
+ * TK13. Tasks with several limits never wait for each other in a circle.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
@@ -39,6 +41,7 @@ const DEFAULTS: TasksLimits = {
   claimTimeoutMs: 5_000,
   pushTimeoutMs: 10_000,
   tasksMax: 100_000,
+  reserveMax: 10_000,
   valueBytesMax: 65_536,
   ageingMs: 60_000,
   interruptionsMax: 5,
@@ -54,11 +57,19 @@ const DEFAULTS: TasksLimits = {
 const FLOW_CONTROL_VERSION = 3;
 /** The layout with tasks that are held for actors. A log has it once an actor has started a task. */
 const HANDOFFS_VERSION = 4;
+/** The layout with fair keys and several limits. A log has it once a task has used either. */
+const FAIRNESS_VERSION = 5;
 
 const HOST = { lease: "", caller: null };
 
 export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest, TaskAnswer, TaskNotice> {
-  const limits: TasksLimits = { ...DEFAULTS, deadMs: Math.max(DEFAULTS.deadMs, options.endedMs ?? 0), ...options };
+  const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
+  const limits: TasksLimits = {
+    ...DEFAULTS,
+    reserveMax,
+    deadMs: Math.max(DEFAULTS.deadMs, options.endedMs ?? 0),
+    ...options,
+  };
   const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
     const board = new Board(tables, { facts, limits, asker: HOST });
     act(board, about);
@@ -67,7 +78,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
   return {
     name: "tasks",
     version: 2,
-    latestVersion: HANDOFFS_VERSION,
+    latestVersion: FAIRNESS_VERSION,
     // A bulk operation or a resume is one small request, and a log's records may be smaller than TK7 assumes.
     maySpanRecords: true,
     // Version 1 had other rows: only a board that was never used is the same.
@@ -77,6 +88,7 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
       const outcome = answer(board, proposal.request);
       if ("refusal" in outcome) return outcome;
       const decision = concluded(board).answering(outcome);
+      if (board.usesFairness) return { ...decision, version: FAIRNESS_VERSION };
       if (board.usesHandoffs) return { ...decision, version: HANDOFFS_VERSION };
       return board.usesFlowControl ? { ...decision, version: FLOW_CONTROL_VERSION } : decision;
     },
@@ -101,6 +113,7 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return answerBatch(board, request.requests);
     case "task.create":
     case "task.add":
+    case "task.submit":
       return createTask(board, request.task);
     case "task.claim":
       return claimByHand(board, request);

@@ -77,8 +77,9 @@ export function checkLimits(options: HostingOptions): void {
   const { lockDelayMs, victim, ...locks } = record("locks", options.locks ?? {});
   if (lockDelayMs !== undefined) delayOrNone("locks.lockDelayMs", lockDelayMs);
   if (victim !== undefined) oneOf("locks.victim", victim, ["requester", "youngest"]);
-  const { trailMax, ...tasks } = record("tasks", options.tasks ?? {});
+  const { trailMax, reserveMax, ...tasks } = record("tasks", options.tasks ?? {});
   if (trailMax !== undefined && trailMax !== 0) positiveInteger("tasks.trailMax", trailMax);
+  if (reserveMax !== undefined && reserveMax !== 0) positiveInteger("tasks.reserveMax", reserveMax);
   for (const name of TASK_DELAYS) delay(`tasks.${name}`, tasks[name] ?? 1);
   for (const name of TASK_RETENTIONS) duration(`tasks.${name}`, (tasks as Record<string, number>)[name] ?? 1);
   if ((tasks.valueBytesMax ?? 0) > VALUE_BYTES_LIMIT) {

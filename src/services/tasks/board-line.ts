@@ -174,7 +174,8 @@ function settle(pending: Pending, outcome: TaskOutcome): void {
 
 /** Of the frequent ones only what users put in. */
 function bytesOf(request: TaskRequest): number {
-  if (request.type === "task.create" || request.type === "task.add") return weigh(request.task.input);
+  if (request.type === "task.create" || request.type === "task.add" || request.type === "task.submit")
+    return weigh(request.task.input);
   if (request.type === "task.claim" || request.type === "worker.ask") return 0;
   return weigh(request.type === "task.complete" ? request.result : request);
 }

@@ -1,6 +1,6 @@
 /** Creates tasks, each once, whatever becomes of the lease meanwhile. */
 import type { TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
-import { usesFlowControl } from "../../../machines/tasks/rows.js";
+import { usesFairness, usesFlowControl } from "../../../machines/tasks/rows.js";
 import { IdConflictError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { coreOf } from "../../node/core/endpoint-core.js";
@@ -71,7 +71,8 @@ export class TaskCreator {
   }
 }
 
-/** An older root rejects `task.add`, whereas it would accept `task.create` and ignore the terms that it does not know. */
+/** An older root rejects `task.add` or `task.submit`, whereas it would accept `task.create` and ignore the terms that it does not know. */
 function requestFor(task: TaskWish): TaskRequest {
+  if (usesFairness(task)) return { type: "task.submit", task };
   return { type: task.runAtMs !== undefined || usesFlowControl(task) ? "task.add" : "task.create", task };
 }

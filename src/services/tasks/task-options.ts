@@ -3,6 +3,7 @@ import type { Capabilities, LabelValue, Need, NeedRange, Needs } from "../../../
 import {
   type Debounce,
   INLINE_BYTES_MAX,
+  type RateLimit,
   type Replace,
   type TaskLimit,
   type TaskWish,
@@ -28,9 +29,11 @@ import {
   type TaskRateLimit,
   type TaskRetry,
   toDebounce,
+  toLimits,
   toRateLimit,
   toReplace,
   toRetryTerms,
+  withMergedLimits,
 } from "./task-policies.js";
 import { packValue } from "./task-values.js";
 
@@ -80,6 +83,13 @@ export interface TaskOptions {
   readonly limit?: TaskLimit;
   /** At most `max` handlers with this key start within any `perMs`. A task that waits for it holds no slot. @default none */
   readonly rateLimit?: TaskRateLimit;
+  /**
+   * Up to 8 limits that all apply, beside `limit` and `rateLimit`. One with `perMs` is a rate limit. If there are both
+   * kinds, list a tenant's limits before the shared ones. @default none
+   */
+  readonly limits?: readonly (TaskLimit | RateLimit)[];
+  /** Among the waiting tasks of a type, keys take turns, and `priority` orders the tasks of one key. @default one shared key */
+  readonly fairKey?: string;
   /** Collapses creations with the same type and key into one task with the latest input, until that task starts. */
   readonly debounce?: Debounce;
   /** Cancels the unfinished task with the same type and key, unless it is running. */
@@ -120,6 +130,8 @@ const TASK_CHECKS: Checks = {
   priority: toPriority,
   limit: toLimit,
   rateLimit: record,
+  limits: toLimits,
+  fairKey: taskName,
   debounce: toDebounce,
   replace: toReplace,
   delayMs: (option, value) => duration(option, value, 0),
@@ -156,7 +168,7 @@ export function toWish(options: TaskOptions): TaskWish {
     else wish[FIELDS[name] ?? name] = name === "rateLimit" ? toRateLimit(value as TaskRateLimit, wish.type) : value;
   }
   checkConflicts(options);
-  return wish;
+  return wish.limits === undefined ? wish : withMergedLimits(wish);
 }
 
 function checkConflicts(options: TaskOptions): void {

@@ -1,5 +1,6 @@
-/** Checks the options of a task that are objects: retry, rate limit, debounce and replace. All throw InvalidOptionError. */
-import type { Debounce, RateLimit, Replace, TaskWish } from "../../../machines/tasks/requests.js";
+/** Checks the options of a task that are objects: retry, limits, debounce and replace. All throw InvalidOptionError. */
+import type { Debounce, RateLimit, Replace, TaskLimit, TaskWish } from "../../../machines/tasks/requests.js";
+import { isRate } from "../../../machines/tasks/rows.js";
 import type { RetryPolicy } from "../../../machines/workflows/retry.js";
 import { InvalidOptionError } from "../../errors.js";
 import { atLeast, duration, flag, known, list, positiveInteger, record } from "../../option-checks.js";
@@ -19,6 +20,7 @@ export interface TaskRateLimit extends Omit<RateLimit, "key"> {
   readonly key?: string;
 }
 
+const LIMITS_MAX = 8;
 const RETRY_FIELDS = ["maxAttempts", "initialDelayMs", "maxDelayMs", "exponentialBase", "jitter", "nonRetryable"];
 
 /** The first two fields are stored under their older names, which every root understands. */
@@ -50,6 +52,35 @@ export function toRateLimit(rateLimit: TaskRateLimit, type: string): RateLimit {
     max: positiveInteger("rateLimit.max", max),
     perMs: duration("rateLimit.perMs", perMs),
   };
+}
+
+type Limit = TaskLimit | RateLimit;
+
+export function toLimits(option: string, limits: readonly Limit[]): readonly Limit[] {
+  if (list(option, limits).length > LIMITS_MAX)
+    throw new InvalidOptionError(option, limits, `at most ${LIMITS_MAX} limits`);
+  return Array.from(limits, (limit, index) => {
+    const name = `${option}[${index}]`;
+    known(name, record(name, limit), ["key", "max", "perMs"]);
+    const { key, max, perMs }: TaskLimit & Partial<RateLimit> = limit;
+    const checked = { key: taskName(`${name}.key`, key), max: positiveInteger(`${name}.max`, max) };
+    return perMs === undefined ? checked : { ...checked, perMs: duration(`${name}.perMs`, perMs) };
+  });
+}
+
+/**
+ * Moves `limit` and `rateLimit` into `limits`, unless that is empty. A task keeps the limits that it has passed while it
+ * waits for the next, so within each kind the tightest goes first: a tenant at its limit then holds none of the total.
+ */
+export function withMergedLimits({ limits, ...wish }: TaskWish): TaskWish {
+  if (!limits?.length) return wish;
+  const { limit, rateLimit, ...rest } = wish;
+  const all = [...limits, limit ?? [], rateLimit ?? []].flat();
+  const rates = all.filter(isRate).toSorted((one, other) => one.max / one.perMs - other.max / other.perMs);
+  const permits = all.filter((each) => !isRate(each)).toSorted((one, other) => one.max - other.max);
+  if ([rates, permits].some((kind) => new Set(kind.map(({ key }) => key)).size < kind.length))
+    throw new InvalidOptionError("limits", all, "limits of which no two have the same kind and key");
+  return { ...rest, limits: all.map((each) => (isRate(each) ? rates : permits).shift() as Limit) };
 }
 
 export function toDebounce(option: string, debounce: Debounce): Debounce {

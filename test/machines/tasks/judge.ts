@@ -1,8 +1,9 @@
 /** What must hold of the board after every step, found by looking at everything: as the machine itself never does. */
 import type { Worker } from "../../../machines/tasks/board.js";
 import { missingLabel } from "../../../machines/tasks/fitting.js";
+import { type Gate, gateOf, gateWaitOf, linesAt } from "../../../machines/tasks/limit-lines.js";
 import type { RateLimit } from "../../../machines/tasks/requests.js";
-import type { Stand, Task } from "../../../machines/tasks/rows.js";
+import { isRate, limitsOf, type Stand, type Task } from "../../../machines/tasks/rows.js";
 import type { TaskBoard } from "./kit.js";
 
 export function judge(board: TaskBoard): void {
@@ -10,7 +11,7 @@ export function judge(board: TaskBoard): void {
     ...oneToken(board),
     ...noIdleness(board),
     ...limits(board),
-    ...rates(board),
+    ...noDeadlock(board),
     ...pauses(board),
     ...loads(board),
   ];
@@ -55,55 +56,68 @@ function isAble(worker: Worker, { type, needs, cost, worker: only }: Task): bool
   return isNamed && hasAll && cost <= worker.slots && worker.types.includes(type);
 }
 
-/** TK4 */
+/** The limits that a task holds while it does not run. */
+function heldBy(board: TaskBoard, id: string, { state }: Stand): readonly Gate[] {
+  const task = board.task(id);
+  if (state === "waiting") return limitsOf(task).map(gateOf);
+  const isThrottled = board.tables.get(`throttled ${task.rateLimit?.key}`, id) !== undefined;
+  if (isThrottled && task.limit !== null) return [gateOf(task.limit)];
+  return gateWaitOf(board.view, id)?.[1] ?? [];
+}
+
+/** TK4 and TK8: each permit and allowance in use belongs to a task, a claim or an open window. */
 function* limits(board: TaskBoard): Iterable<string> {
-  const keys = new Set(board.stands.map(([id]) => board.task(id).limit?.key ?? ""));
-  for (const key of keys) {
-    if (key === "") continue;
-    const own = board.stands.filter(([id]) => board.task(id).limit?.key === key);
-    const max = Math.max(...own.map(([id]) => board.task(id).limit?.max ?? 0));
-    const running = board.claims.filter((claim) => claim.key === key).length;
-    const next = own.filter(([id, { state }]) => state === "waiting" || isThrottled(board, id)).length;
-    const permits = Number(board.tables.get("permits", key) ?? 0);
-    if (running > max) yield `${running} with the key ${key} run, and ${max} may`;
-    if (permits !== running + next) yield `${permits} permits for ${key}, but ${running} run and ${next} are next`;
-    const held = board.rows(`limited ${key}`).map(([id]) => board.task(id).limit?.max ?? 0);
-    if (held.length > 0 && permits < Math.min(...held)) yield `${held.length} wait for ${key}, which is free`;
+  const { stands, view } = board;
+  const held = stands.flatMap(([id, stand]) => heldBy(board, id, stand));
+  const all = stands.flatMap(([id]) => limitsOf(board.task(id)));
+  for (const [gate, limit] of new Map(all.map((each) => [gateOf(each), each]))) {
+    const { key } = limit;
+    const maxes = all.filter((each) => gateOf(each) === gate).map(({ max }) => max);
+    const started = isRate(limit) ? startsOf(board, key) : claimsOf(board, key);
+    const next = held.filter((each) => each === gate).length;
+    const used = Number(board.tables.get(isRate(limit) ? "allowances" : "permits", key) ?? 0);
+    if (used > Math.max(...maxes)) yield `${used} use ${gate}, and ${Math.max(...maxes)} may`;
+    if (used !== started + next) yield `${used} use ${gate}, but ${started} have started and ${next} are next`;
+    if (used < Math.min(...maxes) && linesAt(view, gate).length > 0) yield `tasks wait for ${gate}, which is free`;
   }
 }
 
-function isThrottled(board: TaskBoard, id: string): boolean {
-  return board.tables.get(`throttled ${board.task(id).rateLimit?.key}`, id) !== undefined;
+function claimsOf(board: TaskBoard, key: string): number {
+  return board.claims.filter((claim) => claim.key === key || claim.moreKeys?.includes(key) === true).length;
 }
 
-/** TK8: every allowance in use belongs to a waiting task, an unreported start or an open window. */
-function* rates(board: TaskBoard): Iterable<string> {
-  const limitsByKey = new Map(board.stands.map(([id]) => board.task(id).rateLimit).map((each) => [each?.key, each]));
-  for (const [key, rateLimit] of limitsByKey) {
-    if (key === undefined || rateLimit === null) continue;
-    const waiting = board.stands.filter(
-      ([id, { state }]) => state === "waiting" && board.task(id).rateLimit?.key === key,
-    );
-    const starting = board.rows("starting").filter(([, row]) => (row as RateLimit).key === key);
-    const windows = board.rows("cooling").map(([, row]) => row as [string, number]);
-    const cooling = windows.reduce((sum, [each, count]) => sum + (each === key ? count : 0), 0);
-    const used = Number(board.tables.get("allowances", key) ?? 0);
-    if (used !== waiting.length + starting.length + cooling || used > rateLimit.max)
-      yield `${used} allowances of ${key} are in use`;
-    if (used < rateLimit.max && board.tables.size(`throttled ${key}`) > 0) yield `tasks wait for ${key}, which is free`;
+function startsOf(board: TaskBoard, key: string): number {
+  const starting = board.rows("starting").flatMap(([, row]) => row as RateLimit | RateLimit[]);
+  const windows = board.rows("cooling").map(([, row]) => row as [string, number]);
+  const cooling = windows.reduce((sum, [each, count]) => sum + (each === key ? count : 0), 0);
+  return starting.filter((each) => each.key === key).length + cooling;
+}
+
+/** TK13: waits at a gate whose holders wait for nothing will end. Without them, no wait may be left. */
+function* noDeadlock(board: TaskBoard): Iterable<string> {
+  let waits = board.stands.flatMap(([id, stand]) => {
+    if (stand.state !== "limited") return [];
+    const gate = gateWaitOf(board.view, id)?.[0] ?? `throttle ${board.task(id).rateLimit?.key}`;
+    return heldBy(board, id, stand).map((held) => ({ id, held, gate }));
+  });
+  for (let rounds = waits.length; rounds > 0; rounds -= 1) {
+    const held = new Set<string>(waits.map((wait) => wait.held));
+    waits = waits.filter(({ gate }) => held.has(gate));
   }
+  if (waits.length > 0) yield `${waits.map(({ id }) => id).join(", ")} wait for each other`;
 }
 
 /** TK9, and every limited task waits in exactly one place. */
 function* pauses(board: TaskBoard): Iterable<string> {
   for (const [id, { state }] of board.stands) {
-    const { type, limit, rateLimit } = board.task(id);
+    const task = board.task(id);
+    const { type, limit, rateLimit } = task;
     const isPaused = board.view.isPaused(type);
-    const tables = [`parked ${type}`, `limited ${limit?.key}`, `throttled ${rateLimit?.key}`];
+    const tables = [`parked ${type}`, `limited ${limit?.key}`, `throttled ${rateLimit?.key}`, "at gate"];
     const places = tables.filter((table) => board.tables.get(table, id) !== undefined);
     if (places.length !== Number(state === "limited")) yield `${id} is ${state}, and waits in [${places.join()}]`;
     if (places[0] === tables[0] && !isPaused) yield `${id} is parked, and ${type} is not paused`;
-    if (isPaused && state === "waiting" && (limit ?? rateLimit) !== null) yield `${id} is paused, and holds its limits`;
+    if (isPaused && state === "waiting" && limitsOf(task).length > 0) yield `${id} is paused, and holds its limits`;
   }
 }
 

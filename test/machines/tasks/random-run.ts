@@ -13,7 +13,14 @@ const which = fc.nat(50);
 
 const SLOTS: Readonly<Record<string, number>> = { a: 1, a2: 3, b: 2, c: 3 };
 
+const OWN = { key: "m", max: 1 };
+const RATE = { key: "q", max: 2, perMs: 10 };
+const K = { key: "k", max: 1 };
+const R = { key: "r", max: 1, perMs: 10 };
+
 const wish = fc.record({
+  fairKey: fc.constantFrom(null, null, null, "x", "y"),
+  limits: fc.constantFrom(null, null, null, null, null, [OWN, RATE], [RATE, OWN], [R, K], [K, OWN], [OWN, R, K]),
   type,
   needs,
   prefers: needs,
@@ -104,7 +111,10 @@ export class RandomRun {
       case "register":
         return void board.register(happened.worker, { ...happened, slots: SLOTS[happened.worker] ?? 1 });
       case "create":
-        return void board.create(`t${(this.#created += 1)}`, happened.wish);
+        return void board.create(`t${(this.#created += 1)}`, {
+          ...happened.wish,
+          ...(happened.wish.limits !== null && { limit: null, rateLimit: null }),
+        });
       case "pass":
         return board.pass(happened.ms);
       case "leave":

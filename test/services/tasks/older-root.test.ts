@@ -6,8 +6,8 @@ import { MachineSteps } from "../../../src/log/machine-steps.js";
 import { refusedError } from "../../../src/services/tasks/board-line.js";
 import { TaskBoard } from "../../machines/tasks/kit.js";
 
-/** Whether a machine that knows only version 2 can take over after this request. */
-function isOpenAfter(request: TaskRequest): boolean {
+/** Whether a machine that knows only this version can take over after this request. */
+function isOpenAfter(request: TaskRequest, latestVersion = 2): boolean {
   const { tables, facts } = new TaskBoard();
   const current = new MachineSteps(createTasks());
   for (const change of current.begin("log", tables, facts).changes ?? []) tables.apply(change);
@@ -15,7 +15,7 @@ function isOpenAfter(request: TaskRequest): boolean {
     tables.apply(change);
   expect(current.begin("log", tables, facts).changes).toEqual([]);
   try {
-    new MachineSteps({ ...createTasks(), latestVersion: 2 }).begin("log", tables, facts);
+    new MachineSteps({ ...createTasks(), latestVersion }).begin("log", tables, facts);
     return true;
   } catch (error) {
     expect(error).toMatchObject({ code: "LOG_TOO_NEW" });
@@ -31,6 +31,14 @@ test.for<readonly [object, boolean]>([
   [{ retry: { jitter: 1 } }, false],
 ])("after a task with %j an older root can take over: %s", ([terms, isOpen]) => {
   expect(isOpenAfter({ type: "task.add", task: { id: "x", type: "t", ...terms } })).toBe(isOpen);
+});
+
+test.for<readonly [object, boolean]>([
+  [{ limit: { key: "k", max: 1 }, rateLimit: { key: "k", max: 1, perMs: 1 } }, true],
+  [{ fairKey: "k" }, false],
+  [{ limits: [{ key: "k", max: 1 }] }, false],
+])("after a task with %j a root without fair keys can take over: %s", ([terms, isOpen]) => {
+  expect(isOpenAfter({ type: "task.submit", task: { id: "x", type: "t", ...terms } }, 4)).toBe(isOpen);
 });
 
 test("after a pause an older root stands back", () => {

@@ -5,11 +5,12 @@ import type { Leaf, Stage } from "../../simulation/stage.js";
 import { claimsDuringPauses, FlowUsers } from "./flow-users.js";
 import { Jobs } from "./jobs.js";
 import { Races } from "./races.js";
+import { exceededLimits, skippedTurns, Tenants } from "./tenants.js";
 
 /** What may become of an operation while there are faults. */
 const EXPECTED = /^(LEASE_LOST|WAIT_TIMED_OUT|NODE_ENDED|REQUEST_REFUSED.*(UNKNOWN_WORKER|NO_ROOM))/;
 const NO_TRANSITIONS: ReadonlySet<string> = new Set(["task.progressed", "task.claimLost", "task.debounced"]);
-const WORKERS_OF_LEAF = 5;
+const WORKERS_OF_LEAF = 6;
 
 export class BoardUsers {
   /** Nobody begins anything new. */
@@ -19,6 +20,7 @@ export class BoardUsers {
   readonly #jobs: Jobs;
   readonly #races: Races;
   readonly #flow: FlowUsers;
+  readonly #tenants: Tenants;
   /** Numbers of the entries that have reached the sink; null in a run without one. */
   readonly #witnessed: Set<number> | null;
 
@@ -27,6 +29,7 @@ export class BoardUsers {
     this.#jobs = new Jobs(stage);
     this.#races = new Races(stage);
     this.#flow = new FlowUsers(stage);
+    this.#tenants = new Tenants(stage);
     this.#witnessed = stage.random() < 0.25 ? new Set() : null;
   }
 
@@ -40,6 +43,7 @@ export class BoardUsers {
     void this.#try(board.work({}, { types: ["race"] }).then((worker) => this.#use(leaf, worker)));
     void this.#try(board.work({}, { types: ["pulled"] }).then((worker) => this.#pull(worker)));
     void this.#try(this.#flow.work(leaf));
+    void this.#try(this.#tenants.work(leaf));
     const sink = async (entries: readonly TrailEntry[]): Promise<void> => {
       await leaf.pause(700);
       for (const { number } of entries) this.#witnessed?.add(number);
@@ -56,6 +60,7 @@ export class BoardUsers {
         this.#jobs.create(leaf),
         this.#races.race(leaf, racer),
         this.#flow.act(leaf),
+        this.#tenants.act(leaf),
         ...pulled,
       ];
       await Promise.all(acts.map((act) => this.#try(act)));
@@ -85,14 +90,15 @@ export class BoardUsers {
     const isIdle = stats.used === 0 && stats.tasks.running + stats.tasks.delayed === 0;
     if (!isIdle || stats.workers !== leaves * WORKERS_OF_LEAF)
       return [`the board does not come to rest: ${JSON.stringify(stats)}`];
-    const [waiting, jobs, flow, trail] = await Promise.all([
+    const [waiting, jobs, flow, tenants, trail] = await Promise.all([
       board.list({ state: "waiting" }),
       this.#jobs.faults(leaf),
       this.#flow.faults(leaf),
+      this.#tenants.faults(leaf),
       this.#trailFaults(leaf),
     ]);
     const pulled = waiting.filter(({ type }) => type === "pulled").map(({ id }) => `nobody pulls ${id}`);
-    return [...pulled, ...jobs, ...flow, ...trail, ...this.#races.faults()];
+    return [...pulled, ...jobs, ...flow, ...tenants, ...trail, ...this.#races.faults()];
   }
 
   /** It forgets the ended tasks, so it comes after `faults`. */
@@ -119,6 +125,11 @@ export class BoardUsers {
       if (isWrong || before?.what === "task.completed") return [`${task}: ${what} after ${before?.what}`];
       latest.set(task, entry);
     }
-    return [...claimsDuringPauses(entries), ...this.#flow.claimsAfterSuccessors(entries)];
+    return [
+      ...claimsDuringPauses(entries),
+      ...this.#flow.claimsAfterSuccessors(entries),
+      ...skippedTurns(entries),
+      ...exceededLimits(entries),
+    ];
   }
 }

@@ -263,6 +263,27 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     find: 'packResult("result", value)',
     replace: '(await import("./task-values.js")).packValue("result", value)',
   },
+  {
+    name: "turn-never-ends",
+    bug: "a fair key keeps its turn for as long as it has tasks",
+    file: "machines/tasks/claims.ts",
+    find: "if (turn) endTurn(board, turn);",
+    replace: "",
+  },
+  {
+    name: "later-limits-ignored",
+    bug: "a task that has passed one limit goes past the next, although that is full",
+    file: "machines/tasks/admission.ts",
+    find: "return waitAt(board, task, gate, held);",
+    replace: "if (held.length === 0) return waitAt(board, task, gate, held); else take(board, { ...limit, max: 99 });",
+  },
+  {
+    name: "limits-deadlock",
+    bug: "tasks that pass the same limits in different orders wait for each other",
+    file: "machines/tasks/admission.ts",
+    find: "mayDeadlock(board, [gate, held]);",
+    replace: "false;",
+  },
 ];
 
 export const BOARD_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({

@@ -1,0 +1,109 @@
+/**
+ * Where a task with a fair key or with several limits waits for one of its limits.
+ *
+ * A gate names a limit by its kind and key. `lines <gate>` has its lines (see `turns.ts`), one for each priority. A task
+ * keeps the gates that it has passed while it waits at the next: `at gate` has both for each task. `awaits <gate>` counts,
+ * by the gate at which they wait, the tasks that hold a gate. That graph has no cycle (TK13).
+ *
+ * Other tasks wait in `limited <key>` and `throttled <key>`, which count as one more line of the gate.
+ */
+import { type Board, weigh } from "./board.js";
+import { throttledTable } from "./rate-limits.js";
+import type { RateLimit, TaskLimit } from "./requests.js";
+import { isRate, limitsOf, type Task } from "./rows.js";
+import { joinTurns, leaveTurns, nextTurn, type Turn } from "./turns.js";
+
+/** Also the key of the alarm that goes on with the gate's tasks. */
+export type Gate = `${"permit" | "throttle"} ${string}`;
+
+export type GateWait = readonly [gate: Gate, held: readonly Gate[]];
+
+const AT_GATE = "at gate";
+
+export function gateOf(limit: TaskLimit | RateLimit): Gate {
+  return isRate(limit) ? `throttle ${limit.key}` : `permit ${limit.key}`;
+}
+
+export function keyOfGate(gate: Gate): string {
+  return gate.slice(gate.indexOf(" ") + 1);
+}
+
+export function isRateGate(gate: Gate): boolean {
+  return gate.startsWith("throttle ");
+}
+
+/** The task must have a limit with this gate. */
+export function limitAt(task: Task, gate: Gate): TaskLimit | RateLimit {
+  return limitsOf(task).find((limit) => gateOf(limit) === gate) as TaskLimit | RateLimit;
+}
+
+export function gateWaitOf(board: Board, id: string): GateWait | undefined {
+  return board.get(AT_GATE, id) as GateWait | undefined;
+}
+
+export function hasLines(board: Board, gate: Gate): boolean {
+  return board.size(AT_GATE) > 0 && board.size(`lines ${gate}`) > 0;
+}
+
+export function lineOf({ priority, fairKey }: Task, gate: Gate): string {
+  return `line ${priority} ${fairKey !== null} ${gate}`;
+}
+
+function plainLine(gate: Gate): string {
+  return isRateGate(gate) ? throttledTable(keyOfGate(gate)) : `limited ${keyOfGate(gate)}`;
+}
+
+/** Those in which tasks wait. */
+export function linesAt(board: Board, gate: Gate): readonly string[] {
+  const lines = Array.from(board.entries(`lines ${gate}`), ([line]) => line);
+  return board.size(plainLine(gate)) === 0 ? lines : [plainLine(gate), ...lines];
+}
+
+export function nextAt(board: Board, gate: Gate): Turn | null {
+  return nextTurn(board, linesAt(board, gate));
+}
+
+export function joinLine(board: Board, task: Task, wait: GateWait): void {
+  const [gate] = wait;
+  const line = lineOf(task, gate);
+  if (board.size(line) === 0) board.set(`lines ${gate}`, line, true);
+  if (task.fairKey === null) board.set(line, task.id, true);
+  else joinTurns(board, line, task.id, task.fairKey);
+  board.set(AT_GATE, task.id, wait);
+  board.count(weigh(wait));
+  countWait(board, wait, 1);
+}
+
+/** Returns the gates that the task holds, or null if it was in the gate's plain line. */
+export function leaveLine(board: Board, task: Task, gate: Gate): readonly Gate[] | null {
+  const wait = gateWaitOf(board, task.id);
+  const line = wait === undefined ? plainLine(gate) : lineOf(task, gate);
+  leaveTurns(board, line, task.id);
+  board.delete(line, task.id);
+  if (wait === undefined) return null;
+  if (board.size(line) === 0) board.delete(`lines ${gate}`, line);
+  board.delete(AT_GATE, task.id);
+  countWait(board, wait, -1);
+  return wait[1];
+}
+
+function countWait(board: Board, [gate, held]: GateWait, change: number): void {
+  for (const each of held) {
+    const count = Number(board.get(`awaits ${each}`, gate) ?? 0) + change;
+    board.set(`awaits ${each}`, gate, count === 0 ? undefined : count);
+  }
+}
+
+/** Whether a task holds this gate while it waits at another. */
+export function isHeldInLine(board: Board, gate: Gate): boolean {
+  return board.size(AT_GATE) > 0 && board.size(`awaits ${gate}`) > 0;
+}
+
+/** Whether this wait could close a cycle. Tasks in `throttled <key>` may hold a permit that the graph does not show. */
+export function mayDeadlock(board: Board, [gate, held]: GateWait): boolean {
+  if (held.length === 0) return false;
+  if (held.some((each) => isRateGate(each) && board.size(plainLine(each)) > 0)) return true;
+  const reached = new Set<string>([gate]);
+  for (const from of reached) for (const [to] of board.entries(`awaits ${from}`)) reached.add(to);
+  return held.some((each) => reached.has(each));
+}
