@@ -1,6 +1,7 @@
 /** The requests, answers and notices of the schedules machine. */
 import type { Refusal } from "../state/log-machine.js";
 import type { TaskWish } from "../tasks/requests.js";
+import { usesFairness } from "../tasks/rows.js";
 
 /** The machine's name. The prefix keeps it apart from a user's own machine called "schedules". */
 export const SCHEDULES = "ft-schedules";
@@ -34,6 +35,11 @@ export interface ScheduleSpec {
   readonly overlap: OverlapPolicy;
   readonly missed: MissedPolicy;
   readonly graceMs: number;
+}
+
+/** Whether a root that knows only format 1 would ignore options of the schedule's task. */
+export function hasFairTask({ target }: ScheduleSpec): boolean {
+  return target.kind === "task" && usesFairness(target.wish);
 }
 
 /** One firing of a schedule. */
@@ -118,7 +124,8 @@ export type DeliveryOutcome =
 
 export type ScheduleRequest =
   | {
-      readonly type: "schedule.declare";
+      /** `schedule.submit` is for a task with a fair key or several limits, which an older root would ignore. */
+      readonly type: "schedule.declare" | "schedule.submit";
       readonly name: string;
       readonly spec: ScheduleSpec;
       readonly isPaused: boolean;

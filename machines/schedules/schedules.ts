@@ -14,6 +14,7 @@ import { freeDispatchers, hasDispatcher, join, leave, noDispatcher } from "./dis
 import { hasFired } from "./fired-ticks.js";
 import { healthOf } from "./health.js";
 import {
+  hasFairTask,
   type ScheduleAnswer,
   type ScheduleNotice,
   type ScheduleRefusal,
@@ -28,7 +29,7 @@ import {
 import { freshCursor } from "./rewinding.js";
 import { Scheduler } from "./scheduler.js";
 import { listSchedules, summaryOf } from "./summaries.js";
-import { FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
+import { FAIR_FORMAT, FORMAT, ScheduleTables, type SpecRow } from "./tables.js";
 
 type Of<Type extends ScheduleRequest["type"]> = Extract<ScheduleRequest, { readonly type: Type }>;
 type Outcome = ScheduleAnswer | { readonly refusal: Refusal };
@@ -119,6 +120,7 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   const spec = tables.spec(name);
   switch (request.type) {
     case "schedule.declare":
+    case "schedule.submit":
       return declare(scheduler, request, caller, max);
     case "schedule.get":
       return described(tables, name);
@@ -141,11 +143,16 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   }
 }
 
-function declare(scheduler: Scheduler, request: Of<"schedule.declare">, caller: string | null, max: number): Outcome {
+function declare(
+  scheduler: Scheduler,
+  request: Of<"schedule.declare" | "schedule.submit">,
+  caller: string | null,
+  max: number,
+): Outcome {
   const { tables } = scheduler;
   const { name, spec } = request;
   const before = tables.spec(name);
-  const row: SpecRow = { ...spec, format: FORMAT, declaredBy: caller };
+  const row: SpecRow = { ...spec, format: hasFairTask(spec) ? FAIR_FORMAT : FORMAT, declaredBy: caller };
   if (before !== undefined && isSameData({ ...before, declaredBy: caller }, row)) return described(tables, name); // ZS4
   if (before === undefined && tables.size("specs") >= max) {
     const message = `cannot declare ${name}: the limit of ${max} schedules is reached; remove some, or raise schedules.schedulesMax at the root`;

@@ -11,6 +11,8 @@ import { STORE_HOST } from "../store/requests.js";
 import type { DeliveryWork, ScheduleNotice, ScheduleReport, ScheduleSpec, Tick, TickRecord } from "./requests.js";
 
 export const FORMAT = 1;
+/** The format of a spec whose task has a fair key or several limits. */
+export const FAIR_FORMAT = 2;
 
 export interface SpecRow extends ScheduleSpec {
   readonly format: number;
@@ -103,7 +105,8 @@ export class ScheduleTables extends Draft<ScheduleNotice | ScheduleReport> {
 
   /** Whether a later release has written one of the schedule's rows. */
   isTooNew(name: string): boolean {
-    return [this.spec(name), this.state(name), this.delivery(name)].some((row) => (row?.format ?? 0) > FORMAT);
+    if ((this.spec(name)?.format ?? 0) > FAIR_FORMAT) return true;
+    return [this.state(name), this.delivery(name)].some((row) => (row?.format ?? 0) > FORMAT);
   }
 
   update(name: string, change: Partial<StateRow>): void {

@@ -1,5 +1,5 @@
 /** The public API of schedules: tasks and workflow runs that start by a cron expression or at an interval. */
-import type { ScheduleRequest, ScheduleSummary } from "../../../machines/schedules/requests.js";
+import { hasFairTask, type ScheduleRequest, type ScheduleSummary } from "../../../machines/schedules/requests.js";
 import { type WaitOptions, withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
@@ -126,7 +126,8 @@ class SchedulesOfNode implements Schedules {
       await rejectAmbiguousZone(spec.timing, () => this.#get(name, until));
       this.#warnings.warn(name, spec.timing);
       await this.#dispatcher?.joined;
-      return this.#change({ type: "schedule.declare", name, spec, isPaused: options.isPaused ?? false }, until);
+      const type = hasFairTask(spec) ? "schedule.submit" : "schedule.declare";
+      return this.#change({ type, name, spec, isPaused: options.isPaused ?? false }, until);
     });
   }
 

@@ -118,6 +118,17 @@ describe("stored rows", () => {
     expect(host.deliveries).toMatchObject([{ lease: "9", work: { phase: "start", createdMs: 7 } }]);
   });
 
+  test("of format 2 open, and only a task with a fair key or limits is stored in it", () => {
+    const host = MachineHost.from(readFileSync(new URL("format-2.json", import.meta.url), "utf8"));
+    host.advance(HOUR);
+    const [id = ""] = host.createdTasks;
+    expect(host.tables.get("tasks.tasks", id)).toContainEqual(expect.objectContaining({ fairKey: "a" }));
+    declare(host, "plain", {});
+    declare(host, "fair", { target: { ...TASK, wish: { ...TASK.wish, fairKey: "b" } } });
+    const specs = ["plain", "fair"].map((name) => host.tables.get(`${SCHEDULES}.specs`, name));
+    expect(specs).toMatchObject([{ format: 1 }, { format: 2 }]);
+  });
+
   test("with a time zone that this root lacks show the problem, and hold up no other schedule", () => {
     const host = MachineHost.from(FORMAT_1.replace("Europe/Berlin", "Mars/Olympus"));
     declare(host, "other", { timing: { cron: "0 1 * * *", timeZone: "UTC" } });
