@@ -28,7 +28,8 @@ const EXPLAIN = {
     const { attempts, interruptions } = facts;
     const counts =
       attempts + interruptions === 0 ? [] : [`failed attempts: ${attempts}, interruptions: ${interruptions}`];
-    return { facts, lines: [facts.explanation, ...counts, ...failures] };
+    const fairKey = facts.fairKey === undefined ? [] : [`fair key: ${facts.fairKey}`];
+    return { facts, lines: [facts.explanation, ...fairKey, ...counts, ...failures] };
   },
 
   async lock({ endpoint, within }: Source, name: string): Promise<Explanation> {

@@ -246,6 +246,7 @@ function About({ task }: { task: Read<"task"> }) {
           Due: typeof task.dueMs === "number" && <Deadline atMs={task.dueMs} />,
           Worker: task.worker,
           Priority: task.priority,
+          "Fair key": task.fairKey,
           Slots: task.cost,
           "Failed attempts": `${task.attempts} of ${task.attemptsMax}`,
           Interruptions: task.interruptions,
