@@ -22,12 +22,12 @@ export async function measureRivals(stage: Stage, measure: Measure): Promise<voi
   ];
   const processes: AsyncDisposable[] = [];
   await using _ = { [Symbol.asyncDispose]: () => together(...processes)[Symbol.asyncDispose]() };
-  const addPeer = async <Methods>(
-    peer: string,
-    load: (stage: Stage, pair: readonly Methods[]) => Promise<readonly Reading[]>,
-  ): Promise<void> => {
-    const start = async (): Promise<Remote<Methods>> => {
-      const started = await forkRemote<Methods>(PEER, { peer, connectionString: stage.connectionString });
+  const addPeer = async (peer: string, load: typeof steps | typeof tasks): Promise<void> => {
+    const start = async (): Promise<Remote<RunsWorkflows & RunsJobs>> => {
+      const started = await forkRemote<RunsWorkflows & RunsJobs>(PEER, {
+        peer,
+        connectionString: stage.connectionString,
+      });
       processes.push(started);
       return started;
     };

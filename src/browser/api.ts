@@ -59,6 +59,7 @@ export interface LoadedSnapshot<Kind extends KindTypes = UntypedKind> extends Sn
 export interface EmptySnapshot<Kind extends KindTypes = UntypedKind> extends SnapshotBase<Kind> {
   readonly status: "loading" | "failed";
   readonly value: undefined;
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- only while the kind is a type parameter
   readonly context: Partial<Kind["context"]>;
   readonly output?: undefined;
   /** Why the status is `failed`. */

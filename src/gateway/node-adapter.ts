@@ -75,7 +75,7 @@ function collect(incoming: NodeRequest, buffer: BodyBuffer, signal: AbortSignal)
     const end = (error?: unknown): void => {
       incoming.off("data", add);
       stopWaiting();
-      if (error) reject(error as Error);
+      if (error) reject(error);
       else resolve();
     };
     const add = (piece: Uint8Array): void => {

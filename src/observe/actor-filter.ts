@@ -59,7 +59,7 @@ function fieldOf(name: string, pair: string): readonly [string, IndexValue] {
 function timeParam(name: string, given: string): number {
   const [, day = ""] = TIME.exec(param.text(name, given)) ?? [];
   // `Date.parse` would take February 31 for a day in March.
-  const isDay = new Date(day).toJSON()?.startsWith(day) === true;
+  const isDay = !Number.isNaN(Date.parse(day)) && new Date(day).toISOString().startsWith(day);
   if (isDay && Date.parse(given) >= 0) return Date.parse(given);
   throw new InvalidOptionError(name, given, "a date, or a time with its zone, such as 2026-03-01 or 2026-03-01T08:00Z");
 }

@@ -187,7 +187,8 @@ describe("bad input", () => {
       "415 UNSUPPORTED_MEDIA_TYPE",
     );
     const headers = { authorization: "ann", "content-type": "application/json" };
-    const endless = new Request(url, { method: "POST", headers, body: new ReadableStream(), duplex: "half" });
+    const init = { method: "POST", headers, body: new ReadableStream(), duplex: "half" };
+    const endless = new Request(url, init);
     expect(await outcomeOf(gateway.fetch(endless))).toBe("408 REQUEST_TIMEOUT");
   });
 
@@ -231,7 +232,7 @@ describe("bad input", () => {
 it.each([
   [() => expose(chat, {} as never), "allow must be a function"],
   [() => expose(chat, { allow: () => true, emit: [] } as never), "did you mean emits"],
-  [() => expose(chat, { allow: () => true, events: { ask: false } } as never), "events.ask must be true or"],
+  [() => expose(chat, { allow: () => true, events: { ask: false } }), "events.ask must be true or"],
   [() => expose(chat, { allow: () => true, emits: ["*"] }), "emits[0] must be"],
   [
     () => actorGateway(app, { authenticate: () => null, kinds: [chat as never] }),

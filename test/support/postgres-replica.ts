@@ -55,7 +55,10 @@ async function copyOf(programs: string, primary: Postgres): Promise<string> {
 }
 
 /** Runs one statement on a connection of its own, and returns the rows. */
-export async function queryOnce<Row extends object>({ connectionString }: Postgres, text: string): Promise<Row[]> {
+export async function queryOnce<Row extends object>(
+  { connectionString }: Pick<Postgres, "connectionString">,
+  text: string,
+): Promise<Row[]> {
   const client = new Client({ connectionString }).on("error", () => {});
   await client.connect();
   try {

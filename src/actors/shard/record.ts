@@ -11,7 +11,7 @@ import type { ActorStatus, ActorSummary, StoredActor } from "../state/state.js";
 import { type Recent, type RecentEvents, toRecentEvents, writeRecentEvents } from "./recent-events.js";
 
 /** The version of the row's layout, and the format of the snapshot in it. */
-export const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
+const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
 
 /** The layout of an actor that waits for tasks or runs. Earlier releases leave such a row alone. */
 const HANDOFF_ROW_FORMAT = `2:${SNAPSHOT_FORMAT}`;

@@ -10,7 +10,7 @@ export interface HandlerRun {
   hasEnded: boolean;
 }
 
-/** What must hold at every step; see docs/guides/testing.md. */
+/** What must hold at every step. */
 export type Invariant =
   | "one-live-epoch"
   | "no-stale-effect"

@@ -14,7 +14,7 @@ function paymentKind(charge: () => Promise<void> = async () => {}, version = "1"
   const machine = createMachine({
     id: "payment",
     version,
-    context: ({ input }) => ({ region: input as unknown as string }),
+    context: ({ input }) => ({ region: input }),
     initial: "open",
     on: { move: { actions: assign({ region: "east" }) } },
     states: {

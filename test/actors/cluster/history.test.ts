@@ -20,7 +20,7 @@ const config = {
   on: {
     note: { actions: assign({ last: ({ event }: { event: AnyEventObject }) => event["card"] as unknown }) },
     tell: { actions: sendToActor("order", "a", { type: "note", card: "told" }) },
-    remind: { actions: raise({ type: "note", card: "late" }, { delay: 10 }) },
+    remind: { actions: raise({ type: "note", card: "late" } as never, { delay: 10 }) },
     fail: { actions: fail },
   },
   states: {
@@ -198,7 +198,8 @@ it("rejects wrong options, and a storage that keeps no history", async () => {
   expect(() => kindOf(true as never)).toThrow("history must be");
   const cluster = new Cluster();
   const open: ActorState["open"] = async (...args) => {
-    const { prepareHistory: _, ...store } = await cluster.state.open(...args);
+    const store = { ...(await cluster.state.open(...args)) };
+    delete store.prepareHistory;
     return store;
   };
   const state = { ...cluster.state, open };

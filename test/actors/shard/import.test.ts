@@ -165,7 +165,7 @@ it("restores a child's reference to the top machine only if it has the actor's i
   const { createActor, createMachine, sendTo } = current;
   const child = createMachine({
     context: ({ input }) => ({ top: input }),
-    after: { 100: { actions: sendTo(({ context }) => context["top"] as never, { type: "hello" }) } },
+    after: { 100: { actions: sendTo(({ context }) => context["top"] as current.AnyActorRef, { type: "hello" }) } },
   });
   const machine = createMachine({
     invoke: { id: "child", src: child, input: ({ self }: { self: unknown }) => self },
