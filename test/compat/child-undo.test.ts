@@ -23,7 +23,13 @@ async function stoppedRun(fields: Partial<StepDefinition>) {
   await flows.close();
   const undone: string[] = [];
   const executors = { refund: () => void undone.push("refund"), close: () => void undone.push("close") };
-  return { id, undone, root, executors, old: previous.workflows(oldNode, { state: storeState(root), executors, pollMs: 20 }) };
+  return {
+    id,
+    undone,
+    root,
+    executors,
+    old: previous.workflows(oldNode, { state: storeState(root), executors, pollMs: 20 }),
+  };
 }
 
 it("the previous release rejects a re-run of that run, and finishes its undo in order", async () => {
@@ -41,7 +47,8 @@ it("the previous release does not load the run if it would run the undo of the p
 });
 
 it("this release takes that run up when a process that runs no steps retries its undo", async () => {
-  const { id, root, executors, undone } = await stoppedRun({ undo: "close" });
+  const { id, old, root, executors, undone } = await stoppedRun({ undo: "close" });
+  await old.close();
   await using caller = createNode({ path: "caller", transport: memoryTransport() });
   await caller.start();
   const flows = workflows(caller, { state: storeState(root), runsMax: 0, pollMs: 20 });

@@ -5,6 +5,7 @@
 import { weigh } from "../../../machines/tasks/board.js";
 import type { HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
 import { sleep } from "../../async/sleep.js";
+import { RequestRefusedError } from "../../errors.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { BoardLine } from "./board-line.js";
@@ -44,7 +45,13 @@ export class HeldTasks {
 
   /** @throws NotHostedError; RequestRefusedError if the root is too old */
   async check(signal: AbortSignal): Promise<void> {
-    await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal);
+    try {
+      await this.#board.ask({ type: "handoff.read", source: "", after: 0 }, signal);
+    } catch (error) {
+      if (reasonOf(error) !== "ROOT_TOO_OLD") throw error;
+      const message = "the root runs an older release, which cannot hold the tasks of fromTask; upgrade the root first";
+      throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
+    }
   }
 
   /** Sends the first of the starts, and returns the last sequence number that the root has taken. */
