@@ -23,6 +23,8 @@ export interface StandIn {
   readonly name: string;
   readonly id: string;
   readonly input: unknown;
+  /** What it stands in for. */
+  readonly logic: AnyActorLogic;
   act(outcome: InvocationOutcome): void;
 }
 
@@ -78,17 +80,17 @@ export class StandIns {
   /** Logic that has nothing to start, as from `fromTransition`, is pure and stays. */
   #logic(logic: AnyActorLogic, name: string): AnyActorLogic {
     if (isMachine(logic)) return this.replaceIn(logic);
-    return logic.start === undefined ? logic : this.#standIn(name);
+    return logic.start === undefined ? logic : this.#standIn(logic, name);
   }
 
-  #standIn(name: string): AnyActorLogic {
+  #standIn(logic: AnyActorLogic, name: string): AnyActorLogic {
     const callback: AnyActorLogic = fromCallback(({ self, input, sendBack, emit }) => {
       const act = (outcome: InvocationOutcome): void => {
         if ("event" in outcome) sendBack(outcome.event);
         else if ("emit" in outcome) emit(outcome.emit);
         else (self as AnyActorRef).send({ type: END, outcome });
       };
-      const standIn = { name, id: self.id, input, act };
+      const standIn = { name, id: self.id, input, logic, act };
       this.running.add(standIn);
       return () => void this.running.delete(standIn);
     });

@@ -13,6 +13,7 @@ import type { Model } from "../../statechart/model/graph.js";
 import type { PlainRun } from "../../statechart/model/plain-run.js";
 import { activeStates, eventProblem } from "../../statechart/view.js";
 import { canonical, copyOf } from "./canonical.js";
+import { asDelivered } from "./handoff-outcomes.js";
 import { ModelRun, type Retry, type RunningInvocation } from "./model-run.js";
 import { type ModelState, outcomesOf, type TestSettings } from "./options.js";
 import { describeStep, identityOf, type InvocationStep, type Step, toTestError } from "./steps.js";
@@ -148,7 +149,7 @@ export class ActorModel implements Model<Visit, Step> {
   /** An operator fixes the cause before `resume`. Otherwise pauses would repeat for as long as any timer is pending. */
   #stepsOfInvocation({ standIn, attempt, wasResumed }: RunningInvocation): readonly Step[] {
     const step = { type: "invocation", name: standIn.name, identity: identityOf(standIn), isUnhandled: false } as const;
-    const outcomes = outcomesOf(this.#settings, standIn, attempt);
+    const outcomes = asDelivered(standIn, outcomesOf(this.#settings, standIn, attempt));
     return outcomes.filter((outcome) => !wasResumed || !("error" in outcome)).map((outcome) => ({ ...step, outcome }));
   }
 

@@ -35,6 +35,9 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
    * What each promise, callback or observable may do, by its name in `actors`. The real logic never runs. Inline logic
    * has the `id` of its `invoke` as its name, or else the key of its state. An error that no `onError` handles is
    * retried, and pauses the actor after the last attempt. `attempt` counts from 1, and goes on after `resume`.
+   *
+   * For `fromTask` and `fromWorkflow`, `error` is what the handler or step throws in its last attempt. The machine gets it
+   * wrapped as in production, so that `taskFailureOf` and `failureOf` read it.
    */
   readonly invocations?: Readonly<
     Record<string, readonly InvocationOutcome[] | ((input: never, attempt: number) => readonly InvocationOutcome[])>

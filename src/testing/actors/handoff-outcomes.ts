@@ -1,0 +1,36 @@
+/** Makes the stand-in of a task or workflow behave as the real one does: it checks its input, and wraps its errors. */
+import { type HandoffSpec, handoffSpecOf } from "../../actors/kind/handoff-logic.js";
+import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../errors.js";
+import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
+import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
+
+/** The id of each task, run and step. */
+const ID = "stand-in";
+
+/** Returns the outcomes as the machine gets them. @throws InvalidOptionError, what a function for the options throws */
+export function asDelivered(
+  { name, logic, input }: StandIn,
+  outcomes: readonly InvocationOutcome[],
+): readonly InvocationOutcome[] {
+  const spec = handoffSpecOf(logic);
+  if (spec === undefined) return outcomes;
+  spec.prepare(input);
+  if (outcomes.some((outcome) => "event" in outcome || "emit" in outcome))
+    throw new InvalidOptionError(
+      `invocations.${name}`,
+      outcomes,
+      `a list of { output } and { error }, since a ${spec.type} sends no events`,
+    );
+  return outcomes.map((outcome) => ("error" in outcome ? { error: wrapped(spec, outcome.error) } : outcome));
+}
+
+function wrapped({ type, name }: HandoffSpec, thrown: unknown): unknown {
+  if (thrown instanceof TaskFailedError || thrown instanceof ExecutionError) return thrown;
+  const failure = { name: "Error", ...toStoredError(thrown) };
+  if (type === "task") {
+    const end = { type: "task.ended", id: ID, round: 0, state: "dead", by: null } as const;
+    return new TaskFailedError({ ...end, message: failure.message, taskType: name, failure });
+  }
+  const step = { id: ID, status: "failed", error: { ...failure, ...retryHintsOf(thrown) } };
+  return new ExecutionError({ id: ID, name, status: "failed", failed: [ID], steps: { [ID]: step as never } });
+}
