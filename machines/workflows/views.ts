@@ -108,6 +108,8 @@ export interface RunExplanation {
   readonly explanation: string;
   /** Of steps that have not completed, 100 unless more were asked for: first those that hold up others. */
   readonly steps: readonly StepExplanation[];
+  /** The durable actor that started it with `fromWorkflow`. */
+  readonly actor?: { readonly kind: string; readonly id: string };
 }
 
 const EXPLAINED_MAX = 100;
@@ -131,7 +133,7 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
   const causes = failuresOf(run, "error");
   const shown = [...new Set([...urgent.filter((step) => !isTolerated(step)), ...urgent])].slice(0, limit);
   const steps = shown.map((step) => ({ id: step.id, status: step.record.status, explanation: explainStep(run, step) }));
-  const { id, progress } = run.summary;
+  const { id, progress, actor } = run.summary;
   // A failed step says why the run fails, but not what it waits for until then.
   const holder =
     causes.length === 0
@@ -144,6 +146,7 @@ export function explain(run: Run, orchestrators: readonly string[], limit = EXPL
     status: run.status,
     explanation: `${stands}${explainOwner(run, orchestrators)}${first}${explainAwaited(run)}`,
     steps,
+    ...(actor !== undefined && { actor }),
   };
 }
 

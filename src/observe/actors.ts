@@ -84,9 +84,10 @@ export const ACTOR_READINGS = {
         dueAtMs,
         retry: shownRetry(retry),
       })),
-      invocations: actor.invocations.map(({ src, path, retry }) => ({
+      invocations: actor.invocations.map(({ src, path, handoff, retry }) => ({
         src: sourceName(src),
         path,
+        ...(handoff && { handoff }),
         retry: shownRetry(retry),
       })),
       events: actor.recentEvents.toReversed().map(({ type, source: cause, atMs, value }) => ({

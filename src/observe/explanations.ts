@@ -29,7 +29,7 @@ const EXPLAIN = {
     const counts =
       attempts + interruptions === 0 ? [] : [`failed attempts: ${attempts}, interruptions: ${interruptions}`];
     const fairKey = facts.fairKey === undefined ? [] : [`fair key: ${facts.fairKey}`];
-    return { facts, lines: [facts.explanation, ...fairKey, ...counts, ...failures] };
+    return { facts, lines: [facts.explanation, ...startedBy(facts), ...fairKey, ...counts, ...failures] };
   },
 
   async lock({ endpoint, within }: Source, name: string): Promise<Explanation> {
@@ -67,7 +67,12 @@ const EXPLAIN = {
     const hold = facts.status === "paused" ? await holdOfRun(flows, id) : [];
     return {
       facts,
-      lines: [facts.explanation, ...hold, ...facts.steps.map((step) => `${step.id}: ${step.explanation}`)],
+      lines: [
+        facts.explanation,
+        ...startedBy(facts),
+        ...hold,
+        ...facts.steps.map((step) => `${step.id}: ${step.explanation}`),
+      ],
     };
   },
 } as const;
@@ -81,6 +86,10 @@ export const EXPLANATION_READINGS = {
 };
 
 const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
+
+function startedBy({ actor }: { readonly actor?: { readonly kind: string; readonly id: string } }): readonly string[] {
+  return actor === undefined ? [] : [`started by the actor ${actor.kind} ${actor.id}`];
+}
 
 /** The latest versions of a run, in which its hold is looked for. */
 const HOLD_VERSIONS = 100;

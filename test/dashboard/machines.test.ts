@@ -4,10 +4,11 @@ import { beforeAll, expect, test } from "vitest";
 import { createMachine, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { memoryActors } from "../../src/actors/state/memory.js";
-import { startApp } from "../../src/app.js";
+import { fromTask, fromWorkflow, operation, startApp, task, workflow } from "../../src/app.js";
 import { dashboard } from "../../src/dashboard.js";
 import { TOKEN_HEADER } from "../../src/dashboard/wire.js";
 import { createNode, machineAt, type StartContext } from "../../src/index.js";
+import { workflows } from "../../src/workflows.js";
 import { eventually } from "../support/eventually.js";
 import { order, sorter, unprintable } from "./machine-examples.js";
 import { PATIENT } from "./shop.js";
@@ -286,4 +287,25 @@ test("the first page of an application lists its replicas by host name, and what
   await stage.sees(/1 dead task\s+1 unrunnable task\s+1 failed workflow run/, "Needs attention");
   await stage.look("application");
   await stage.page.goto("about:blank");
+});
+
+test("an actor links to its task and its run, and they link back", async () => {
+  const print = fromTask(task("print", operation<void, void>()));
+  const dry = fromWorkflow(workflow("dry", operation<void, void>()).sleep("wait", 86_400_000).build());
+  const poster = actorKind("poster", createMachine({ invoke: [{ src: print }, { src: dry }] }));
+  const node = stage.node("shop.orders");
+  const flows = workflows(node);
+  await actors(node).host([poster]);
+  await actors(node).of(poster).create("<p/1>");
+  const ids = (await actors(node).of(poster).explain("<p/1>")).invocations.map(({ handoff }) => handoff?.id ?? "");
+  await expect.poll(() => flows.list({ name: "dry" })).toHaveLength(1);
+  await stage.open(`actor/${encodeURIComponent("<p/1>")}?kind=poster`);
+  expect(ids).toHaveLength(2);
+  for (const id of ids) {
+    await stage.page.getByRole("link", { name: id }).click();
+    await stage.sees(/Actor\s+poster <p\/1>/, "About");
+    await stage.page.getByRole("link", { name: "poster <p/1>" }).click();
+    await stage.sees(/Task or run/i, "Invoked actors");
+  }
+  await stage.checkAccessibility();
 });

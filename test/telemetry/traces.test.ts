@@ -8,12 +8,12 @@ import {
 } from "@opentelemetry/sdk-trace-node";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { assign, createMachine, fromCallback, fromPromise, setup } from "xstate";
-import { actorKind, actors, sendToActor } from "../../src/actors.js";
-import { type Commands, createNode, machineAt, memoryTransport, pool } from "../../src/index.js";
+import { actorKind, actors, fromTask, fromWorkflow, sendToActor } from "../../src/actors.js";
+import { type Commands, createNode, machineAt, memoryTransport, operation, pool } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
 import { openTelemetryTraces } from "../../src/opentelemetry.js";
-import { locks, tasks } from "../../src/services.js";
-import { serveSteps, workflows, workSteps } from "../../src/workflows.js";
+import { locks, task, tasks } from "../../src/services.js";
+import { serveSteps, stepType, workflow, workflows, workSteps } from "../../src/workflows.js";
 import { startNatsServer } from "../support/nats-server.js";
 import { measuredTree, openDoors } from "./kit.js";
 
@@ -103,6 +103,34 @@ test("an event for a machine node has its type and the resulting state, and its 
     "GET > call ft-machine@1.send > handle ft-machine@1.send > event lamp > query",
     "query",
   ]);
+});
+
+test("a trace leads from an actor to its task or run, and back", async () => {
+  const [render, ship] = [task("render", operation<void, void>()), stepType("ship", operation<void, void>())];
+  const shipping = workflow("shipping", operation<void, void>()).step("ship", ship).build();
+  const machine = setup({ actors: { render: fromTask(render), ship: fromWorkflow(shipping) } }).createMachine({
+    initial: "open",
+    states: {
+      open: { on: { pay: "rendering" } },
+      rendering: { invoke: { src: "render", onDone: "shipping" } },
+      shipping: { invoke: { src: "ship", onDone: "shipped" } },
+      shipped: {},
+    },
+  });
+  const order = actorKind("order", machine);
+  const { world, shop, a, b } = await measuredTree(openTelemetryTraces());
+  workflows(a, { executors: ship.implement(query) });
+  await world.settle(Promise.all([actors(a).host([order]), tasks(b).work(render.handler(query))]));
+  await world.settle(actors(shop).of(order).create("o"));
+  await world.settle(within("POST", () => actors(shop).of(order).send("o", { type: "pay" })));
+  await world.run(2_000);
+  expect(ways().filter((way) => way.startsWith("POST"))).toMatchInlineSnapshot(`
+    [
+      "POST > call actor.order.send > event order > send render > event order > start shipping > event order",
+      "POST > call actor.order.send > event order > send render > event order > start shipping ~ step ship > query",
+      "POST > call actor.order.send > event order > send render ~ process render > query",
+    ]
+  `);
 });
 
 test("a trace follows an actor's actions, invocations and retries, and is linked from its messages", async () => {

@@ -130,7 +130,10 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
     summary,
     ...payloadLines("context", found.context),
     ...payloadLines("output", found.output),
-    ...found.invocations.map(({ src, path, retry }) => `invokes: ${src} as ${path.join("/")}${retryText(retry)}`),
+    ...found.invocations.map(({ src, path, handoff, retry }) => {
+      const work = handoff === undefined ? "" : `, in the ${handoff.type === "task" ? "task" : "run"} ${handoff.id}`;
+      return `invokes: ${src} as ${path.join("/")}${work}${retryText(retry)}`;
+    }),
     ...(found.parkedMessages === 0 ? [] : [`parked: ${counted(found.parkedMessages, "message")} from other actors`]),
     ...found.undelivered.map(
       (each) => `undelivered: ${counted(each.count, "message")} to ${each.kind}: ${each.reason}`,

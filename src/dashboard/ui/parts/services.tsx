@@ -63,6 +63,17 @@ export function Name({ of, screen }: { of: string | null | undefined; screen?: s
   );
 }
 
+/** The durable actor that has started a task or run. */
+export function ActorLink({ of: { kind, id } }: { of: { readonly kind: string; readonly id: string } }) {
+  return (
+    <bdi class="named">
+      <a href={href("actor", id, { kind })}>
+        {kind} {id}
+      </a>
+    </bdi>
+  );
+}
+
 /** A sentence in a table. */
 export function Prose({ children }: Parent) {
   return <div class="prose">{children}</div>;

@@ -104,6 +104,7 @@ function Details({ of }: { of: Actor }) {
             columns={{
               Source: ({ src }) => <Name of={src} />,
               Id: ({ path }) => <Name of={path.join(" / ")} />,
+              ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink }),
               Failures: failures,
             }}
           />
@@ -118,6 +119,10 @@ function Details({ of }: { of: Actor }) {
       </div>
     </>
   );
+}
+
+function handoffLink({ handoff }: Actor["invocations"][number]) {
+  return <Name of={handoff?.id} screen={handoff?.type === "task" ? "task" : "run"} />;
 }
 
 function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {

@@ -6,6 +6,7 @@ import { count, duration, withLocalTimes } from "../format.js";
 import { Badge, Card, Facts, Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, Pager, useSteady } from "../parts/lists.js";
 import {
+  ActorLink,
   Actions,
   Chips,
   Deadline,
@@ -246,6 +247,7 @@ function About({ run }: { run: Run }) {
             "Waits for": run.waitsFor.length > 0 && <Chips of={run.waitsFor} />,
             Deadline: run.deadlineMs !== null && <Deadline atMs={run.deadlineMs} />,
             Parent: run.parent && <Name of={run.parent} screen="run" />,
+            Actor: run.actor && <ActorLink of={run.actor} />,
             Tags: run.tags.join(", "),
             "Definition version": run.definitionVersion,
             "State version": run.version,

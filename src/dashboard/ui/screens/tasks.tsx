@@ -6,6 +6,7 @@ import { Badge, Card, Facts, Heading, Table, Time } from "../parts/layout.js";
 import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
 import {
+  ActorLink,
   Actions,
   age,
   Chips,
@@ -243,6 +244,7 @@ function About({ task }: { task: Read<"task"> }) {
           Needs: <Labels of={task.needs} />,
           Created: <Time atMs={task.createdMs} />,
           "Created by": <Name of={task.by} screen="node" />,
+          Actor: task.actor && <ActorLink of={task.actor} />,
           Due: typeof task.dueMs === "number" && <Deadline atMs={task.dueMs} />,
           Worker: task.worker,
           Priority: task.priority,
