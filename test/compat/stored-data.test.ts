@@ -9,11 +9,13 @@ import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
+const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
 
 let current: Release;
 beforeAll(async () => void (current = await loadRelease("current")));
@@ -59,5 +61,11 @@ describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) =
 describe.for(Object.entries(HISTORY_FORMATS))("histories in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_HISTORY))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_HISTORY, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(HANDOFF_FORMATS))("actors that wait for tasks and runs in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_HANDOFFS))("continue from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_HANDOFFS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
