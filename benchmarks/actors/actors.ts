@@ -4,6 +4,7 @@ import { startNatsServer } from "../../test/support/nats-server.js";
 import { findPostgres, startPostgres } from "../../test/support/postgres.js";
 import type { Bench, BenchOptions, Goal, Measure, Reading, Subject } from "../bench.js";
 import { forkProgram, type Program, together } from "../child-process.js";
+import { installPeers } from "../peers/moleculer.js";
 import { prepareRestate } from "../peers/restate.js";
 import type { Backlog } from "./backlog.js";
 import type { Role } from "./kit.js";
@@ -14,6 +15,7 @@ import type { Audit, CallerQuestion } from "./tree.js";
 
 const [MANY, FEW] = ["many sleeping", "few sleeping"];
 const [LONG, SHORT] = ["long backlog", "short backlog"];
+const [INVOKING, DBOS] = ["invoking a task", "DBOS"];
 const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">=", limit, against });
 const NEAR_FEW: Goal = { of: "ratio", is: "<=", limit: 1.3, against: FEW };
 const NONE: Goal = { of: "value", is: "<=", limit: 0 };
@@ -26,7 +28,7 @@ export const actors: Bench = {
   long: { runs: 7, warmUps: 2 },
   smokeOperations: 4,
   baseline: "bare UPDATE",
-  comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT },
+  comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT, [INVOKING]: DBOS },
   goals: {
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
     "with history, 256 in flight, rate": times(0.75, "PostgreSQL"),
@@ -35,6 +37,7 @@ export const actors: Bench = {
     "over NATS, the root's CPU against the host's": { of: "value", is: "<=", limit: 2 },
     [`${MANY}, the host's memory`]: NEAR_FEW,
     [`${MANY}, latency of an event, p50`]: NEAR_FEW,
+    [`${INVOKING}, 256 in flight, to the applied result`]: times(3, DBOS),
     "rolling deploy, events lost": NONE,
     "rolling deploy, events doubled": NONE,
     "rolling deploy, calls failed": NONE,
@@ -47,6 +50,7 @@ export const actors: Bench = {
     "The sleeping rows compare 50,000 actors with 5,000, or 1,000,000 with 100,000 in a long run. Each event wakes another actor. Memory is the heap after a collection, plus buffers.",
     "An order with a 50 kB context holds 500 items of four fields each. Its events change the same two numbers as those of a small order.",
     "The long backlog is 100,000 messages of 200 characters to one actor, which 1,000 actors send at once. The short one has a tenth of the senders. Each is measured in a new process on PostgreSQL. Peak memory is the highest resident set size, sampled every 10 ms.",
+    '"invoking a task" is one application on PostgreSQL alone. An event makes an actor invoke an empty task, and counts when the step that applies the result is committed. DBOS starts a workflow with one empty step on a queue, and awaits its result. It polls the queue every 10 ms and each result every 100 ms, instead of every second.',
     "The rolling deploy starts a new host and stops an old one, four times, while 64 events are in flight.",
   ],
   stage,
@@ -93,6 +97,7 @@ async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   await withSleepingActors(setting);
   await withBacklog(setting);
   await withLargeContexts(setting);
+  await withTasks(setting);
 }
 
 /** Runs a role in a process of its own. A smoke run saves time by doing so only for the root. */
@@ -147,6 +152,23 @@ async function withLargeContexts(setting: Setting): Promise<void> {
   const load = { ...loadOf(setting, 64), durationMs: 2 * setting.durationMs };
   await setting.measure(
     players.map((player, place) => ({ variant: variants[place] ?? "", measure: () => player.ask<Reading[]>(load) })),
+  );
+}
+
+async function withTasks(setting: Setting): Promise<void> {
+  const { connectionString, operations, peers } = setting;
+  if (peers) await installPeers();
+  const input = { connectionString, inFlight: Math.min(256, operations ?? 256) };
+  const players = [await play(setting, "handoffs", input), ...(peers ? [await play(setting, "dbosQueue", input)] : [])];
+  await using _ = together(...players);
+  const warmUp = { ...warmUpOf(setting, input.inFlight), operations: operations ?? setting.warmUp / 4 };
+  for (const player of players) await player.ask(warmUp);
+  const load = { ...loadOf(setting, 256), durationMs: 4 * setting.durationMs };
+  await setting.measure(
+    players.map((player, place) => ({
+      variant: place === 0 ? INVOKING : DBOS,
+      measure: () => player.ask<Reading[]>(load),
+    })),
   );
 }
 

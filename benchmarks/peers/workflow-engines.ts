@@ -59,6 +59,12 @@ interface Dbos {
   launch(): Promise<void>;
   registerWorkflow(workflow: RunStages, options: object): RunStages;
   runStep(step: () => Promise<number>, options: object): Promise<number>;
+  registerQueue(name: string, options: object): Promise<unknown>;
+  startWorkflow(
+    workflow: RunStages,
+    options: object,
+  ): (stages: Stages) => Promise<{ getResult(options: object): Promise<unknown> }>;
+  shutdown(): Promise<void>;
 }
 
 export async function openDbos(connectionString: string): Promise<RunStages> {
@@ -70,4 +76,23 @@ export async function openDbos(connectionString: string): Promise<RunStages> {
   DBOS.setConfig({ name: "bench", systemDatabaseUrl: connectionString, logLevel: "error" });
   await DBOS.launch();
   return run;
+}
+
+/** DBOS polls its queues, and the results of queued workflows, once a second by default. */
+const DBOS_POLL_MS = 10;
+
+/** Runs a workflow with one step through a queue, under the given id. */
+export async function openDbosQueue(
+  connectionString: string,
+): Promise<AsyncDisposable & { run(id: string): Promise<unknown> }> {
+  const { DBOS } = requirePeer("@dbos-inc/dbos-sdk") as { readonly DBOS: Dbos };
+  const workflow = await openDbos(connectionString);
+  await DBOS.registerQueue("steps", { minPollingIntervalMs: DBOS_POLL_MS });
+  return {
+    run: async (workflowID) => {
+      const handle = await DBOS.startWorkflow(workflow, { workflowID, queueName: "steps" })([["step"]]);
+      return await handle.getResult({ pollingIntervalMs: 10 * DBOS_POLL_MS });
+    },
+    [Symbol.asyncDispose]: () => DBOS.shutdown(),
+  };
 }
