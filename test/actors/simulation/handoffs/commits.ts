@@ -42,8 +42,8 @@ export class Commits {
   }
 
   committed({ actors = [], deletions = [], messages = [], deadLetters = [] }: Commit, writer: Writer): void {
-    const touched = [...deletions, ...actors.map(({ id }) => id)];
-    const waiting = this.open.find(({ actor }) => touched.includes(actor));
+    const touched = new Set([...deletions, ...actors.map(({ id }) => id)]);
+    const waiting = this.open.find(({ actor }) => touched.has(actor));
     if (this.#isEarlier(writer.version) && (waiting !== undefined || deadLetters.length > 0))
       this.#journal.violated("handoff-rollback", `${writer.name} changed an actor that waits, or gave up a command`);
     for (const { data } of messages) this.#command(decodeMessage(data) as Message, writer);
