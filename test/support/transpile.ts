@@ -10,7 +10,7 @@ export function transpile(root: string, folder: string): void {
   const files = FOLDERS.flatMap((each) => filesIn(root, each));
   const entryPoints = files.filter((file) => /(?<!\.test|\.d)\.ts$/.test(file));
   buildSync({ absWorkingDir: root, entryPoints, outbase: ".", outdir: folder, target: "node20" });
-  for (const file of files) if (file.endsWith(".mjs")) cpSync(join(root, file), join(folder, file));
+  for (const file of files) if (/\.(mjs|tgz)$/.test(file)) cpSync(join(root, file), join(folder, file));
 }
 
 function filesIn(root: string, folder: string): string[] {
