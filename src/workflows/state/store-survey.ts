@@ -72,7 +72,9 @@ export class StoreSurvey {
       this.#store.list(endedKey(""), { limit: SCAN_MAX }),
       this.#parkedFor(peer.types),
       this.#due(duePrefix(1, 0), undefined, nowMs, isWanted), // ready runs that an older release has written
-      ...INDEXED_FORMATS.map((format) => this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted)),
+      ...INDEXED_FORMATS.map((format) =>
+        this.#due(duePrefix(format), `${duePrefix(format, PARKED)}\uFFFF`, nowMs, isWanted),
+      ),
     ]);
     const owned = ownedList.entries.map(indexed);
     const owners = new Map(owned.map(({ id, owner }) => [id, owner]));

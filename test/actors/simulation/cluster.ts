@@ -103,7 +103,12 @@ export class Cluster {
     const { clock, random } = this.#options;
     const name = `apart@${++this.processes}`;
     const process = new SimulatedNetwork({ clock, random }).host(name);
-    const node = this.#root(process, { transport: process.transport, clock: process.clock, random, logger: this.#logger(name) });
+    const node = this.#root(process, {
+      transport: process.transport,
+      clock: process.clock,
+      random,
+      logger: this.#logger(name),
+    });
     const member = {
       name,
       role: "apart",

@@ -12,7 +12,13 @@ async function tell(seed: number): ReturnType<Simulation["tell"]> {
 }
 
 const simulator: Simulator = {
-  copied: ["test/actors/simulation", "test/workflows/simulation/dags.ts", "test/log/simulation", "test/simulation/packed-release.ts", "test/versions/13405a03.tgz"],
+  copied: [
+    "test/actors/simulation",
+    "test/workflows/simulation/dags.ts",
+    "test/log/simulation",
+    "test/simulation/packed-release.ts",
+    "test/versions/13405a03.tgz",
+  ],
   program: "test/actors/simulation/seed-worker.ts",
   folder: `actors-${process.pid}`,
   isGood: async (seed) => (await tell(seed)).isGood,

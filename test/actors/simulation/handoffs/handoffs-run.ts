@@ -72,8 +72,19 @@ export class HandoffsRun {
     this.#hasRollbacks = random() < 0.3;
     this.#isFull = random() < 0.2;
     this.#workers = new Workers(history, journal);
-    const limits = { maxAwake: pick(random, [1, 100]), ...(!this.#hasRollbacks && { heldResultsMax: pick(random, [1, 100]) }) };
-    const cluster = new Cluster({ clock, network, random, journal, storage, program: this.#program(), settings: { limits } });
+    const limits = {
+      maxAwake: pick(random, [1, 100]),
+      ...(!this.#hasRollbacks && { heldResultsMax: pick(random, [1, 100]) }),
+    };
+    const cluster = new Cluster({
+      clock,
+      network,
+      random,
+      journal,
+      storage,
+      program: this.#program(),
+      settings: { limits },
+    });
     this.#cluster = cluster;
     this.#faults = new Faults({ clock, network, random, journal, storage, cluster });
     const chosen = { services: this.#services, hasRollbacks: this.#hasRollbacks, isFull: this.#isFull, limits };
@@ -114,7 +125,10 @@ export class HandoffsRun {
       this.#failures.set(op, left - 1);
       if (left > 0) throw new Error("injected: the step fails");
     });
-    const kind = actorKind(KIND, machine, { idleMs: pick(this.#random, [1, 100]), retry: { maxAttempts: 2, initialDelayMs: 50 } });
+    const kind = actorKind(KIND, machine, {
+      idleMs: pick(this.#random, [1, 100]),
+      retry: { maxAttempts: 2, initialDelayMs: 50 },
+    });
     return {
       hosting: (process) => hosting({ ...simulatedLog(server, process, { cutUntilMs: 0 }), silenceMs: 1_000 }, options),
       releaseOf: (version) => (this.#isEarlier(version) ? this.#previous : undefined),
@@ -122,7 +136,11 @@ export class HandoffsRun {
         if (this.#previous !== undefined && member.version === EARLIER)
           return this.#previous.actorKind(KIND, earlierMachine(), { deliveryTimeoutMs: 100 });
         const executors = this.#workers.executors(node, { isSafe: false });
-        workflows(node, { ...RUNS, random: member.process.random, ...(hostsRunSteps && this.#services.includes("run") ? { executors } : { runsMax: 0 }) });
+        workflows(node, {
+          ...RUNS,
+          random: member.process.random,
+          ...(hostsRunSteps && this.#services.includes("run") ? { executors } : { runsMax: 0 }),
+        });
         return kind;
       },
     };

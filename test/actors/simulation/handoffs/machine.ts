@@ -1,5 +1,12 @@
 /** An actor that hands jobs to tasks and workflow runs, and writes into its context what became of each. */
-import { type AnyActorLogic, type AnyEventObject, type AnyStateMachine, assign, createMachine, enqueueActions } from "xstate";
+import {
+  type AnyActorLogic,
+  type AnyEventObject,
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  enqueueActions,
+} from "xstate";
 import { fromTask, fromWorkflow, operation, stepType, task, workflow } from "../../../../src/app.js";
 
 export interface Job {
@@ -62,7 +69,10 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
   const invoking = (src: string): object => {
     const end = { target: "idle", actions: ended(({ context }) => context.invoked?.op ?? "") };
     return {
-      entry: assign(({ context, event }: Args) => ({ invoked: event["job"], open: [...context.open, event["job"].op] })),
+      entry: assign(({ context, event }: Args) => ({
+        invoked: event["job"],
+        open: [...context.open, event["job"].op],
+      })),
       exit: assign(({ context }: Args) => ({ open: without(context, context.invoked?.op) })),
       invoke: { src, input: ({ event }: Args) => inputOf(src, event["job"] as Job), onDone: end, onError: end },
     };
@@ -96,5 +106,10 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
 
 /** The machine before it had jobs. */
 export function earlierMachine(): AnyStateMachine {
-  return createMachine({ context: INITIAL, initial: "idle", states: { idle: {}, task: {}, run: {} }, on: { leave: ".idle" } });
+  return createMachine({
+    context: INITIAL,
+    initial: "idle",
+    states: { idle: {}, task: {}, run: {} },
+    on: { leave: ".idle" },
+  });
 }

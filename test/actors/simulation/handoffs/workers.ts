@@ -22,7 +22,8 @@ export class Workers {
   handlers(node: Node): ReturnType<typeof work.handler> {
     return work.handler(({ id, input, signal }) => {
       this.#checkStart(input.op, true);
-      if (this.#commits.jobs.get(input.op)?.id !== id) this.#journal.violated("handoff-once", `${input.op} has two tasks`);
+      if (this.#commits.jobs.get(input.op)?.id !== id)
+        this.#journal.violated("handoff-once", `${input.op} has two tasks`);
       return this.#perform(node, input, signal);
     });
   }
@@ -49,7 +50,8 @@ export class Workers {
     const job = this.#commits.jobs.get(op);
     this.#journal.note(`${op} begins`);
     if (job === undefined) this.#journal.violated("commit-first", `${op} runs before its commit`);
-    else if (job.end === "release" && isSafe) this.#journal.violated("handoff-once", `${op} runs after its result was applied`);
+    else if (job.end === "release" && isSafe)
+      this.#journal.violated("handoff-once", `${op} runs after its result was applied`);
   }
 
   #perform({ clock }: Node, { op, ms, fails }: Job, signal: AbortSignal): Promise<string> {
@@ -64,6 +66,7 @@ export class Workers {
     const job = this.#commits.jobs.get(op);
     this.#journal.note(`${op} is undone`);
     this.#undone.add(op);
-    if (job?.end !== "cancel" && job?.fails !== true) this.#journal.violated("handoff-kept", `${op} is undone without a cancel`);
+    if (job?.end !== "cancel" && job?.fails !== true)
+      this.#journal.violated("handoff-kept", `${op} is undone without a cancel`);
   }
 }
