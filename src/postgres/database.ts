@@ -13,6 +13,7 @@ import { AbandonedStatements } from "./abandoned-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { secretsIn, toStateError } from "./errors.js";
+import { heartbeatPoolOf } from "./kept-connection.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { quotedSchema } from "./schema-name.js";
@@ -230,7 +231,7 @@ export class Database {
       const max = lane === "work" ? this.#limit.max : 1;
       const pool =
         this.#options.pool ?? (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max)));
-      return await Checkout.from(pool, this.silenceMs, signal);
+      return await Checkout.from(lane === "work" ? pool : heartbeatPoolOf(pool), this.silenceMs, signal);
     } catch (thrown) {
       const error = explainError(thrown, this.#options);
       if (this.#connections === 0) this.#limit.rejectWaiting(error);
