@@ -7,7 +7,7 @@
  * PL4. Truncated records are deleted in batches that take turns with appends, so a large log delays no heartbeat.
  */
 import { sleep } from "../../async/sleep.js";
-import { surface, toError } from "../../mishaps.js";
+import { toError } from "../../mishaps.js";
 import { isOutage } from "../../postgres/errors.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -20,6 +20,7 @@ export interface OpenPostgresLogOptions {
   readonly reader: LogReader;
   readonly silenceMs: number;
   readonly pollMs: number;
+  readonly warn: (cause: unknown, what: string) => void;
 }
 
 interface Outage {
@@ -171,7 +172,7 @@ export class OpenPostgresLog implements OpenLog {
     this.#doubtMs = silenceMs;
     const what = "the database was restored, or failed over to a standby that lacked commits";
     const error = new Error(`${what}; the log continues from what is left, so check what was decided last`);
-    surface(error, `the log ${name} has lost records`);
+    this.#options.warn(error, `the log ${name} has lost records`);
     this.reread("the database has lost records");
   }
 
@@ -218,6 +219,6 @@ export class OpenPostgresLog implements OpenLog {
     outage.hasFailedWrites ||= this.#isAppending;
     if (outage.isReported || realClock.now() - outage.sinceMs < QUIET_SILENCES * silenceMs) return;
     outage.isReported = true;
-    surface(error, `the log ${name} waits for PostgreSQL`);
+    this.#options.warn(error, `the log ${name} waits for PostgreSQL`);
   }
 }

@@ -1,10 +1,11 @@
 /** Logs in PostgreSQL. */
-import { atLeast, delay, knownOptions } from "../../option-checks.js";
+import { callUser, surface, textOf } from "../../mishaps.js";
+import { atLeast, callable, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { assertPath } from "../../protocol/path.js";
 import type { Log, OpenLog } from "../log.js";
 import { LogTable } from "./log-table.js";
-import { OpenPostgresLog } from "./open-postgres-log.js";
+import { OpenPostgresLog, type OpenPostgresLogOptions } from "./open-postgres-log.js";
 import { LOG_LEDGER } from "./schema.js";
 
 export interface PostgresLogOptions extends DatabaseOptions {
@@ -12,6 +13,8 @@ export interface PostgresLogOptions extends DatabaseOptions {
   readonly silenceMs?: number;
   /** How long a silent process keeps its locks and tasks, in milliseconds. @default 10_000 */
   readonly leaseMs?: number;
+  /** Receives a warning when the database has lost records, or stays unusable. @default a process warning */
+  readonly onWarning?: (warning: Error) => void;
 }
 
 export interface PostgresLog extends Log, AsyncDisposable {
@@ -21,7 +24,7 @@ export interface PostgresLog extends Log, AsyncDisposable {
   close(): Promise<void>;
 }
 
-const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "silenceMs", "leaseMs"];
+const OPTIONS = ["connectionString", "pool", "schema", "autoMigrate", "silenceMs", "leaseMs", "onWarning"];
 const SILENCE_MIN_MS = 300;
 /** That of a NATS server, so that a backup fits every other backend. */
 const RECORD_BYTES_MAX = 1_048_576;
@@ -42,7 +45,8 @@ const STATEMENT_TIMEOUT_MIN_MS = 5_000;
  */
 export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
   knownOptions(options, OPTIONS);
-  const { silenceMs = 3_000, leaseMs = 10_000, ...address } = options;
+  const { silenceMs = 3_000, leaseMs = 10_000, onWarning, ...address } = options;
+  const warn = onWarning === undefined ? surface : warnerOf(callable("onWarning", onWarning));
   atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
   const database = new Database(address, LOG_LEDGER, 0, Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs));
   const opened = new Set<OpenLog>();
@@ -57,7 +61,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     open: (name, reader) => {
       assertPath("name", name);
       const table = new LogTable(database, name);
-      const log = new OpenPostgresLog({ name, table, reader, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
+      const log = new OpenPostgresLog({ name, table, reader, warn, silenceMs, pollMs: silenceMs / POLLS_PER_SILENCE });
       opened.add(log);
       void log.ended.then(() => opened.delete(log));
       return log;
@@ -65,5 +69,12 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
     migrate: () => database.migrate(),
     close,
     [Symbol.asyncDispose]: close,
+  };
+}
+
+function warnerOf(onWarning: (warning: Error) => void): OpenPostgresLogOptions["warn"] {
+  return (cause, what) => {
+    const warning = new Error(`${what}: ${textOf(cause)}`, { cause });
+    callUser(onWarning, warning, (thrown) => surface(thrown, "onWarning of postgresLog failed"));
   };
 }
