@@ -16,6 +16,8 @@ export interface AppStorage {
   readonly findDead?: () => Promise<readonly string[]>;
   /** Rejects unless the storage answers in time. */
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
+  /** Whether an error of the storage may pass, so that the start should try again. */
+  readonly isDown?: (error: unknown) => boolean;
   /** Resolves if this replica may no longer use the storage. */
   readonly revoked?: Promise<Error>;
 }

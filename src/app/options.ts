@@ -13,6 +13,7 @@ import {
   atLeast,
   callable,
   delay,
+  DELAY_MAX_MS,
   flag,
   known,
   knownOptions,
@@ -61,7 +62,7 @@ export interface AppOptions<Inputs = Record<string, unknown>> {
   readonly failoverMs?: number;
   /** How long running work may finish when the replica stops, in milliseconds. @default 15_000 */
   readonly shutdownTimeoutMs?: number;
-  /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000 */
+  /** How long the start waits for the storage and for a root, in milliseconds. @default 60_000, or twice `failoverMs` if that is longer */
   readonly startTimeoutMs?: number;
   /** Cancels the start. */
   readonly signal?: AbortSignal;
@@ -134,12 +135,14 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   knownOptions(options, OPTIONS);
   assertToken("name", options.name);
   const address = storageAddressOf(options);
-  const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000, startTimeoutMs = 60_000 } = options;
+  const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000 } = options;
   const { clock = realClock, logger = PROCESS_WARNINGS, parts = {} } = options;
   checkHosted(options);
   known("parts", record("parts", parts), ["node", "root", "services", "actors", "tasks"]);
   for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
   atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
+  // After a crash, the start waits for an election and for the leases of the dead replica.
+  const { startTimeoutMs = Math.min(Math.max(60_000, 2 * failoverMs), DELAY_MAX_MS) } = options;
   if (options.signal !== undefined) abortSignal("signal", options.signal);
   if (!flag("canBeRoot", canBeRoot) && (address.kind === "memory" || address.kind === "folder"))
     throw new InvalidOptionError("canBeRoot", canBeRoot, "true with a storage that only one process can use");

@@ -1,11 +1,14 @@
 /** Opens everything that an application keeps in PostgreSQL. */
 import { postgresActors } from "../actors/state/postgres/postgres-actors.js";
+import { InvalidOptionError } from "../errors.js";
 import { postgresLog } from "../log/postgres/postgres-log.js";
 import { codeOf, propertyOf, textOf } from "../mishaps.js";
 import { POOL_SIZE } from "../postgres/connection-limit.js";
-import type { Address } from "../postgres/connections.js";
+import { type Address, Connections } from "../postgres/connections.js";
 import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
+import { keepConnection } from "../postgres/kept-connection.js";
+import { notificationArrives } from "../transport/postgres/listen-probe.js";
 import { postgresTransport } from "../transport/postgres/postgres-transport.js";
 import type { Transport } from "../transport/transport.js";
 import { postgresState } from "../workflows/state/postgres-state.js";
@@ -28,11 +31,11 @@ export async function openPostgres(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<AppStorage> {
-  const { name, schema = "fractal_tree", autoMigrate = true } = options;
+  const { name, schema = "fractal_tree", autoMigrate = true, logger } = options;
   const { silenceMs, leaseMs } = timeoutsOf(options);
   // Actors and workflows share one pool. The log and the transport have a connection each beside it.
   const pool = address.pool ?? (await createPool(address.connectionString, POOL_SIZE));
-  if (address.pool === undefined) closers.add({ close: () => pool.end() });
+  closers.add(address.pool === undefined ? { close: () => pool.end() } : keepConnection(pool));
   const shared = { pool, schema, autoMigrate };
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
@@ -44,13 +47,15 @@ export async function openPostgres(
     await workflows.initialize();
   };
   await untilReachable(prepare, isDown, options, signal);
+  const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
   return {
     transport,
-    log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs })),
+    log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs, onWarning })),
     actors: closers.add(postgresActors(shared)),
     workflows,
     findDead: () => registration.findDead(),
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
+    isDown,
     revoked: registration.revoked,
   };
 }
@@ -67,7 +72,20 @@ async function openTransport(
   const listening = listenUrl === undefined ? address : { connectionString: listenUrl };
   const connect = async (): Promise<Transport> =>
     closers.add(await postgresTransport({ ...listening, tree: name, namespace: schema, onError }));
-  return untilReachable(connect, isDown, options, signal);
+  const transport = await untilReachable(connect, isDown, options, signal);
+  if (listenUrl !== undefined) await untilReachable(() => checkListenUrl(address, listenUrl), isDown, options, signal);
+  return transport;
+}
+
+/** In another database, the replica would miss its peers, or join an application of the same name with other data. */
+async function checkListenUrl(address: Address, connectionString: string): Promise<void> {
+  const [storage, listening] = [new Connections(address), new Connections({ connectionString })];
+  try {
+    if (await notificationArrives(storage, listening)) return;
+  } finally {
+    await Promise.all([storage.close(), listening.close()]);
+  }
+  throw new InvalidOptionError("listenUrl", "string", "a URL of the same database as storage", "got another database");
 }
 
 /** A read-only database is a wrong address, and is not waited for. A stopped server has removed its Unix socket. */

@@ -18,6 +18,7 @@ import { type Tasks, tasks } from "../services/tasks/tasks.js";
 import type { Workflows } from "../workflows/api.js";
 import { workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
+import { Candidacy } from "./candidacy.js";
 import type { Closers } from "./closers.js";
 import { declareSchedules } from "./declared-schedules.js";
 import { createCandidate, createMember } from "./nodes.js";
@@ -26,6 +27,7 @@ import { OutageCutoff } from "./outage-cutoff.js";
 import type { RootCandidate } from "./root-candidate.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
+import { untilReachable } from "./waiting.js";
 import type { AppStorage } from "./app-storage.js";
 
 export class Replica implements App {
@@ -40,6 +42,7 @@ export class Replica implements App {
   readonly #cutoff: OutageCutoff;
   #standing: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
+  #hasStarted = false;
 
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
@@ -102,9 +105,10 @@ export class Replica implements App {
       await this.node.start({ signal });
       await this.node.until("SYNCHRONIZED", { signal });
       await this.#runWorkflows(signal);
-      await declareSchedules(this.schedules, this.#options, signal);
+      await this.#despiteOutage(() => declareSchedules(this.schedules, this.#options, signal), signal);
       // Actors come last, because no gate holds back their invocations.
-      await Promise.all([this.#work(signal), this.#hostActors(signal)]);
+      await Promise.all([this.#work(signal), this.#despiteOutage(() => this.#hostActors(signal), signal)]);
+      this.#hasStarted = true;
       this.node.clock.defer(() => this.#gate.open());
     } catch (error) {
       throw this.#failure ?? error;
@@ -121,11 +125,18 @@ export class Replica implements App {
   }
 
   async #stand(): Promise<void> {
+    const port = { candidate: this.#candidate, transport: this.#storage.transport, hasStarted: () => this.#hasStarted };
     try {
-      await this.#candidate.run(this.#stopStanding.signal);
+      await new Candidacy(port, this.#options).run(this.#stopStanding.signal);
     } catch (error) {
       this.#fail(toError(error));
     }
+  }
+
+  /** Repeats a step of the start while the storage is down. */
+  #despiteOutage(step: () => Promise<unknown>, signal: AbortSignal): Promise<unknown> {
+    const { isDown } = this.#storage;
+    return isDown === undefined ? step() : untilReachable(step, isDown, this.#options, signal);
   }
 
   #fail(err: Error): void {
@@ -150,7 +161,8 @@ export class Replica implements App {
     const held = this.#gate.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
     // In order, because two definitions of one name get their versions by it.
-    for (const definition of definitions) await service.define(definition, { signal });
+    for (const definition of definitions)
+      await this.#despiteOutage(() => service.define(definition, { signal }), signal);
     if (given !== undefined) schedules(this.node, { workflows: service });
   }
 

@@ -216,3 +216,10 @@ it("warns once when the shards of a kind are lost together", async () => {
   await fleet.within(5_000, sendEvents(only));
   expect(fleet.log.warnings).toMatchObject([{ event: "actors.shardLost" }]);
 });
+
+it("gives a start the time for an election, however long failoverMs is", () => {
+  const timeouts = [10_000, 150_000].map(
+    (failoverMs) => resolveAppOptions({ name: "shop", storage: "memory", failoverMs }).startTimeoutMs,
+  );
+  expect(timeouts).toEqual([60_000, 300_000]);
+});

@@ -11,6 +11,7 @@ import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop 
 import { eventually } from "../support/eventually.js";
 import { freePort } from "../support/ports.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { startTcpProxy } from "../support/tcp-proxy.js";
 
 let postgres: Postgres;
 let storage: string;
@@ -45,6 +46,86 @@ it("leaves a passed pool open, with every connection returned", async () => {
   expect((await pool.query("select")).rowCount).toBe(1);
   expect(pool.idleCount).toBe(pool.totalCount);
   await pool.end();
+});
+
+it("goes on with its log while the user's queries hold the whole pool", async () => {
+  const pool = new Pool({ connectionString: storage, max: 4 });
+  const app = await startApp({ name: "shop", storage: pool, schema: "crowded" });
+  const users = Array.from({ length: 4 }, () => pool.connect());
+  await eventually(() => expect([pool.idleCount, pool.totalCount]).toEqual([0, 4]));
+  await app.store.put("key", 1);
+  expect(pool.waitingCount).toBeGreaterThan(0);
+  await Promise.all(users.map(async (user) => (await user).release()));
+  await admin.query(
+    "select pg_terminate_backend(pid) from pg_stat_activity where query like '%\"crowded\"%' and pid <> pg_backend_pid()",
+  );
+  await app.store.put("key", 2);
+  await app.stop();
+  await pool.end();
+});
+
+it("rejects a listenUrl of another database before it creates a table", async () => {
+  const listenUrl = storage.replace("/postgres?", "/template1?");
+  await expect(startShop({ storage, listenUrl, schema: "astray" })).rejects.toThrow(/^listenUrl .* same database/);
+  expect(await count("pg_namespace where nspname = 'astray'")).toBe(0);
+  await expectNoConnection();
+});
+
+it("moves the root away from a replica that can write but not listen, and lets it lead again later", async () => {
+  await using proxy = await startTcpProxy(`${postgres.folder}/.s.PGSQL.5432`);
+  const { logger, warnings } = recorder();
+  const setUp = { name: "shop", storage, schema: "deaf", failoverMs: 3_000, logger };
+  await using deaf = await startApp({ ...setUp, listenUrl: `postgres://test@127.0.0.1:${proxy.port}/postgres` });
+  await using other = await startApp(setUp);
+  proxy.pause();
+  proxy.cut();
+  await eventually(() => expect([deaf.isRoot, other.isRoot]).toEqual([false, true]));
+  await eventually(() => other.store.put("key", 1));
+  expect(warnings).toContainEqual(expect.objectContaining({ event: "app.resigned" }));
+  proxy.resume();
+  await other.stop();
+  await eventually(async () => expect((await deaf.store.get("key"))?.value).toBe(1));
+});
+
+it("keeps a standby running while the database rejects its connections", async () => {
+  await admin.query("create database closing");
+  const { logger, warnings } = recorder();
+  const setUp = { name: "shop", storage: storage.replace("/postgres?", "/closing?"), logger };
+  await using root = await startApp(setUp);
+  await using standby = await startApp(setUp);
+  await admin.query("alter database closing allow_connections false");
+  await admin.query("select pg_terminate_backend(pid) from pg_stat_activity where datname = 'closing'");
+  await eventually(() => expect(warnings).toContainEqual(expect.objectContaining({ event: "app.standbyDelayed" })));
+  await admin.query("alter database closing allow_connections true");
+  await eventually(() => standby.store.put("key", 1));
+  await root.stop();
+  await eventually(() => expect(standby.isRoot).toBe(true));
+});
+
+it("starts although connections break while it defines workflows and hosts actors", async () => {
+  const pool = new Pool({ connectionString: storage });
+  const triggers = new Set(["welcome", "actor_migrations"]);
+  pool.on("connect", (client) => {
+    const query = client.query.bind(client) as (text: string, values?: unknown[]) => Promise<unknown>;
+    const breaking = (text: string, values?: unknown[]): Promise<unknown> =>
+      values?.some((value) => triggers.delete(value as string)) === true
+        ? query("select pg_terminate_backend(pg_backend_pid())")
+        : query(text, values);
+    Object.assign(client, { query: breaking });
+  });
+  const app = await startShop({ storage: pool, schema: "shaky", logger: recorder().logger });
+  expect(triggers.size).toBe(0);
+  await useShop(app, 1);
+  await app.stop();
+  await pool.end();
+});
+
+it("tells its logger that the database has lost records", async () => {
+  const { logger, warnings } = recorder();
+  await using _ = await startApp({ name: "shop", storage, schema: "forgetful", failoverMs: 3_000, logger });
+  await admin.query("truncate forgetful.logs, forgetful.log_records");
+  const lost = { event: "app.logWarning", message: expect.stringContaining("has lost records") as string };
+  await eventually(() => expect(warnings).toContainEqual(expect.objectContaining(lost)));
 });
 
 it("rejects a pool that is too small, and a client", async () => {
