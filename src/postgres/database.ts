@@ -14,6 +14,7 @@ import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
 import { secretsIn, toStateError } from "./errors.js";
 import { heartbeatPoolOf } from "./kept-connection.js";
+import { type DatabaseIdentity, IDENTITY } from "./identity.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
 import { quotedSchema } from "./schema-name.js";
@@ -52,6 +53,8 @@ export class Database {
   readonly #pools: { [Name in Lane]?: Promise<SqlPool> } = {};
   #opening: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
+  #identity: DatabaseIdentity | undefined;
+  #identifying: Promise<DatabaseIdentity | undefined> | null = null;
   #isOpen = false;
   #connections = 0;
   /** The default isolation level is above read committed, so each statement needs an explicit transaction. */
@@ -72,6 +75,18 @@ export class Database {
   /** How many connections work may use at a time. */
   get connectionsMax(): number {
     return this.#limit.max;
+  }
+
+  /** As `open` or `identify` has last read it. */
+  get identity(): DatabaseIdentity | undefined {
+    return this.#identity;
+  }
+
+  /** Reads the identity again. Calls that overlap share a statement. */
+  identify(): Promise<DatabaseIdentity | undefined> {
+    return (this.#identifying ??= this.heartbeat<DatabaseIdentity>(`select ${IDENTITY}::text as json`, [])
+      .then(([identity]) => (this.#identity = identity))
+      .finally(() => (this.#identifying = null)));
   }
 
   /** Checks the server and the schema once. After a failure, the next call tries again. */
@@ -163,7 +178,11 @@ export class Database {
 
   async #check(session: Checkout): Promise<void> {
     await this.#update(session, this.#ledger);
-    const [level] = await queryJson(session, "select to_json(current_setting('transaction_isolation'))::text as json");
+    const [[level, identity]] = (await queryJson(
+      session,
+      `select json_build_array(current_setting('transaction_isolation'), ${IDENTITY})::text as json`,
+    )) as [[string, DatabaseIdentity]];
+    this.#identity = identity;
     this.#isStrict = level !== "read committed";
     this.#isOpen = true;
   }

@@ -1,0 +1,13 @@
+/** Tells one database from another, also from its copies. It needs no table and no privilege. */
+
+export interface DatabaseIdentity {
+  /** When the server has started. It changes with a restart or a failover. */
+  readonly server: string;
+  /** The name and number of the database, which outlast both. */
+  readonly database: string;
+}
+
+/** An expression for the `DatabaseIdentity` of a connection. */
+export const IDENTITY = `json_build_object(
+  'server', encode(timestamptz_send(pg_postmaster_start_time()), 'hex'),
+  'database', (select datname || ' ' || oid from pg_database where datname = current_database()))`;

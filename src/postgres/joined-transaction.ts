@@ -1,0 +1,168 @@
+/**
+ * Checks a transaction that the application has begun and will end, and runs the library's statements in it.
+ *
+ * JT1. No check raises an error in the server, so a rejected transaction stays usable. A savepoint would not do: its
+ *      rollback also undoes what the application has written meanwhile.
+ * JT2. Nothing is written to another database, or once the transaction has ended.
+ * JT3. The statements for one transaction run one at a time, in the order of the calls.
+ */
+import { randomUUID } from "node:crypto";
+import { withDeadline } from "../async/deadline.js";
+import { InvalidOptionError, StateManagerError, WaitTimeoutError, WrongStateError } from "../errors.js";
+import { propertyOf } from "../mishaps.js";
+import { realClock } from "../time/real-clock.js";
+import type { Database } from "./database.js";
+import { type DatabaseIdentity, IDENTITY } from "./identity.js";
+import type { Ledger } from "./migrations.js";
+import { queryJson, type SqlSession } from "./session.js";
+
+export interface TransactionNeeds {
+  /** By table, the privilege that the transaction's role must have. */
+  readonly tables: Readonly<Record<string, "select" | "insert">>;
+  /** Applied on the library's own connection if one of the tables is missing. */
+  readonly ledger: Ledger;
+}
+
+/** Pass values as strings and cast them from text (`$1::text::json`): database libraries convert other types differently. */
+export interface JoinedTransaction extends SqlSession {
+  /**
+   * Runs a statement as `queryJson` does. The statement must write and return nothing unless the SQL condition `isOpen`
+   * holds, and at least one row if it does (JT2). @throws WrongStateError if the transaction has ended
+   */
+  write<Row>(statementOf: (isOpen: string) => string, values: readonly unknown[]): Promise<Row[]>;
+}
+
+interface Inspection {
+  readonly identity: DatabaseIdentity;
+  /** Names the transaction. The first inspection sets it. */
+  readonly marker: string;
+  readonly isReadOnly: boolean;
+  /** For each needed table that exists, whether the role has the privilege. */
+  readonly tables: Readonly<Record<string, boolean>> | null;
+}
+
+const MARKER = "current_setting('fractal_tree.transaction', true)";
+
+const INSPECTION = `select json_build_object(
+  'identity', ${IDENTITY},
+  'marker', coalesce(nullif(${MARKER}, ''), set_config('fractal_tree.transaction', $1::text, true)),
+  'isReadOnly', current_setting('transaction_read_only')::boolean,
+  'tables', (
+    select json_object_agg(t.key, has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, t.value))
+    from json_each_text($3::text::json) t, pg_namespace n, pg_class c
+    where n.nspname = $2::text::name and c.relnamespace = n.oid and c.relname = t.key::name))::text as json`;
+
+/** Transactions that wait here may hold all connections of a shared pool, so the waits for a connection are bounded. */
+const IDENTIFY_MS = 2_000;
+const MIGRATE_MS = 10_000;
+
+const queues = new WeakMap<SqlSession, Promise<unknown>>();
+
+/**
+ * Checks the option `transaction`. Calls for one transaction resolve in the order in which they were made.
+ *
+ * @throws InvalidOptionError, StateManagerError; the driver's error if the transaction has failed already
+ */
+export async function joinTransaction(
+  database: Database,
+  transaction: unknown,
+  needs: TransactionNeeds,
+): Promise<JoinedTransaction> {
+  const session = toSession(transaction);
+  const marker = await inTurn(session, () => check(database, withRows(session), needs));
+  const query: SqlSession["query"] = (text, values) => inTurn(session, () => withRows(session).query(text, values));
+  return {
+    query,
+    async write<Row>(statementOf: (isOpen: string) => string, values: readonly unknown[]): Promise<Row[]> {
+      const statement = statementOf(`${MARKER} = $${values.length + 1}::text`);
+      const rows = await queryJson<Row>({ query }, statement, [...values, marker]);
+      if (rows.length > 0) return rows;
+      throw new WrongStateError("the transaction has ended, so nothing was written; await the call before you end it");
+    },
+  };
+}
+
+/** The error holds no value, because a client contains its password. */
+function rejection(rule: string, problem: string): InvalidOptionError {
+  return new InvalidOptionError("transaction", undefined, rule, problem);
+}
+
+function toSession(transaction: unknown): SqlSession {
+  const rule = "a client of pg on which you have run BEGIN, or an adapter with its method query";
+  if (typeof propertyOf(transaction, "query") !== "function") throw rejection(rule, "got a value without that method");
+  if (propertyOf(transaction, "idleCount") !== undefined) throw rejection(rule, "not a pool");
+  return transaction as SqlSession;
+}
+
+function withRows(session: SqlSession): SqlSession {
+  return {
+    async query(text, values = []) {
+      const result = await session.query(text, values);
+      if (Array.isArray(propertyOf(result, "rows"))) return result;
+      throw rejection("an adapter whose query resolves with { rows }", "got a result without rows");
+    },
+  };
+}
+
+/** JT3 */
+function inTurn<Result>(session: SqlSession, work: () => Promise<Result>): Promise<Result> {
+  const result = (queues.get(session) ?? Promise.resolve()).then(work);
+  const settled = result.catch(() => {});
+  queues.set(session, settled);
+  return result;
+}
+
+/** Returns the marker of the transaction (JT1). */
+async function check(database: Database, session: SqlSession, needs: TransactionNeeds): Promise<string> {
+  const proposed = randomUUID();
+  const values = [proposed, database.schema.slice(1, -1), JSON.stringify(needs.tables)];
+  const [{ identity, marker, isReadOnly, tables }] = (await queryJson(session, INSPECTION, values)) as [Inspection];
+  if (marker === proposed) await requireBegun(session, marker);
+  const hasTables = Object.keys(tables ?? {}).length === Object.keys(needs.tables).length;
+  if (!(await isSameDatabase(database, identity, hasTables)))
+    throw rejection("a transaction in the storage's database", "got one in another database or on another server");
+  if (isReadOnly) throw rejection("a transaction that may write", "got a read-only one");
+  const [table] = Object.entries(tables ?? {}).find(([, isGranted]) => !isGranted) ?? [];
+  if (table !== undefined) {
+    const rule = `of a role with usage on the schema ${database.schema} and ${needs.tables[table]} on its table ${table}`;
+    throw rejection(rule, "got one of a role that lacks a privilege");
+  }
+  if (!hasTables) await createTables(database, needs.ledger);
+  return marker;
+}
+
+/** Without BEGIN each statement commits by itself, and the marker ends with it. */
+async function requireBegun(session: SqlSession, marker: string): Promise<void> {
+  const [found] = await queryJson(session, `select to_json(coalesce(${MARKER}, ''))::text as json`);
+  if (found !== marker) throw rejection("a connection on which you have run BEGIN", "got one outside a transaction");
+}
+
+/** The server may have restarted since the library has last asked. If it cannot ask now, the database alone decides. */
+async function isSameDatabase(database: Database, other: DatabaseIdentity, hasTables: boolean): Promise<boolean> {
+  const isSame = (own: DatabaseIdentity | undefined): boolean =>
+    own?.server === other.server && own.database === other.database;
+  if (isSame(database.identity)) return true;
+  try {
+    return isSame(await within(IDENTIFY_MS, database.identify()));
+  } catch (error) {
+    if (!(error instanceof WaitTimeoutError)) throw error;
+    if (hasTables) return (database.identity ?? other).database === other.database;
+    return isSame(await within(MIGRATE_MS, database.identify()).catch(withoutConnection));
+  }
+}
+
+function createTables(database: Database, ledger: Ledger): Promise<void> {
+  return within(MIGRATE_MS, database.include(ledger)).catch(withoutConnection);
+}
+
+function withoutConnection(error: unknown): never {
+  if (!(error instanceof WaitTimeoutError)) throw error;
+  throw new StateManagerError(
+    `the tables for the option transaction could not be created within ${MIGRATE_MS} ms`,
+    'check that the pool has a free connection, or run "fractal-tree migrate" once',
+  );
+}
+
+function within<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
+  return withDeadline({ timeoutMs }, { clock: realClock, what: "a connection to PostgreSQL" }, () => work);
+}
