@@ -66,3 +66,4 @@ export type { PostgresActorsOptions, PostgresActorState } from "./actors/state/p
 export type { ActorState, IndexValue } from "./actors/state/state.js";
 export type { ActorErrorCode } from "./errors.js";
 export type { StoredChild, StoredSnapshot, StoredTimer } from "./statechart/stored-snapshot.js";
+export type { ActorPostOptions } from "./actors/cluster/post.js";

@@ -6,6 +6,8 @@
  */
 import { actors } from "../actors/cluster/actors.js";
 import type { Actors } from "../actors/cluster/api.js";
+import { runtimeOf } from "../actors/cluster/directory-client.js";
+import { postTo } from "../actors/cluster/post.js";
 import { unlessAborted } from "../async/abort.js";
 import { textOf, toError } from "../mishaps.js";
 import { DeathHints } from "../node/directory/death-hints.js";
@@ -149,6 +151,7 @@ export class Replica implements App {
   async #hostActors(signal: AbortSignal): Promise<void> {
     const { actors: kinds = [], parts } = this.#options;
     const state = this.#storage.actors;
+    if (state !== undefined) postTo(runtimeOf(this.node).core, null, state);
     if (kinds.length > 0) await this.actors.host(kinds, { ...parts.actors, ...(state && { state }), signal });
   }
 

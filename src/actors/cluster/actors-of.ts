@@ -11,6 +11,7 @@ import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorAnswer, ActorChange, ActorDeadLetter, ActorExplanation, ActorView } from "../kind/views.js";
 import { checkEvent, checkId, checkKey } from "../shard/checks.js";
 import { encodeImport } from "../shard/import.js";
+import type { ActorState } from "../state/state.js";
 import type { ActorCalls } from "./actor-calls.js";
 import type {
   ActorCallOptions,
@@ -28,6 +29,7 @@ import { type Goal, untilState, watchActor } from "./following.js";
 import { type ActorHistoryQuery, listHistory } from "./history.js";
 import type { ActorOperation } from "./messages.js";
 import type { ActorCall } from "./pending-call.js";
+import { type ActorPostOptions, post } from "./post.js";
 import { type ActorCount, countActors, listActors, listDeadLetters, type ListedActor } from "./queries.js";
 import type { Router } from "./router.js";
 import { Chunks } from "./stream-reader.js";
@@ -41,6 +43,8 @@ export interface KindClient {
   readonly watches: Watches;
   /** Only in a handle that was made from a kind, and not from its name. */
   readonly machine?: AnyStateMachine;
+  /** The option `state` of `of`. */
+  readonly state?: ActorState | undefined;
   /** Returns an idempotency key that no other call has. */
   newKey(): string;
 }
@@ -87,6 +91,10 @@ export class KindHandle implements ActorsOf {
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it may be the reason of the user's signal
       return Promise.reject(error);
     }
+  }
+
+  post(id: string, event: unknown, options: ActorPostOptions): Promise<void> {
+    return post(this.#client.router, this.#client.state, id, event, options);
   }
 
   async get(id: string, options: ActorCallOptions = {}): Promise<ActorView | null> {

@@ -77,12 +77,13 @@ class ActorsOfNode implements Actors {
     kind: ActorKind<Machine> | string,
     options: ActorsOfOptions = {},
   ): ActorsOf<Machine> {
-    known("options", record("options", options), ["queueMax"]);
+    known("options", record("options", options), ["queueMax", "state"]);
     if (typeof kind === "string") assertKindName("kind", kind);
     const client = this.#clientOf(typeof kind === "string" ? kind : checkKind("kind", kind));
     const queueMax = positiveInteger("queueMax", options.queueMax ?? QUEUE_MAX);
     const withMachine = typeof kind === "string" ? client : { ...client, machine: kind.machine };
-    return new KindHandle(withMachine, queueMax);
+    const state = options.state === undefined ? undefined : checkState(options.state, ["open"]);
+    return new KindHandle({ ...withMachine, state }, queueMax);
   }
 
   async kinds(options: WaitOptions = {}): Promise<readonly KindInfo[]> {

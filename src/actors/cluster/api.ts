@@ -18,6 +18,7 @@ import type { ActorState, IndexValue } from "../state/state.js";
 import type { ActorBulkOptions, ActorBulkResult } from "./bulk-api.js";
 import type { ActorHistoryQuery } from "./history.js";
 import type { ActorHost, ActorHostOptions } from "./host.js";
+import type { ActorPostOptions } from "./post.js";
 import type { ActorCount, ListedActor } from "./queries.js";
 
 /** The durable actors of the tree that a node or client is in. */
@@ -43,6 +44,8 @@ export interface Actors {
 export interface ActorsOfOptions {
   /** How many calls of this node may wait for the kind. Further calls fail with `ACTOR_OVERLOADED`. @default 100_000 */
   readonly queueMax?: number;
+  /** Where `post` writes: the result of `postgresActors`. @default that of `startApp`, or of this node's host of the kind */
+  readonly state?: ActorState;
 }
 
 /** A kind and its hosts, as the root knows them. */
@@ -144,6 +147,13 @@ export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   import(id: string, snapshot: unknown, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
   /** Applies an event exactly once, and resolves with the actor's state after the commit. */
   send(id: string, event: ActorEvent<Machine>, options?: ActorWriteOptions): Promise<ActorAnswer<Machine>>;
+  /**
+   * Stores an event in your open PostgreSQL transaction. It is applied exactly once if you commit, and never otherwise.
+   * If the actor does not exist by then, or the event fails the kind's schema, it becomes a dead letter.
+   *
+   * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
+   */
+  post(id: string, event: ActorEvent<Machine>, options: ActorPostOptions): Promise<void>;
   /** Returns the committed state of an actor, or null if there is no such actor. */
   get(id: string, options?: ActorCallOptions): Promise<ActorView<Machine> | null>;
   /**

@@ -23,6 +23,7 @@ import { checkState } from "../state/check-state.js";
 import { prepareHistory } from "./history.js";
 import { type HostedKindStatus, KindHost } from "./kind-host.js";
 import { messagePort } from "./message-port.js";
+import { postTo } from "./post.js";
 import { proveWritable } from "./presence.js";
 import type { Router } from "./router.js";
 
@@ -122,6 +123,7 @@ export class Hosts {
             const host = new KindHost({ node, kind, store, router, messages, leaseMs, limits, observer });
             this.#byKind.set(kind.name, host);
             group.hosts.push(host);
+            postTo(runtime.core, kind.name, state);
           }
           group.followNode();
           why = "the root has not admitted it; does the root run, and has the previous host ended?";

@@ -22,6 +22,7 @@ import { HostOperations } from "./host-operations.js";
 import { measuredObserver } from "./measured-observer.js";
 import { HOST_OPERATIONS, type HostOperation } from "./messages.js";
 import { openEnvelope } from "./older-hosts.js";
+import { PostDelivery } from "./post-delivery.js";
 import type { Router } from "./router.js";
 import { ShardKeeper } from "./shard-keeper.js";
 
@@ -60,6 +61,7 @@ export class KindHost {
   readonly #operations: HostOperations;
   readonly #withdraw: () => void;
   readonly #invocations: InvocationHost;
+  readonly #posts: PostDelivery;
   readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
@@ -73,6 +75,7 @@ export class KindHost {
       hasSurvived: (boot) =>
         hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),
     };
+    this.#posts = new PostDelivery(router.runtime.core, kind, (text) => this.#incident(text));
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({
@@ -156,7 +159,7 @@ export class KindHost {
     const { node, kind, store, router, messages, limits, observer } = this.#options;
     const { core } = router.runtime;
     const { telemetry } = core.options;
-    return startShard({
+    const shard = startShard({
       ...limits,
       kind,
       store: claim,
@@ -175,6 +178,8 @@ export class KindHost {
         tooNew: (version) => this.keeper.needsVersion(claim.shard, version),
       },
     });
+    this.#posts.follow(claim, shard);
+    return shard;
   }
 
   #incident(text: string): void {

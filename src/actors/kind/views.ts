@@ -123,6 +123,7 @@ export interface ActorAddress {
 
 /** A message between actors that was given up. */
 export interface ActorDeadLetter {
+  /** Its kind and id are empty for a `post`. */
   readonly from: ActorAddress;
   readonly to: ActorAddress;
   readonly event: EventObject;

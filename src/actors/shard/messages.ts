@@ -67,7 +67,7 @@ export function encodeOutgoing(
 }
 
 /** @throws UnsupportedPayloadError */
-function encodeMessage(message: Message): Uint8Array {
+export function encodeMessage(message: Message): Uint8Array {
   return new Uint8Array(encodePayload(message, "message"));
 }
 

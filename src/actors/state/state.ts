@@ -12,8 +12,10 @@
  * prefix and an id. The caller checks that. Other strings are free.
  * Values that are passed in or returned must not be changed afterwards. Times are whole milliseconds since 1970.
  */
+import type { SqlSession } from "../../postgres/session.js";
 import type { Clock, Random } from "../../time/clock.js";
 import type { EntryQuery, HistoryChanges, StoredEntry } from "./history.js";
+import type { Post, ShardPosts } from "./posts.js";
 
 /** Where durable actors are stored: the result of `logActors` or `postgresActors`. Several kinds and nodes may share one. */
 export interface ActorState extends AsyncDisposable {
@@ -22,6 +24,8 @@ export interface ActorState extends AsyncDisposable {
   open(kind: string, options?: OpenKindOptions): Promise<KindStore>;
   /** Whether the kind has ever been opened here. It records nothing, and creates no table. */
   has(kind: string, options?: Omit<OpenKindOptions, "shards" | "random">): Promise<boolean>;
+  /** Stores a post in an open transaction of the application. The claims of a storage with this method have `posts`. */
+  post?(post: Post, transaction: SqlSession): Promise<void>;
   /** Releases all claims and closes the connections that the state opened. Call it after its nodes have stopped. */
   close(): Promise<void>;
 }
@@ -110,6 +114,8 @@ export interface ShardStore {
   readonly ended: Promise<void>;
   /** Required if the `KindStore` has `prepareHistory`. */
   readonly history?: ShardHistory;
+  /** Required if the `ActorState` has `post`. */
+  readonly posts?: ShardPosts;
   /** Loads actors and looks up idempotency keys, in one round trip. */
   load(ids: readonly string[], keys?: readonly ActorKey[]): Promise<Loaded>;
   /** Stores the changes atomically (AST1). An empty commit only confirms the claim. Never rejects. */

@@ -11,6 +11,8 @@ import type { ActorState, KindStore, OpenKindOptions, PresenceRecord, ShardStore
 import { ClaimStatements } from "./claim-statements.js";
 import { HISTORY_LEDGER } from "./history-schema.js";
 import { prepareHistory } from "./history.js";
+import { INBOX_LEDGER } from "./inbox-schema.js";
+import { PostWriter } from "./post-writer.js";
 import { PostgresKind } from "./postgres-kind.js";
 import { announce, type Announcement } from "./presence.js";
 import { LEDGER } from "./schema.js";
@@ -101,8 +103,11 @@ export function postgresActors(options: PostgresActorsOptions = {}): PostgresAct
     for (const claim of claims) void claim.release();
     await database.close();
   };
-  const migrate = (): Promise<void> => database.migrate().then(() => database.migrate(HISTORY_LEDGER));
-  return { engine: "postgres", open, has, migrate, close, [Symbol.asyncDispose]: close };
+  const migrate = async (): Promise<void> => {
+    for (const ledger of [LEDGER, HISTORY_LEDGER, INBOX_LEDGER]) await database.migrate(ledger);
+  };
+  const posts = new PostWriter(database);
+  return { engine: "postgres", open, has, post: posts.write.bind(posts), migrate, close, [Symbol.asyncDispose]: close };
 }
 
 const KIND_JSON = "json_build_object('shards', shards, 'identity', identity)::text as json";

@@ -1,5 +1,6 @@
 /** One claim of a shard in PostgreSQL. It keeps nothing of the shard's actors in memory. */
 import type { GroupCommit } from "../../../postgres/group-commit.js";
+import type { ShardPosts } from "../posts.js";
 import type {
   ActorKey,
   Commit,
@@ -64,6 +65,7 @@ export class PostgresShard implements ShardStore {
   readonly outboxQueues: readonly string[];
   readonly ended: Promise<void>;
   readonly history: ShardHistory;
+  readonly posts: ShardPosts;
   readonly #connection: KindConnection;
   #end: (() => void) | null = null;
 
@@ -74,6 +76,7 @@ export class PostgresShard implements ShardStore {
     this.counters = new Map(counters.map(([name, value]) => [fromText(name), value]));
     this.outboxQueues = outboxQueues.map(fromText);
     this.ended = new Promise((resolve) => (this.#end = resolve));
+    this.posts = connection.checks.posts.of({ kind: connection.kind, shard, token, ended: this.ended });
     this.history = new PostgresHistory({
       sql: connection.sql,
       kind: connection.kind,

@@ -4,6 +4,7 @@
  */
 import { GroupCommit } from "../../../postgres/group-commit.js";
 import { toJsonList } from "./encoding.js";
+import { PostReader } from "./post-reader.js";
 import type { Statements } from "./statements.js";
 
 export interface TokenQuery {
@@ -26,11 +27,13 @@ const SHARDS_MAX = 1_000;
 export class ShardChecks {
   /** The statements of this generation. */
   readonly sql: Statements;
+  readonly posts: PostReader;
   readonly #tokens: GroupCommit<TokenQuery, Tokens>;
   readonly #expiries: GroupCommit<ExpiryQuery, boolean>;
 
   constructor(sql: Statements, lanes: number) {
     this.sql = sql;
+    this.posts = new PostReader(sql);
     this.#tokens = new GroupCommit({
       lanes,
       shareOf: ({ shards }) => shards.length / SHARDS_MAX,

@@ -1,0 +1,102 @@
+/** Finds and takes the posts of all claims within one generation of the server. One poll serves all kinds and shards. */
+import { sleep } from "../../../async/sleep.js";
+import { isOutage } from "../../../postgres/errors.js";
+import { GroupCommit } from "../../../postgres/group-commit.js";
+import { realClock } from "../../../time/real-clock.js";
+import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
+import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
+import type { Statements } from "./statements.js";
+
+export interface PostClaim {
+  readonly kind: string;
+  readonly shard: number;
+  readonly token: number;
+  readonly ended: Promise<void>;
+}
+
+interface Take extends PostQuery, Omit<PostClaim, "ended"> {}
+
+type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: number, id: string, data: string])[]];
+
+const POLL_MS = 250;
+/** While the database has never had a post. */
+const TABLE_POLL_MS = 1_000;
+/** Of one statement. */
+const TAKES_MAX = 16;
+const NOTHING: PostPage = { messages: [], hasMore: false };
+
+export class PostReader {
+  readonly #sql: Statements;
+  readonly #takes: GroupCommit<Take, PostPage>;
+  /** By `nameOf`. */
+  readonly #listeners = new Map<string, PostListener>();
+  /** Aborts when the last claim has ended. */
+  #polling: AbortController | null = null;
+  #hasTable = false;
+
+  constructor(sql: Statements) {
+    this.#sql = sql;
+    this.#takes = new GroupCommit({ lanes: 2, shareOf: () => 1 / TAKES_MAX, write: (group) => this.#take(group) });
+  }
+
+  of({ ended, ...claim }: PostClaim): ShardPosts {
+    return {
+      listen: (listener) => this.#listen(nameOf(claim.kind, claim.shard), listener, ended),
+      take: (query) => this.#takes.add({ ...claim, ...query, keysExpireAtMs: toTime(query.keysExpireAtMs) }),
+    };
+  }
+
+  #listen(name: string, listener: PostListener, ended: Promise<void>): void {
+    this.#listeners.set(name, listener);
+    if (this.#polling === null) void this.#pollUntil((this.#polling = new AbortController()).signal);
+    void ended.then(() => this.#forget(name, listener));
+  }
+
+  #forget(name: string, listener: PostListener): void {
+    if (this.#listeners.get(name) === listener) this.#listeners.delete(name);
+    if (this.#listeners.size > 0) return;
+    this.#polling?.abort();
+    this.#polling = null;
+  }
+
+  async #pollUntil(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        for (const [kind, shard] of await this.#postedShards()) this.#listeners.get(nameOf(kind, shard))?.found();
+      } catch (error) {
+        this.#hasTable = false;
+        if (!isOutage(error)) for (const listener of this.#listeners.values()) listener.failed(error);
+      }
+      await sleep(realClock, this.#hasTable ? POLL_MS : TABLE_POLL_MS, signal);
+    }
+  }
+
+  async #postedShards(): Promise<readonly (readonly [kind: string, shard: number])[]> {
+    const sql = this.#sql;
+    const statement = "select to_json(to_regclass($1) is not null)::text as json";
+    this.#hasTable ||= (await sql.rows<boolean>(statement, [`${sql.schema}.actor_inbox`]))[0] === true;
+    return this.#hasTable ? await sql.call("actors_posted_shards", []) : [];
+  }
+
+  async #take(group: readonly Take[]): Promise<readonly PostPage[]> {
+    const [pages] = (await this.#sql.rows(
+      `select json_agg(${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs")
+           order by ordinality)::text as json
+       from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
+         "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q`,
+      [toJsonList(group)],
+    )) as [readonly (PageRow | null)[]];
+    return pages.map((page) => (page === null ? NOTHING : pageOf(page)));
+  }
+}
+
+function nameOf(kind: string, shard: number): string {
+  return `${kind}/${shard}`;
+}
+
+function pageOf([hasMore, posts]: PageRow): PostPage {
+  return {
+    hasMore,
+    messages: posts.map(([sequence, id, data]) => ({ sequence, id: fromText(id), data: fromBase64(data) })),
+  };
+}
