@@ -1,12 +1,12 @@
 /** The public interface of workflows. */
-import type { CancelOptions, PauseOptions, SignalOptions, StepUpdate } from "../../machines/workflows/control.js";
+import type { CancelOptions, PauseOptions, StepUpdate } from "../../machines/workflows/control.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../machines/workflows/definition.js";
 import type { RunChange, RunSummary } from "../../machines/workflows/records.js";
 import type { RerunDifference } from "../../machines/workflows/rewind.js";
 import type { RunExplanation, WorkflowState } from "../../machines/workflows/views.js";
 import type { WaitOptions } from "../async/deadline.js";
 import type { Given } from "../node/options/operation.js";
-import type { ChangeOptions, RerunOptions } from "./change-options.js";
+import type { ChangeOptions, RerunOptions, SendSignalOptions } from "./change-options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
 import type { TypedRuns } from "./declarations/run-types.js";
 import type { StepType, TypedExecutor } from "./declarations/step-type.js";
@@ -95,7 +95,7 @@ export interface Workflows extends AsyncDisposable {
    * await workflows(node).signal(id, "approval", { limit: 500 }, { by: "ada" });
    * ```
    */
-  signal(id: string, name: string, value?: unknown, options?: SignalOptions & ChangeOptions): Promise<void>;
+  signal(id: string, name: string, value?: unknown, options?: SendSignalOptions): Promise<void>;
   /**
    * Sets the outcome of a step by hand. If the step is running, its attempt is aborted. If it had failed, the steps that
    * its failure stopped can run.

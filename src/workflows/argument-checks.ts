@@ -57,7 +57,7 @@ export const CHECKS = {
   history: fields({ from: positiveInteger, limit: positiveInteger, ...WAIT }),
   pause: fields({ ...CHANGE, step: checkStepId, branch: checkStepId }),
   cancel: fields({ ...CHANGE, mode: words("graceful", "immediate"), branch: checkStepId }),
-  signal: fields({ ...CHANGE, step: checkStepId }),
+  signal: fields({ ...CHANGE, step: checkStepId, transaction: anything }),
   update: fields({ ...CHANGE, status: words("completed", "failed", "skipped"), result: anything, error: checkError }, [
     "status",
   ]),

@@ -1,8 +1,9 @@
 /** The options of the calls that change a run. */
+import type { SignalOptions } from "../../machines/workflows/control.js";
 import type { Workflow } from "../../machines/workflows/definition.js";
 import type { Attribution, Values } from "../../machines/workflows/records.js";
 import type { WaitOptions } from "../async/deadline.js";
-import type { UserWrite } from "./state/state-manager.js";
+import type { SqlSession, UserWrite } from "./state/state-manager.js";
 
 /** What every change of a run takes. `timeoutMs` and `signal` end the wait: the change may still be written. */
 export interface ChangeOptions extends Attribution, WaitOptions {
@@ -10,6 +11,14 @@ export interface ChangeOptions extends Attribution, WaitOptions {
   readonly expectedVersion?: number;
   /** Your own, in the same transaction: if one fails, the call rejects with its error and has done nothing. @default [] */
   readonly writes?: readonly UserWrite[];
+}
+
+export interface SendSignalOptions extends SignalOptions, ChangeOptions {
+  /**
+   * A client of `pg` with an open transaction in the state's database, or an adapter with the same method `query`. The
+   * signal is applied after you commit, and never otherwise. Needs `postgresState`. @default a transaction of its own
+   */
+  readonly transaction?: SqlSession;
 }
 
 export interface RerunOptions extends ChangeOptions {

@@ -5,7 +5,6 @@ import {
   type PauseOptions,
   setPaused,
   signal,
-  type SignalOptions,
   type StepUpdate,
   updateStep,
 } from "../../machines/workflows/control.js";
@@ -32,7 +31,7 @@ import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
 import type { Workflows } from "./api.js";
-import type { ChangeOptions, RerunOptions } from "./change-options.js";
+import type { ChangeOptions, RerunOptions, SendSignalOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
 import { isDeclaredWorkflow } from "./declarations/builder.js";
@@ -49,6 +48,7 @@ import { HeldRuns } from "./held/held-runs.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
+import { queueSignal } from "./orchestration/queued-signals.js";
 import { deleteRun, prune } from "./orchestration/retention.js";
 import { explainRun, loadHistory, loadRun, loadVersion } from "./reading.js";
 import { replan } from "./replanning.js";
@@ -226,16 +226,17 @@ class WorkflowsOfNode implements Workflows {
     await this.#change("cancel", id, options, cancel);
   }
 
-  async signal(
-    id: string,
-    name: string,
-    value: unknown = null,
-    options: SignalOptions & ChangeOptions = {},
-  ): Promise<void> {
+  async signal(id: string, name: string, value: unknown = null, options: SendSignalOptions = {}): Promise<void> {
     CHECKS.signal("options", options);
     checkName("name", name);
     const copied = boundedJson("value", value, this.#orchestrator.valueBytesMax);
-    await this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
+    const { transaction, expectedVersion, step, reason, by = this.#node.path, writes = [] } = options;
+    if (transaction === undefined)
+      return this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
+    if (expectedVersion !== undefined)
+      throw new InvalidOptionError("expectedVersion", expectedVersion, "left out beside transaction");
+    const sent = { id: checkName("id", id), name, value: copied, by, ...(step && { step }), ...(reason && { reason }) };
+    await this.#writing(options, "the signal", () => queueSignal(this.#orchestrator, transaction, sent, writes));
   }
 
   async updateStep(id: string, stepId: string, update: StepUpdate & ChangeOptions): Promise<void> {

@@ -1,10 +1,10 @@
 /** The types of `workflows(node).of(declaration)`. */
-import type { CancelOptions, SignalOptions, StepUpdate } from "../../../machines/workflows/control.js";
+import type { CancelOptions, StepUpdate } from "../../../machines/workflows/control.js";
 import type { RerunDifference } from "../../../machines/workflows/rewind.js";
 import type { StepState, WorkflowState } from "../../../machines/workflows/views.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import type { Failure } from "../../node/options/failures.js";
-import type { ChangeOptions, RerunOptions } from "../change-options.js";
+import type { ChangeOptions, RerunOptions, SendSignalOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { WorkflowTypes } from "./builder-types.js";
 
@@ -30,8 +30,8 @@ export interface TypedRunState<Types extends WorkflowTypes, Output = unknown> ex
 type StartOptions = Omit<RunOptions, "variables"> & WaitOptions;
 
 type SignalArguments<Value> = undefined extends Value
-  ? [value?: Value, options?: SignalOptions & ChangeOptions]
-  : [value: Value, options?: SignalOptions & ChangeOptions];
+  ? [value?: Value, options?: SendSignalOptions]
+  : [value: Value, options?: SendSignalOptions];
 
 /**
  * Starts and controls the runs of one declared workflow. Each call does what the call of `Workflows` with its name

@@ -5,7 +5,6 @@ import type { Workflow, WorkflowDefinition, WorkflowName } from "../../../machin
 import type { RunChange, RunSummary, Values } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { IdConflictError, InvalidOptionError, OrchestrationError } from "../../errors.js";
-import { propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
 import { resolve } from "../definition/catalog.js";
 import { checkVariables, toObject } from "../definition/definition-checks.js";
@@ -76,10 +75,7 @@ export async function createInTransaction(creator: Creator, wish: NewRun, writer
   const { transaction } = wish;
   const { state } = creator.options;
   if (state.inTransaction === undefined)
-    throw new InvalidOptionError("transaction", transaction, "left out unless the state is in PostgreSQL; use writes");
-  // A pool has the same method, but would run each statement in a transaction of its own.
-  if (typeof propertyOf(transaction, "query") !== "function" || propertyOf(transaction, "idleCount") !== undefined)
-    throw new InvalidOptionError("transaction", transaction, "a client of pg on which you have run BEGIN, not a pool");
+    throw new InvalidOptionError("transaction", {}, "left out unless the state is in PostgreSQL; use writes");
   const scoped = await state.inTransaction(transaction as SqlSession);
   const { create, apply, writes } = await creation(creator, wish, scoped);
   const run = create();

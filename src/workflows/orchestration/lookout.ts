@@ -34,6 +34,8 @@ export class Lookout {
   /** The executors that other orchestrators have. */
   typesOfOthers: ReadonlySet<string> = new Set();
   endedChildren: readonly EndedChild[] = [];
+  /** Signals from transactions may wait. */
+  hasSignals = false;
   /** The state has more free runs than the last look has listed. */
   hasMore = false;
   readonly #port: LookoutPort;
@@ -53,7 +55,7 @@ export class Lookout {
   async look(): Promise<void> {
     const { peer, state, clock, drivers } = this.#port;
     const unlisted = new Map([...drivers].filter(([, driver]) => driver.isOwned));
-    const { peers, owned, free, endedChildren = [], generation } = await state.survey(peer, wallMs(clock));
+    const { peers, owned, free, endedChildren = [], generation, hasSignals } = await state.survey(peer, wallMs(clock));
     this.#noteGeneration(generation);
     const nowMs = wallMs(clock);
     for (const run of owned) {
@@ -69,6 +71,7 @@ export class Lookout {
     if (offsetMs < this.#wallOffsetMs - JUMP_MS) for (const driver of drivers.values()) driver.clockWentBack();
     this.#wallOffsetMs = offsetMs;
     this.endedChildren = endedChildren;
+    this.hasSignals = hasSignals === true;
     this.#meet(peers.toSorted((one, other) => (one.id < other.id ? -1 : 1)));
     this.#share(this.#isLenient() ? free.filter(({ owner }) => owner === null) : free);
   }

@@ -52,8 +52,8 @@ export interface RunOptions {
   /** Your own, in the transaction that creates the run: both happen, or neither. @default [] */
   readonly writes?: readonly UserWrite[];
   /**
-   * A client of `pg` on which you have begun a transaction in the state's database. The run is written in that transaction,
-   * and exists only if you commit. Needs `postgresState`. @default a transaction of its own
+   * A client of `pg` with an open transaction in the state's database, or an adapter with the same method `query`. The
+   * run exists only if you commit. Needs `postgresState`. @default a transaction of its own
    */
   readonly transaction?: SqlSession;
 }

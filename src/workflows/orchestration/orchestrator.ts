@@ -36,6 +36,7 @@ import { Isolation, OWN_PROCESS } from "./isolation.js";
 import { Lookout } from "./lookout.js";
 import type { ResolvedOptions } from "./options.js";
 import { type ParentsPort, wakeParents } from "./parking.js";
+import { applyQueuedSignals } from "./queued-signals.js";
 import { Pruner } from "./retention.js";
 import { type DriverPort, RunDriver } from "./run-driver.js";
 import type { Operation } from "./run-writer.js";
@@ -303,6 +304,8 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     );
     if (this.options.runsMax === 0) return;
     this.#startJob("parents", () => (endedChildren.length > 0 ? wakeParents(this, endedChildren) : null));
+    const { signals } = this.state;
+    if (signals && this.#lookout.hasSignals) this.#startJob("signals", () => applyQueuedSignals(this, signals));
     this.#startJob("retention", () => this.#pruner.pruneIfDue());
   }
 

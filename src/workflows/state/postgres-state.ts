@@ -3,26 +3,30 @@
  * A run's cursor is the generation of the server in which its writer has read or written it (WM2).
  */
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
-import {
-  HELD_PREFIX,
-  type Plan,
-  type RunChange,
-  type RunSummary,
-  type StepRecord,
-} from "../../../machines/workflows/records.js";
+import { HELD_PREFIX, type Plan, type RunChange, type RunSummary } from "../../../machines/workflows/records.js";
 import { InvalidOptionError } from "../../errors.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
+import { propertyOf } from "../../mishaps.js";
 import { atLeast, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { isLockTimeout } from "../../postgres/errors.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { GroupCommit } from "../../postgres/group-commit.js";
+import { joinTransaction, type TransactionNeeds } from "../../postgres/joined-transaction.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";
 import { PostgresDefinitions } from "./postgres-definitions.js";
 import { HeldIds } from "./postgres-held-ids.js";
 import { WORKFLOW_LEDGER } from "./postgres-schema.js";
-import { type CommitRow, commitStatement, listStatement } from "./postgres-statements.js";
+import { PostgresSignals, SIGNAL_LEDGER } from "./postgres-signals.js";
+import {
+  type CommitRow,
+  commitStatement,
+  listStatement,
+  type LoadRow,
+  loadStatement,
+  makeWrites,
+  storedRunOf,
+} from "./postgres-statements.js";
 import {
   type Commit,
   type CommitOutcome,
@@ -85,11 +89,14 @@ const CREATION_LOCK_MS = 25;
 
 const isCreation = ({ change }: Commit): boolean => change.version === 1;
 
+const CREATION_NEEDS: TransactionNeeds = { tables: { workflow_states: "insert" }, ledger: WORKFLOW_LEDGER };
+
 const CONFLICT: CommitOutcome = { type: "conflict" };
 
 class StateInPostgres implements PostgresState {
   readonly retention = {};
   readonly leaseMs: number;
+  readonly signals: PostgresSignals;
   readonly #database: Database;
   readonly #s: string;
   readonly #writeTimeoutMs: number;
@@ -107,6 +114,7 @@ class StateInPostgres implements PostgresState {
     this.#database = database;
     this.#s = database.schema;
     this.leaseMs = leaseMs;
+    this.signals = new PostgresSignals(database);
     this.#heldIds = new HeldIds(database);
     this.#definitions = new PostgresDefinitions(this.#s, (statement, values) => database.rows(statement, values));
     this.#withWrites = new GroupCommit({
@@ -121,8 +129,9 @@ class StateInPostgres implements PostgresState {
     return this.#database.open();
   }
 
-  migrate(): Promise<void> {
-    return this.#database.migrate();
+  async migrate(): Promise<void> {
+    await this.#database.migrate();
+    await this.#database.migrate(SIGNAL_LEDGER);
   }
 
   close(): Promise<void> {
@@ -143,33 +152,26 @@ class StateInPostgres implements PostgresState {
   }
 
   async inTransaction(session: SqlSession): Promise<TransactionState> {
-    await requireTransaction(session);
-    await this.#database.openOn(session);
-    const catalog = new PostgresDefinitions(this.#s, (statement, values) => queryJson(session, statement, values));
+    const joined = await joinTransaction(this.#database, session, CREATION_NEEDS);
+    await this.#database.openOn(joined);
+    const catalog = new PostgresDefinitions(this.#s, (statement, values) => queryJson(joined, statement, values));
     return {
       definitions: (name, which) => catalog.definitions(name, which),
       deployed: (name) => catalog.deployed(name),
-      list: (query) => queryJson<RunSummary>(session, ...listStatement(this.#s, query)),
+      list: (query) => queryJson<RunSummary>(joined, ...listStatement(this.#s, query)),
       commit: async (commit) => {
-        const outcome = await this.#write(session, commit);
-        if (outcome.type === "committed") await makeWrites(session, commit);
+        const [statement, values] = commitStatement(this.#s, [commit], commit.cursor);
+        const [row] = await joined.write<CommitRow>((isOpen) => `${statement} where ${isOpen}`, values);
+        const outcome = outcomeOf(row as CommitRow, 0);
+        if (outcome.type === "committed") await makeWrites(session, commit.writes);
         return outcome;
       },
     };
   }
 
   async load(id: string, { isForWrite = false }: ReadOptions = {}): Promise<StoredRun | null> {
-    const history = `from ${this.#s}.workflow_state_history h where h.workflow_id = $1 and h.version`;
-    const [[cursor, row]] = (await this.#database.rows(
-      `select json_build_array(${isForWrite ? GENERATION : "null"}, (
-         select json_build_array(summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
-           (select json_agg(state) from ${this.#s}.task_states where workflow_id = $1))
-         from ${this.#s}.workflow_states w where workflow_id = $1))::text as json`,
-      [id],
-    )) as [[string | null, [RunSummary, Plan, RunChange, StepRecord[] | null] | null]];
-    if (row === null) return null;
-    const [summary, plan, { recalls = [] }, steps] = row;
-    return { summary, plan, steps: steps ?? [], recalls, cursor };
+    const [row] = await this.#database.rows<LoadRow>(loadStatement(this.#s, isForWrite), [id]);
+    return storedRunOf(row as LoadRow);
   }
 
   async changes(
@@ -243,17 +245,21 @@ class StateInPostgres implements PostgresState {
   async survey(peer: Peer, nowMs: number): Promise<Survey> {
     const { leaseMs } = this;
     const leases = `${this.#s}.workflow_orchestrators`;
-    const [[generation, survey, hasClockGoneBack]] = (await this.#database.heartbeat(
+    const { probe } = this.signals;
+    this.signals.probed(null);
+    const [[generation, survey, hasClockGoneBack, hasSignals]] = (await this.#database.heartbeat(
       `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}),
-         exists (select from ${leases} where ${OVERLONG}))::text as json`,
+         exists (select from ${leases} where ${OVERLONG}), ${probe})::text as json`,
       [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs],
-    )) as [[string, Survey, boolean]];
+    )) as [[string, Survey, boolean, boolean | null]];
+    this.signals.probed(hasSignals);
     if (hasClockGoneBack)
       await this.#database.heartbeat(
         `update ${leases} set alive_until = now() + ${LEASE} where id in (select id from ${leases} where ${OVERLONG} for update skip locked)`,
         [],
       );
-    return { ...survey, generation, peers: [peer, ...survey.peers.map(withoutLease)] };
+    const peers = [peer, ...survey.peers.map(withoutLease)];
+    return { ...survey, generation, peers, ...(hasSignals === true && { hasSignals }) };
   }
 
   async acknowledge(children: readonly EndedChild[]): Promise<void> {
@@ -334,7 +340,7 @@ class StateInPostgres implements PostgresState {
     };
     const outcome = await transact(this.#database, {
       timeoutMs: this.#writeTimeoutMs,
-      userWrites: (session) => makeWrites(session, commit),
+      userWrites: (session) => makeWrites(session, commit.writes),
       ownWrite: async (session) => (written = await write(session)).type === "committed",
     });
     if (outcome.type === "refused") return outcome;
@@ -360,21 +366,4 @@ const AT_VERSIONS = "workflow_id = any($1) and version = ($2::integer[])[array_p
 
 function versionsOf(runs: readonly { readonly id: string; readonly version: number }[]): unknown[] {
   return [runs.map(({ id }) => id), runs.map(({ version }) => version)];
-}
-
-/** Without BEGIN the run would be committed at once. The server allows a savepoint only in a transaction. */
-async function requireTransaction(session: SqlSession): Promise<void> {
-  try {
-    await session.query("savepoint fractal_tree; release savepoint fractal_tree");
-  } catch (error) {
-    if (codeOf(error) !== "25P01") throw error;
-    throw new InvalidOptionError("transaction", session, "a client of pg on which you have run BEGIN");
-  }
-}
-
-async function makeWrites(session: SqlSession, { writes }: Commit): Promise<void> {
-  for (const write of writes) {
-    if (typeof write === "function") await write(session);
-    else if ("text" in write) await session.query(write.text, [...(write.values ?? [])]);
-  }
 }

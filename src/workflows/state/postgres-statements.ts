@@ -1,6 +1,7 @@
 /** The statements whose texts or values depend on what is asked. `s` is the schema, quoted. */
+import type { Plan, RunChange, RunSummary, StepRecord } from "../../../machines/workflows/records.js";
 import { GENERATION } from "../../postgres/generation.js";
-import type { Commit, RunQuery } from "./state-manager.js";
+import type { Commit, RunQuery, SqlSession, StoredRun, UserWrite } from "./state-manager.js";
 
 type Statement = [text: string, values: unknown[]];
 
@@ -81,4 +82,28 @@ export function listStatement(s: string, query: RunQuery): Statement {
   }
   const order = `order by ${query.orderBy === "endedMs" ? "ended_ms" : "created_ms"} desc, workflow_id desc limit $1 offset $2`;
   return [`select summary::text as json from ${s}.workflow_states w where true${conditions.join("")} ${order}`, values];
+}
+
+export type LoadRow = readonly [cursor: string | null, run: [RunSummary, Plan, RunChange, StepRecord[] | null] | null];
+
+/** Takes the id of a run, and returns a `LoadRow`. */
+export function loadStatement(s: string, isForWrite: boolean): string {
+  const history = `from ${s}.workflow_state_history h where h.workflow_id = $1 and h.version`;
+  return `select json_build_array(${isForWrite ? GENERATION : "null"}, (
+     select json_build_array(summary, (select plan ${history} = w.plan_version), (select change ${history} = w.version),
+       (select json_agg(state) from ${s}.task_states where workflow_id = $1))
+     from ${s}.workflow_states w where workflow_id = $1))::text as json`;
+}
+
+export function storedRunOf([cursor, row]: LoadRow): StoredRun | null {
+  if (row === null) return null;
+  const [summary, plan, { recalls = [] }, steps] = row;
+  return { summary, plan, steps: steps ?? [], recalls, cursor };
+}
+
+export async function makeWrites(session: SqlSession, writes: readonly UserWrite[]): Promise<void> {
+  for (const write of writes) {
+    if (typeof write === "function") await write(session);
+    else if ("text" in write) await session.query(write.text, [...(write.values ?? [])]);
+  }
 }

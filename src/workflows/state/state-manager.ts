@@ -4,6 +4,7 @@
  * WM1. Of the commits that name one version of a run at most one is written: whole, and with the user's writes.
  * WM2. A commit is not written on top of another history than the one that its writer has read, even at the same version.
  */
+import type { SignalOptions } from "../../../machines/workflows/control.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
 import type { RunStatus, StepStatus } from "../../../machines/workflows/lifecycles.js";
 import type { RunChange, RunSummary, Snapshot } from "../../../machines/workflows/records.js";
@@ -123,6 +124,8 @@ export interface Survey {
   readonly endedChildren?: readonly EndedChild[];
   /** Changes when the database may have lost commits: at a restart or a failover. */
   readonly generation?: string;
+  /** Whether the queue `signals` of the state may have some. */
+  readonly hasSignals?: boolean;
 }
 
 export const FREE_MAX = 500;
@@ -148,6 +151,8 @@ export interface StateManager {
   readonly retention: Retention;
   /** After so long without `survey` an orchestrator is gone, milliseconds; missing if the state knows that by itself. */
   readonly leaseMs?: number;
+  /** Needed for `signal` with the option `transaction`. */
+  readonly signals?: SignalQueue;
   /** @throws InvalidOptionError if it is not of the kind that this state takes */
   checkWrite(write: UserWrite): void;
   commit(commit: Commit): Promise<CommitOutcome>;
@@ -190,6 +195,40 @@ export interface StateManager {
   held?(holders: readonly string[], after: string): Promise<HeldPage>;
   /** The same state, read and written in a transaction that the caller has begun and will end. */
   inTransaction?(session: SqlSession): Promise<TransactionState>;
+}
+
+/** A signal that an application has sent in a transaction of its own. It is stored as JSON. */
+export interface QueuedSignal extends SignalOptions {
+  /** Of the run. */
+  readonly id: string;
+  /** Tells the run from a later one with its id. */
+  readonly createdMs: number;
+  readonly name: string;
+  readonly value: unknown;
+}
+
+export interface StoredSignal extends QueuedSignal {
+  readonly key: string;
+}
+
+export interface SignalTransaction {
+  /** Also sees a run that the transaction has created. It locks nothing. */
+  load(id: string): Promise<StoredRun | null>;
+  add(signal: QueuedSignal, writes: readonly UserWrite[]): Promise<void>;
+}
+
+/** The code of the error with which a `removal` fails. */
+export const SIGNAL_TAKEN = "SIGNAL_TAKEN";
+
+export interface SignalQueue {
+  /** @throws InvalidOptionError */
+  inTransaction(transaction: SqlSession): Promise<SignalTransaction>;
+  /** Returns a page of the oldest committed signals, without those for the given runs. */
+  next(exceptRuns: readonly string[]): Promise<readonly StoredSignal[]>;
+  /** Returns a write that removes a signal together with the change of its run. It fails if the signal is gone. */
+  removal(key: string): UserWrite;
+  /** Resolves with false if the signal was gone. */
+  remove(key: string): Promise<boolean>;
 }
 
 /** What is needed to find a definition by its name. */

@@ -1,0 +1,93 @@
+/**
+ * Signals in a caller's transaction. The call checks the signal against the run, and queues it. After the commit, any
+ * orchestrator applies it.
+ *
+ * WQ1. A signal leaves the queue in the commit that applies it, so it is applied once, however many orchestrators try.
+ * WQ2. The signals for one run are applied in the order of the queue. A run that fails holds up no other.
+ */
+import { advance } from "../../../machines/workflows/advance.js";
+import { signal } from "../../../machines/workflows/control.js";
+import { Run } from "../../../machines/workflows/run.js";
+import { InvalidOptionError, OrchestrationError } from "../../errors.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import { coreOf } from "../../node/core/endpoint-core.js";
+import type { Endpoint } from "../../node/node.js";
+import { wallMs } from "../execution/waiting.js";
+import {
+  type QueuedSignal,
+  SIGNAL_TAKEN,
+  type SignalQueue,
+  type SqlSession,
+  type StateManager,
+  type StoredSignal,
+  type UserWrite,
+} from "../state/state-manager.js";
+import { type Operation, runNotFound } from "./run-writer.js";
+
+export interface SignalsPort {
+  readonly node: Endpoint;
+  readonly state: StateManager;
+  readonly phase: string;
+  write(id: string, operation: Omit<Operation, "caller">): Promise<void>;
+  complain(error: unknown): void;
+}
+
+/** @throws InvalidOptionError, OrchestrationError if the run would reject the signal now */
+export async function queueSignal(
+  { node, state }: SignalsPort,
+  transaction: SqlSession,
+  sent: Omit<QueuedSignal, "createdMs">,
+  writes: readonly UserWrite[],
+): Promise<void> {
+  if (state.signals === undefined)
+    throw new InvalidOptionError("transaction", {}, "left out unless the state is in PostgreSQL; use writes");
+  for (const write of writes) state.checkWrite(write);
+  const scoped = await state.signals.inTransaction(transaction);
+  const stored = await scoped.load(sent.id);
+  if (stored === null) throw runNotFound(sent.id);
+  const run = new Run(stored.summary, stored);
+  const queued = { ...sent, createdMs: run.summary.createdMs };
+  run.nowMs = wallMs(node.clock);
+  advance(run);
+  const outcome = apply(run, queued);
+  if (outcome !== true) throw outcome;
+  await scoped.add(queued, writes);
+}
+
+/** Applies queued signals until none is left. */
+export async function applyQueuedSignals(port: SignalsPort, queue: SignalQueue): Promise<void> {
+  const failedRuns = new Set<string>();
+  while (port.phase === "running") {
+    const signals = await queue.next([...failedRuns]);
+    if (signals.length === 0) return;
+    const applyAll = async (id: string): Promise<void> => {
+      try {
+        for (const each of signals) if (each.id === id) await applyOne(port, queue, each); // WQ2
+      } catch (error) {
+        failedRuns.add(id);
+        port.complain(error);
+      }
+    };
+    await Promise.all([...new Set(signals.map(({ id }) => id))].map(applyAll));
+  }
+}
+
+async function applyOne(port: SignalsPort, queue: SignalQueue, stored: StoredSignal): Promise<void> {
+  const { id, name, key } = stored;
+  try {
+    await port.write(id, { apply: (run) => apply(run, stored), writes: [queue.removal(key)] }); // WQ1
+  } catch (error) {
+    if (codeOf(error) === SIGNAL_TAKEN) return;
+    if (!["WORKFLOW_REFUSED", "WORKFLOW_NOT_FOUND"].includes(codeOf(error))) throw error;
+    if (!(await queue.remove(key))) return;
+    const fields = { event: "workflows.signalDropped", path: port.node.path, runId: id, signal: name };
+    coreOf(port.node)?.log.warn(fields, `a signal from a transaction was dropped: ${textOf(error)}`);
+  }
+}
+
+function apply(run: Run, queued: QueuedSignal): true | Error {
+  const { id, createdMs, name, value } = queued;
+  if (run.summary.createdMs !== createdMs) return runNotFound(id);
+  const why = signal(run, name, value, queued);
+  return why === null || new OrchestrationError("WORKFLOW_REFUSED", `cannot signal run ${id}: ${why}`);
+}
