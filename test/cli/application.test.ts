@@ -164,9 +164,9 @@ test("migrate prepares all tables for a role that may not create any", async () 
   await expect(start(options)).rejects.toThrow("migrations behind");
   expect(await cli(`migrate --schema locked --storage ${urlOf("worker")}`)).toContain("permission denied");
   expect(await cli("migrate --schema locked")).toMatch(
-    /^exit 0(\n(application|log|actors|history|workflows): created .*){5}\n/,
+    /^exit 0(\n(application|log|actors|history|posts|workflows|signals): created .*){7}\n/,
   );
-  expect(await cli("migrate --schema locked")).toMatch(/^exit 0(\n\w+: unchanged){5}\n/);
+  expect(await cli("migrate --schema locked")).toMatch(/^exit 0(\n\w+: unchanged){7}\n/);
   await sql("grant usage on schema locked to worker; grant select on all tables in schema locked to worker");
   const asWorker = { FRACTAL_TREE_STORAGE: urlOf("worker"), FRACTAL_TREE_SCHEMA: "locked" };
   expect(await cli("doctor", asWorker)).toMatch(/warn +privileges +this role lacks/);

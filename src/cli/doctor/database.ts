@@ -51,8 +51,8 @@ export async function checkTables(session: SqlSession, schema: string): Promise<
   const outdated: string[] = [];
   for (const [part, ledger] of Object.entries(LEDGERS)) {
     const missing = await missingMigrations(session, quotedSchema(schema), ledger);
-    // The first host of actors creates their tables, and an application may have none, or none with a history.
-    const isUnused = (part === "actors" || part === "history") && missing === ledger.migrations.length;
+    // The first host of actors creates their tables, and an application may have none, or use none of the other features.
+    const isUnused = ["actors", "history", "posts", "signals"].includes(part) && missing === ledger.migrations.length;
     if (!isUnused) (missing === 0 ? current : outdated).push(part);
   }
   if (outdated.length === 0)
