@@ -104,7 +104,7 @@ function withRows(session: SqlSession): SqlSession {
   };
 }
 
-/** JT3 */
+/** Runs `work` after all earlier work for this transaction (JT3). */
 function inTurn<Result>(session: SqlSession, work: () => Promise<Result>): Promise<Result> {
   const result = (queues.get(session) ?? Promise.resolve()).then(work);
   const settled = result.catch(() => {});
