@@ -2,6 +2,7 @@
  * `npx tsx test/compat/freeze-actors.ts NAME`: writes samples of the build's actor formats to test/compat/frozen-actors/NAME.
  * With `--history` after the name, it writes those of the history to test/compat/frozen-history/NAME.
  * With `--handoffs`, it writes actors that wait for tasks and runs to test/compat/frozen-handoffs/NAME.
+ * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -12,12 +13,19 @@ import { stopPostgres } from "./postgres-dumps.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const [name = ""] = process.argv.slice(2);
 if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freeze-actors.ts NAME");
 
-const FORMATS = { actors: ACTOR_FORMATS, history: HISTORY_FORMATS, handoffs: HANDOFF_FORMATS };
-const samples = (["history", "handoffs"] as const).find((each) => process.argv.includes(`--${each}`)) ?? "actors";
+const FORMATS = {
+  actors: ACTOR_FORMATS,
+  history: HISTORY_FORMATS,
+  handoffs: HANDOFF_FORMATS,
+  transactions: TRANSACTION_FORMATS,
+};
+const samples =
+  (["history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.

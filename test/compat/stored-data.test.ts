@@ -11,11 +11,13 @@ import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
+import { TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
+const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
 
 let current: Release;
 beforeAll(async () => void (current = await loadRelease("current")));
@@ -67,5 +69,11 @@ describe.for(Object.entries(HISTORY_FORMATS))("histories in %s", ([engine, forma
 describe.for(Object.entries(HANDOFF_FORMATS))("actors that wait for tasks and runs in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_HANDOFFS))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_HANDOFFS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(TRANSACTION_FORMATS))("posts and signals in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_TRANSACTIONS))("are applied from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_TRANSACTIONS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });

@@ -1,0 +1,218 @@
+/** Posts and signals in the application's transactions. */
+import { Pool, type PoolClient } from "pg";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { postgresActors } from "../../src/actors.js";
+import { type App, startApp } from "../../src/app.js";
+import { recorder } from "../app/shop.js";
+import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
+import { approval, salesUpTo, sold, startTills, till } from "./till.js";
+
+const { logger, warnings } = recorder();
+let postgres: Postgres;
+let storage: string;
+let pool: Pool;
+let app: App;
+
+beforeAll(async () => {
+  postgres = await startPostgres(await findPostgres());
+  storage = postgres.connectionString;
+  pool = new Pool({ connectionString: storage }).on("error", () => {});
+  app = await startTills({ storage, logger });
+  return async () => {
+    await app.stop();
+    await pool.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+async function begin(statement = "begin", from: Pool = pool): Promise<PoolClient> {
+  const transaction = await from.connect();
+  onTestFinished(() => transaction.release(true));
+  await transaction.query(statement);
+  return transaction;
+}
+
+async function newTill(id: string) {
+  const tills = app.actors.of(till);
+  await tills.create(id);
+  return (sale: unknown, transaction: PoolClient, idempotencyKey?: string) =>
+    tills.post(id, sold(sale), { transaction, ...(idempotencyKey && { idempotencyKey }) });
+}
+
+async function count(table: string): Promise<number | null> {
+  return (await pool.query(`select from fractal_tree.${table}`)).rowCount;
+}
+
+describe("post", () => {
+  it("follows the commits, whatever their order, and an open transaction holds up no other", async () => {
+    const post = await newTill("order");
+    const [early, doomed, late] = [await begin("begin isolation level serializable"), await begin(), await begin()];
+    await post("early", early);
+    await post("doomed", doomed, "key");
+    await post("late", late, "key");
+    await late.query("commit");
+    expect(await salesUpTo(app, "order", "late")).toEqual(["late"]);
+    await doomed.query("rollback");
+    await early.query("commit");
+    expect(await salesUpTo(app, "order", "early")).toEqual(["late", "early"]);
+    await expect.poll(() => count("actor_inbox")).toBe(0);
+  });
+
+  it("keeps the order of calls that are made at once, over pages that are bounded by count and by bytes", async () => {
+    await newTill("burst");
+    const transaction = await begin();
+    const sales = Array.from({ length: 300 }, (_, sale) => sale);
+    await using state = postgresActors({ connectionString: storage });
+    const tills = app.actors.of(till, { state });
+    const noteOf = (sale: number): string => "x".repeat(sale < 8 ? 100_000 : 0);
+    await Promise.all(sales.map((sale) => tills.post("burst", { ...sold(sale), note: noteOf(sale) }, { transaction })));
+    await transaction.query("commit");
+    expect(await salesUpTo(app, "burst", 299)).toEqual(sales);
+  });
+
+  it("shares its idempotency keys with send", async () => {
+    const id = "keys '\uFFFF";
+    const post = await newTill(id);
+    await app.actors.of(till).send(id, sold(1), { idempotencyKey: "sent" });
+    const transaction = await begin();
+    await post(2, transaction, "sent");
+    for (const sale of [3, 4]) await post(sale, transaction, "posted \uFFFF");
+    await post(5, transaction);
+    await transaction.query("commit");
+    expect(await salesUpTo(app, id, 5)).toEqual([1, 3, 5]);
+    const repeated = await app.actors.of(till).send(id, sold(6), { idempotencyKey: "posted \uFFFF" });
+    expect(repeated.isDuplicate).toBe(true);
+  });
+
+  it("to a missing actor becomes a dead letter, also from a replica that hosts no actors", async () => {
+    await using caller = await startApp({ name: "shop", storage, canBeRoot: false });
+    const transaction = await begin();
+    await caller.actors.of(till).post("missing", sold(1), { transaction });
+    await transaction.query("commit");
+    await expect
+      .poll(() => app.actors.of(till).deadLetters())
+      .toMatchObject([{ to: { id: "missing" }, event: sold(1), reason: "the receiver does not exist" }]);
+  });
+
+  it("writes nothing if the transaction ends during the call", async () => {
+    await newTill("ended");
+    const client = await begin();
+    const query = async (text: string, values?: unknown[]) => {
+      if (text.startsWith("insert")) await client.query("rollback");
+      return client.query(text, values);
+    };
+    const tills = app.actors.of(till);
+    await expect(tills.post("ended", sold(1), { transaction: { query } })).rejects.toThrow("transaction has ended");
+    await client.query("begin");
+    await tills.post("ended", sold(2), { transaction: client });
+    await client.query("commit");
+    expect(await salesUpTo(app, "ended", 2)).toEqual([2]);
+  });
+
+  it("rejects bad input, and leaves the transaction usable", async () => {
+    const transaction = await begin();
+    const tills = app.actors.of("till");
+    await using inMemory = await startTills({ storage: "memory" });
+    await expect(inMemory.actors.of(till).post("a", sold(1), { transaction })).rejects.toThrow("stored in PostgreSQL");
+    await expect(app.actors.of("typo").post("a", sold(1), { transaction })).rejects.toThrow("check its name");
+    await expect(tills.post("", sold(1), { transaction })).rejects.toThrow("id must be");
+    await expect(tills.post("a", sold(1), {} as never)).rejects.toThrow("transaction must be");
+    await expect(tills.post("a", sold(sold), { transaction })).rejects.toMatchObject({ code: "ACTOR_INVALID_EVENT" });
+    const huge = sold("x".repeat(5_000_000));
+    await expect(tills.post("a", huge, { transaction })).rejects.toMatchObject({ code: "ACTOR_TOO_LARGE" });
+    expect((await transaction.query("select txid_current_if_assigned() as id")).rows).toEqual([{ id: null }]);
+  });
+});
+
+describe("signal", () => {
+  it("is applied after the commit, and an open transaction does not lock its run", async () => {
+    const id = await app.workflows.start("approval");
+    const [doomed, transaction] = [await begin(), await begin()];
+    await app.workflows.signal(id, "approved", "doomed", { transaction: doomed });
+    await app.workflows.signal(id, "approved", "nul \0", { transaction, by: "ada" });
+    await app.workflows.pause(id);
+    await app.workflows.resume(id);
+    expect((await app.workflows.get(id)).status).not.toBe("completed");
+    await doomed.query("rollback");
+    await transaction.query("commit");
+    expect((await app.workflows.result(id)).steps["approve"]?.result).toBe("nul \0");
+  });
+
+  it("is applied once by two replicas, also to runs that the same transaction starts", async () => {
+    await using _ = await startTills({ storage, logger, actors: [] });
+    const transaction = await begin();
+    const ids = Array.from({ length: 20 }, (_each, place) => `pair-${place}`);
+    for (const id of ids) {
+      await app.workflows.start(approval, { id, transaction });
+      await app.workflows.signal(id, "approved", id, { transaction });
+    }
+    await transaction.query("commit");
+    for (const id of ids) expect((await app.workflows.result(id)).steps["approve"]?.result).toBe(id);
+    expect(await count("workflow_signals")).toBe(0);
+    expect(warnings.filter(({ event }) => event === "workflows.signalDropped")).toEqual([]);
+  });
+
+  it("is rejected if the run cannot take it, and dropped with a warning if that changes before the commit", async () => {
+    const id = await app.workflows.start("approval");
+    const transaction = await begin();
+    await expect(app.workflows.signal("none", "approved", 1, { transaction })).rejects.toThrow("there is no run");
+    await expect(app.workflows.signal(id, "typo", 1, { transaction })).rejects.toThrow("it has no step");
+    const pinned = { transaction, expectedVersion: 1 };
+    await expect(app.workflows.signal(id, "approved", 1, pinned)).rejects.toThrow("left out beside transaction");
+    await app.workflows.signal(id, "approved", 1, { transaction });
+    await app.workflows.cancel(id);
+    await transaction.query("commit");
+    await expect.poll(() => warnings.at(-1)).toMatchObject({ event: "workflows.signalDropped", runId: id });
+    expect(await count("workflow_signals")).toBe(0);
+  });
+});
+
+describe("the check of a transaction", () => {
+  /** What a post, a start and a signal reject with, and the id that the transaction would have after a write. */
+  async function tryAll(transaction: Pick<PoolClient, "query">): Promise<unknown[]> {
+    const errors = await Promise.all(
+      [
+        app.actors.of(till).post("a", sold(1), { transaction }),
+        app.workflows.start(approval, { transaction }),
+        app.workflows.signal("a", "approved", 1, { transaction }),
+      ].map((call) => call.catch((error: unknown) => error)),
+    );
+    return [...errors, (await transaction.query("select txid_current_if_assigned() as id")).rows];
+  }
+
+  function rejected(problem: string): unknown[] {
+    const error = { code: "INVALID_OPTION", message: expect.stringContaining(problem), value: undefined };
+    return [error, error, error, [{ id: null }]];
+  }
+
+  it("rejects a pool, an adapter of a pool, and a client without BEGIN", async () => {
+    expect(await tryAll(pool)).toMatchObject(rejected("not a pool"));
+    expect(await tryAll({ query: pool.query.bind(pool) })).toMatchObject(rejected("outside a transaction"));
+    expect(await tryAll(await begin("select"))).toMatchObject(rejected("outside a transaction"));
+  });
+
+  it("rejects a read-only transaction, and a role without privileges", async () => {
+    expect(await tryAll(await begin("begin read only"))).toMatchObject(rejected("read-only"));
+    await pool.query("create role tenant");
+    expect(await tryAll(await begin("begin; set local role tenant"))).toMatchObject(rejected("lacks a privilege"));
+  });
+
+  it("rejects another database, even one with the same tables", async () => {
+    await pool.query("create database other");
+    const other = new Pool({ connectionString: storage.replace("/postgres?", "/other?") });
+    onTestFinished(() => other.end());
+    await postgresActors({ pool: other }).migrate();
+    expect(await tryAll(await begin("begin", other))).toMatchObject(rejected("another database"));
+  });
+
+  it("accepts the same database after a restart of the server", async () => {
+    const post = await newTill("restarted");
+    await postgres.restart(0);
+    const fresh = new Pool({ connectionString: storage });
+    onTestFinished(() => fresh.end());
+    const transaction = await begin("begin", fresh);
+    await post(1, transaction);
+    await transaction.query("commit");
+    expect(await salesUpTo(app, "restarted", 1)).toEqual([1]);
+  });
+});
