@@ -19,6 +19,8 @@ export interface RefPort {
   readonly closed: AbortSignal;
   /** Makes sure that the stream includes the actor. */
   watch(ref: ActorRef): void;
+  /** Gives the place of a released actor to one that has none. */
+  release(): void;
   reconnect(): void;
   /** The user acts in this tab. */
   activate(): void;
@@ -93,6 +95,7 @@ export class ActorRef implements RemoteActor {
 
   readonly release = (): void => {
     this.#isReleased = true;
+    this.#port.release();
   };
 
   /** Whether the next stream can leave the actor out. */
@@ -158,10 +161,13 @@ export class ActorRef implements RemoteActor {
     return view.revision === last.revision && (!this.isLoaded || encode(view) !== encode(last));
   }
 
-  #enqueue(event: WireEvent, view: boolean): Promise<WireView | undefined> {
+  async #enqueue(event: WireEvent, view: boolean): Promise<WireView | undefined> {
     this.use();
     this.#port.activate();
-    return this.#queue.add({ kind: this.kind, id: this.id, create: this.#create, event, view });
+    const answer = await this.#queue.add({ kind: this.kind, id: this.id, create: this.#create, event, view });
+    // The actor exists now, and a new stream makes the gateway look for it at once.
+    if (this.#store.value.error?.code === "ACTOR_NOT_FOUND") this.#port.reconnect();
+    return answer;
   }
 
   #catchUp(revision: number): Promise<void> {

@@ -21,6 +21,8 @@ export class Connection implements RefPort {
   readonly #tabs: Tabs;
   #current: AbortController | undefined;
   #failures = 0;
+  /** The gateway's limit, once the current stream has met it. */
+  #actorsMax = Infinity;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
@@ -43,6 +45,10 @@ export class Connection implements RefPort {
     this.reconnect();
   }
 
+  release(): void {
+    if (this.#refs.size > this.#actorsMax) this.reconnect();
+  }
+
   activate(): void {
     this.#tabs.activate();
   }
@@ -63,7 +69,7 @@ export class Connection implements RefPort {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    let actorsMax = Infinity;
+    this.#actorsMax = Infinity;
     // The references of one render share a request.
     await pause(0, signal);
     while (!signal.aborted) {
@@ -71,11 +77,11 @@ export class Connection implements RefPort {
       if (this.#refs.size === 0) return;
       const refs = Array.from(this.#refs);
       const { pollMs } = this.#tabs;
-      const error = await this.#read(refs.slice(0, actorsMax), pollMs > 0, signal).catch(toFailure);
+      const error = await this.#read(refs.slice(0, this.#actorsMax), pollMs > 0, signal).catch(toFailure);
       if (signal.aborted) return;
-      if (error?.code === "TOO_MANY_ACTORS" && (error.limit ?? Infinity) < actorsMax) {
-        actorsMax = error.limit ?? Infinity;
-        for (const ref of refs.slice(actorsMax)) ref.fail(error);
+      if (error?.code === "TOO_MANY_ACTORS" && (error.limit ?? Infinity) < this.#actorsMax) {
+        this.#actorsMax = error.limit ?? Infinity;
+        for (const ref of refs.slice(this.#actorsMax)) ref.fail(error);
       } else if (error === undefined && pollMs > 0) await pause(pollMs, signal);
       else {
         this.#report("reconnecting", error);

@@ -35,9 +35,11 @@ export function toFailure(thrown: unknown): ActorClientError {
   return Object.assign(failure("NETWORK", "the gateway cannot be reached"), { cause: thrown });
 }
 
+export const TRANSIENT_CODES = ["NETWORK", "UNAVAILABLE", "RATE_LIMITED", "REQUEST_TIMEOUT"];
+
 /** Whether the same request is expected to succeed later. */
 export function isTransient({ code }: ActorClientError): boolean {
-  return ["NETWORK", "UNAVAILABLE", "RATE_LIMITED", "REQUEST_TIMEOUT"].includes(code);
+  return TRANSIENT_CODES.includes(code);
 }
 
 /** Calls a user's listener. What it throws is logged, and disturbs neither the client nor other listeners. */

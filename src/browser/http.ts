@@ -1,6 +1,6 @@
 /** One HTTP request to the gateway, and the pauses between attempts. */
 import type { ActorClientOptions } from "./api.js";
-import { ActorClientError, failure } from "./error.js";
+import { ActorClientError, failure, TRANSIENT_CODES } from "./error.js";
 import { HEARTBEAT_MS, type WireError } from "./wire.js";
 
 export interface Endpoint extends ActorClientOptions {
@@ -11,6 +11,8 @@ export interface Endpoint extends ActorClientOptions {
 const SILENCE_MS = 2.5 * HEARTBEAT_MS;
 const BACKOFF_MIN_MS = 500;
 const BACKOFF_MAX_MS = 15_000;
+/** The gateway's own codes for the statuses 401, 408, 429 and from 500. */
+const PASSING_CODES = new Set([...TRANSIENT_CODES, "UNAUTHENTICATED", "INTERNAL", "TOO_MANY_CONNECTIONS"]);
 
 /**
  * Posts a body, and lets `read` consume a successful response. A long response calls `heard` whenever bytes arrive.
@@ -57,10 +59,13 @@ async function request(endpoint: Endpoint, route: string, body: string, signal: 
   const type = response.headers.get("content-type") ?? "";
   if (ok && type.includes(route === "send" ? "application/json" : "text/event-stream")) return response;
   const error = type.includes("application/json") ? ((await response.json()) as { error?: WireError })?.error : null;
-  if (typeof error?.code === "string") throw new ActorClientError(error);
   const isTemporary = status >= 500 || status === 408 || status === 429;
   const code = isTemporary ? "UNAVAILABLE" : status === 401 ? "UNAUTHENTICATED" : "BAD_RESPONSE";
-  throw failure(code, `the answer with status ${status} is not from a gateway`);
+  // A proxy may have codes of its own. If its status asks for another attempt, the status counts.
+  if (typeof error?.code === "string" && (code === "BAD_RESPONSE" || PASSING_CODES.has(error.code))) {
+    throw new ActorClientError(error);
+  }
+  throw failure(code, `the answer (${status}) is not from a gateway`);
 }
 
 /** Doubles with each failure. The jitter spreads the clients that a deploy has cut off together. */

@@ -25,7 +25,7 @@ export class SendQueue {
   /** Resolves after the commit, with the view if the gateway has sent one. @throws ActorClientError */
   async add(request: Omit<SendRequest, "key">): Promise<WireView | undefined> {
     const { queueMax = 1_000, deliveryTimeoutMs = 300_000 } = this.#endpoint;
-    if (this.size >= queueMax) throw failure("QUEUE_FULL", `${queueMax} events already wait for this actor`);
+    if (this.size >= queueMax) throw failure("QUEUE_FULL", "queueMax events wait for this actor");
     const body = bodyOf(request);
     const untilMs = Date.now() + deliveryTimeoutMs;
     const answer = this.#last.then(() => this.#deliver(body, untilMs)); // BC1
@@ -53,7 +53,7 @@ export class SendQueue {
     }
     const error = closed.aborted
       ? failure("CLOSED", "the client is closed")
-      : failure("TIMED_OUT", "the event was not confirmed within deliveryTimeoutMs");
+      : failure("TIMED_OUT", "no answer within deliveryTimeoutMs");
     throw Object.assign(error, { outcome });
   }
 }

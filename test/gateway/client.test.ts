@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { App } from "../../src/app.js";
 import { connectActors } from "../../src/browser.js";
+import { ActorFeed } from "../../src/gateway/actor-feed.js";
 import { eventually } from "../support/eventually.js";
 import { chat, chatGateway, connect, framesOf, listen, post, say, startChats, tokensOf } from "./stage.js";
 
@@ -40,6 +41,19 @@ describe("events", () => {
       [{ code: "ACTOR_INVALID_EVENT" }, { id: "ann/rejected" }],
       [{ code: "ACTOR_STEP_FAILED" }, { event: { type: "crash" } }],
     ]);
+  });
+
+  it.each([401, 429, 500, 504])("repeats an event after a proxy's %i with an error code of its own", async (status) => {
+    const gateway = chatGateway(app);
+    let sends = 0;
+    const fetch = async (url: string, init: RequestInit): Promise<Response> => {
+      const response = await gateway.fetch(new Request(url, init));
+      return url.endsWith("/send") && sends++ === 0
+        ? Response.json({ error: { code: "PROXY" } }, { status })
+        : response;
+    };
+    const ref = connect(gateway, "ann", { fetch }).ref("chat", `ann/proxy-${status}`, CREATE);
+    expect((await ref.request({ type: "note", value: 1 })).context.notes).toEqual([1]);
   });
 
   it("bounds the waiting events by count, by time and by close", async () => {
@@ -118,6 +132,26 @@ describe("snapshots", () => {
     first.subscribe(() => {}).unsubscribe();
     second.release();
     expect((await client.ref("chat", "ann/3", CREATE).ready).revision).toBe(1);
+  });
+
+  it("loads an actor beyond the limit as soon as another is released", async () => {
+    const client = connect(chatGateway(app, { actorsMax: 1 }), "ann");
+    const [first, second] = [client.ref("chat", "ann/1", CREATE), client.ref("chat", "ann/2", CREATE)];
+    const subscription = first.subscribe(() => {});
+    await expect(second.ready).rejects.toMatchObject({ code: "TOO_MANY_ACTORS" });
+    await first.ready;
+    subscription.unsubscribe();
+    await eventually(() => expect(second.getSnapshot().status).toBe("active"));
+  });
+
+  it("looks again for a missing actor that has accepted an event", async () => {
+    // The gateway's own lookups never come.
+    using _ = vi.spyOn(ActorFeed.prototype, "tick").mockReturnValue(true);
+    const ref = connect(chatGateway(app), "ann").ref("chat", "ann/later");
+    await expect(ref.ready).rejects.toMatchObject({ code: "ACTOR_NOT_FOUND" });
+    await app.actors.of(chat).create("ann/later", { id: "ann/later" });
+    ref.send({ type: "ask" });
+    await eventually(() => expect(ref.getSnapshot().matches("answering")).toBe(true));
   });
 });
 
