@@ -2,14 +2,16 @@
  * One subscription to an actor, shared by all its readers in this process. It keeps the latest view and a log of
  * emitted events. Readers take from them at their own pace.
  *
- * GW5. The log is bounded in bytes, and the feed waits for no reader.
+ * GW5. The log is bounded in bytes, alone and together with all others, and the feed waits for no reader.
  */
 import { type ActorListener, subscribeToActor } from "../actors/cluster/subscription.js";
 import type { StreamChunk } from "../actors/kind/chunks.js";
 import type { ActorChange } from "../actors/kind/views.js";
+import type { StreamBudget } from "../actors/shard/stream-buffer.js";
 import { encode } from "../browser/codec.js";
 import type { FrameBody, WatchTarget } from "../browser/wire.js";
 import type { Clock } from "../time/clock.js";
+import type { GatewaySettings } from "./options.js";
 import { Rejection } from "./rejection.js";
 import type { Reporter } from "./reporter.js";
 import type { ServedKind } from "./served-kind.js";
@@ -17,7 +19,8 @@ import type { ServedKind } from "./served-kind.js";
 export interface FeedContext {
   readonly clock: Clock;
   readonly reporter: Reporter;
-  readonly bufferBytesMax: number;
+  readonly settings: Pick<GatewaySettings, "bufferBytesMax" | "totalBufferBytesMax">;
+  readonly budget: StreamBudget;
 }
 
 export interface Run {
@@ -58,6 +61,8 @@ export class ActorFeed {
   readonly log: LogEntry[] = [];
   /** The position of the log's first entry. */
   start = 0;
+  /** The size of the log. */
+  bytes = 0;
   readonly #id: string;
   readonly #context: FeedContext;
   readonly #readers = new Set<() => void>();
@@ -65,7 +70,6 @@ export class ActorFeed {
   #unsubscribe: (() => void) | null = null;
   /** Whether the actor may have been created after the current lookup began. */
   #mayBeNew = false;
-  #bytes = 0;
   #isNotifying = false;
   /** The readers have been notified of the entries below this position. */
   #offered = 0;
@@ -103,6 +107,7 @@ export class ActorFeed {
   tick(nowMs: number): boolean {
     if (this.#readers.size === 0 && nowMs - this.#leftAtMs >= KEEP_MS) {
       this.close();
+      this.trim(0);
       return false;
     }
     if (nowMs >= this.#retryAtMs && this.#readers.size > 0) this.#subscribe();
@@ -114,6 +119,14 @@ export class ActorFeed {
     this.#unsubscribe?.();
     this.#unsubscribe = null;
     for (const name of this.#runs.keys()) this.#endRun(name);
+  }
+
+  /** The readers that keep up get an entry before it is dropped, also in a burst that exceeds the log. */
+  trim(bytesMax: number): void {
+    while (this.bytes > bytesMax) {
+      if (this.start >= this.#offered) this.#offer();
+      this.#dropOldest(); // GW5
+    }
   }
 
   /** `runs` may have ended while their reader came from another replica. */
@@ -190,17 +203,16 @@ export class ActorFeed {
 
   #append(entry: LogEntry): void {
     this.log.push(entry);
-    this.#bytes += bytesOf(entry);
-    if (this.#bytes > this.#context.bufferBytesMax) this.#trim();
+    this.#count(bytesOf(entry));
+    const { settings, budget } = this.#context;
+    this.trim(settings.bufferBytesMax);
+    budget.enforce(settings.totalBufferBytesMax);
     this.#notify();
   }
 
-  /** The readers that keep up get an entry before it is dropped, also in a burst that exceeds the log. */
-  #trim(): void {
-    while (this.#bytes > this.#context.bufferBytesMax) {
-      if (this.start >= this.#offered) this.#offer();
-      this.#dropOldest(); // GW5
-    }
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    this.#context.budget.count(this, bytes);
   }
 
   #offer(): void {
@@ -209,7 +221,7 @@ export class ActorFeed {
   }
 
   #dropOldest(): void {
-    this.#bytes -= bytesOf(this.log.shift() as LogEntry);
+    this.#count(-bytesOf(this.log.shift() as LogEntry));
     this.start++;
   }
 

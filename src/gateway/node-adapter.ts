@@ -1,5 +1,6 @@
 /** Serves a gateway on `node:http`, and so on Express and Fastify. It writes streams straight to the socket. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Server } from "node:net";
 import { finished } from "node:stream";
 import { whenAborted } from "../async/abort.js";
 import { propertyOf } from "../mishaps.js";
@@ -17,9 +18,9 @@ const FLUSH_MS = 1_000;
 export function serveNode(routes: Routes, incoming: NodeRequest, response: ServerResponse, next?: () => void): void {
   const url = incoming.originalUrl ?? incoming.url ?? "";
   if (typeof next === "function" && routes.routeOf(url.split("?", 1)[0] ?? "") === null) return next();
-  void answerTo(routes, incoming, url).then((answer) => {
+  void Promise.all([answerTo(routes, incoming, url), serverOf(incoming)]).then(([answer, server]) => {
     try {
-      respond(answer, response, routes.isClosed);
+      respond(answer, response, server, routes.isClosed || server?.listening === false);
     } catch (thrown) {
       // Such as a middleware that has answered meanwhile.
       routes.reporter.reject(thrown, "responding");
@@ -28,6 +29,14 @@ export function serveNode(routes: Routes, incoming: NodeRequest, response: Serve
     }
     return undefined;
   });
+}
+
+/** Returns the server that has accepted the connection, even if it is closing. Null if a server is only handed its connections. */
+async function serverOf({ socket }: NodeRequest): Promise<Server | null> {
+  const server = propertyOf(socket, "server");
+  if (!(server instanceof Server)) return null;
+  if (server.listening) return server;
+  return await new Promise((resolve) => server.getConnections((_, count) => resolve(count > 0 ? server : null)));
 }
 
 async function answerTo(routes: Routes, incoming: NodeRequest, url: string): Promise<Answer> {
@@ -90,36 +99,39 @@ function collect(incoming: NodeRequest, buffer: BodyBuffer, signal: AbortSignal)
   });
 }
 
-function respond({ status, headers, body }: Answer, response: ServerResponse, isClosed: boolean): void {
+function respond(
+  { status, headers, body }: Answer,
+  response: ServerResponse,
+  server: Server | null,
+  isClosed: boolean,
+): void {
   const isStream = typeof body === "object" && body !== null;
   // A connection that is kept alive would hold up the server's `close`, and bring the browser back to this replica.
   const isLast = response.req.httpVersionMajor === 1 && (isClosed || (isStream && !body.isPoll));
   response.writeHead(status, isLast ? { ...headers, connection: "close" } : headers);
-  if (isStream) pipe(body, response);
+  if (isStream) pipe(body, response, server);
   else response.end(body ?? "");
 }
 
-function pipe(stream: ResponseStream, response: ServerResponse): void {
+function pipe(stream: ResponseStream, response: ServerResponse, server: Server | null): void {
   response.on("drain", () => stream.drained());
   response.once("close", () => stream.close());
-  stream.open(new ResponseSink(response));
+  stream.open(new ResponseSink(response, server));
   if (response.destroyed || response.req.socket.destroyed) stream.close();
 }
 
 class ResponseSink implements Sink {
   readonly #response: ServerResponse;
-  /** Null if the server does not listen by itself, but is handed its connections. */
-  readonly #server: unknown;
+  readonly #server: Server | null;
 
-  constructor(response: ServerResponse) {
-    const server = propertyOf(response.req.socket, "server");
+  constructor(response: ServerResponse, server: Server | null) {
     this.#response = response;
-    this.#server = propertyOf(server, "listening") === true ? server : null;
+    this.#server = server;
   }
 
   /** A server emits no event when its `close` is called. A pipelined response gets none when its socket closes. */
   get mustEnd(): boolean {
-    return propertyOf(this.#server, "listening") === false || this.#response.req.socket.destroyed;
+    return this.#server?.listening === false || this.#response.req.socket.destroyed;
   }
 
   write(text: string): boolean {

@@ -40,6 +40,8 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
   readonly watchesPerSecondMax?: number;
   /** How much of one actor's emitted events this replica keeps for readers that are late or slow. @default 4_194_304 */
   readonly bufferBytesMax?: number;
+  /** The same for all actors together. Beyond it, the largest buffers are shortened first. @default 67_108_864 */
+  readonly totalBufferBytesMax?: number;
 }
 
 export interface GatewaySettings extends Required<Omit<ActorGatewayOptions<unknown>, "kinds" | "userId">> {
@@ -55,6 +57,7 @@ const LIMITS = {
   eventsPerSecondMax: 100,
   watchesPerSecondMax: 500,
   bufferBytesMax: 4_194_304,
+  totalBufferBytesMax: 67_108_864,
 };
 const OTHERS = ["authenticate", "kinds", "basePath", "userId", "origins", "bodyBytesMax"];
 

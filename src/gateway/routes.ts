@@ -2,8 +2,10 @@
 import { actors } from "../actors/cluster/actors.js";
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import type { ActorView } from "../actors/kind/views.js";
+import { StreamBudget } from "../actors/shard/stream-buffer.js";
 import { type Deadline, withDeadline } from "../async/deadline.js";
 import { encode } from "../browser/codec.js";
+import { propertyOf } from "../mishaps.js";
 import type { NodeCore } from "../node/core/core.js";
 import type { Endpoint } from "../node/node.js";
 import type { Clock, Timer } from "../time/clock.js";
@@ -32,6 +34,8 @@ export class Routes implements GatewayContext {
   readonly clock: Clock;
   readonly reporter: Reporter;
   readonly kinds: ReadonlyMap<string, ServedKind>;
+  readonly budget = new StreamBudget();
+  readonly #node: Endpoint;
   readonly #core: NodeCore;
   readonly #limits: UserLimits;
   readonly #feeds = new Map<string, ActorFeed>();
@@ -39,8 +43,10 @@ export class Routes implements GatewayContext {
   readonly #stopListening: () => void;
   #timer: Timer | null = null;
   #isClosed = false;
+  #unreadySinceMs: number | null = null;
 
   constructor(node: Endpoint, settings: GatewaySettings) {
+    this.#node = node;
     this.#core = runtimeOf(node).core;
     this.settings = settings;
     this.clock = node.clock;
@@ -79,10 +85,8 @@ export class Routes implements GatewayContext {
   }
 
   feedOf(kind: ServedKind, id: string): ActorFeed {
-    const { clock, reporter, settings } = this;
     const key = `${kind.actors.kind}/${id}`;
-    const feed =
-      this.#feeds.get(key) ?? new ActorFeed({ clock, reporter, bufferBytesMax: settings.bufferBytesMax }, kind, id);
+    const feed = this.#feeds.get(key) ?? new ActorFeed(this, kind, id);
     this.#feeds.set(key, feed);
     return feed;
   }
@@ -162,10 +166,21 @@ export class Routes implements GatewayContext {
     this.#timer = this.clock.setTimeout(() => this.#tick(), Math.min(TICK_MS, this.settings.recheckMs));
   }
 
+  /** A replica that is cut off would go on sending heartbeats without views. Its browsers try the load balancer again. */
+  #checkReady(nowMs: number): void {
+    const isReady = propertyOf(propertyOf(this.#node, "health"), "ready") !== false;
+    if (isReady || this.#connections.size === 0) this.#unreadySinceMs = null;
+    else if (nowMs - (this.#unreadySinceMs ??= nowMs) >= this.settings.timeoutMs) {
+      this.#unreadySinceMs = null;
+      for (const connection of this.#connections) connection.close();
+    }
+  }
+
   #tick(): void {
     this.#timer = null;
     if (this.isClosed) return this.close();
     const nowMs = this.clock.now();
+    this.#checkReady(nowMs);
     for (const connection of this.#connections) connection.tick(nowMs);
     for (const [key, feed] of this.#feeds) if (!feed.tick(nowMs)) this.#feeds.delete(key);
     this.#limits.sweep(nowMs);

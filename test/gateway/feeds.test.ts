@@ -4,7 +4,8 @@ import { Watches } from "../../src/actors/cluster/watches.js";
 import { resolveGatewayOptions } from "../../src/gateway/options.js";
 import { Routes } from "../../src/gateway/routes.js";
 import { expose } from "../../src/gateway.js";
-import { chat, chatGateway, connect, startChats } from "./stage.js";
+import { eventually } from "../support/eventually.js";
+import { chat, chatGateway, connect, say, startChats, tokensOf } from "./stage.js";
 
 it("watches an actor once for all its readers", async () => {
   await using app = await startChats();
@@ -28,4 +29,20 @@ it("keeps a feed for ten seconds after its last reader", async () => {
   const nowMs = app.node.clock.now();
   feed.leave(reader);
   expect([feed.tick(nowMs + 9_000), feed.tick(app.node.clock.now() + 10_000)]).toEqual([true, false]);
+});
+
+it("bounds the buffers of all actors together, and shortens the largest first", async () => {
+  await using app = await startChats();
+  const gateway = chatGateway(app, { totalBufferBytesMax: 10_000 });
+  const counts = { "all/quiet": 3, "all/loud-1": 30, "all/loud-2": 30 };
+  for (const [id, count] of Object.entries(counts)) {
+    const ref = connect(gateway, "ann").ref("chat", id, { create: true });
+    const tokens = tokensOf(ref);
+    await ref.request({ type: "ask" });
+    say(id, ...Array.from({ length: count }, String));
+    await eventually(() => expect(tokens).toHaveLength(count));
+  }
+  const [quiet, loud] = ["all/quiet", "all/loud-1"].map((id) => tokensOf(connect(gateway, "bob").ref("chat", id)));
+  await eventually(() => expect(quiet?.at(-1)).toMatchObject({ offset: 2, hasGap: false }));
+  await eventually(() => expect(loud?.at(-1)).toMatchObject({ offset: 29, hasGap: true }));
 });

@@ -1,11 +1,13 @@
 /** The gateway on node:http, Express and Fastify, and how its streams end. */
 import { once } from "node:events";
-import { request } from "node:http";
+import { Agent, createServer, type IncomingMessage, request } from "node:http";
+import { text } from "node:stream/consumers";
 import express from "express";
 import Fastify from "fastify";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import type { App } from "../../src/app.js";
 import { eventually } from "../support/eventually.js";
+import { within } from "../support/within.js";
 import { type ChatGateway, chatGateway, connect, listen, outcomeOf, post, startChats } from "./stage.js";
 
 let app: App;
@@ -74,6 +76,36 @@ it("ends its streams when the HTTP server closes", async () => {
   const streams = await Promise.all([watch(url), watch(fastify.url)]);
   await Promise.all([once(server.close(), "close"), fastify.close()]);
   for (const stream of streams) expect(await stream.text()).toContain('"view"');
+});
+
+it.each(["send", "watch"])("lets the HTTP server close while a %s is being authenticated", async (route) => {
+  const authenticate = (): { id: string } => {
+    server.close();
+    return { id: "ann" };
+  };
+  const { url, server } = await listen(chatGateway(app, { authenticate }).node);
+  const closed = once(server, "close");
+  const body = route === "watch" ? WATCH : "{}";
+  const agent = new Agent({ keepAlive: true });
+  const sending = request(`${url}/${route}`, { method: "POST", headers: HEADERS, agent }).end(body);
+  const [response] = (await once(sending, "response")) as [IncomingMessage];
+  expect(response.headers.connection).toBe("close");
+  await within(10_000, "the server's close", Promise.all([text(response), closed]));
+});
+
+it("keeps the connections of a server that does not listen by itself", async () => {
+  const inner = createServer(chatGateway(app).node);
+  const { url, server } = await listen(() => {});
+  server.removeAllListeners("connection").on("connection", (socket) => inner.emit("connection", socket));
+  onTestFinished(() => inner.closeAllConnections());
+  const answer = await fetch(`${url}/send`, { method: "POST", headers: HEADERS, body: "{}" });
+  expect([answer.headers.get("connection"), await outcomeOf(answer)]).toEqual(["keep-alive", "400 BAD_REQUEST"]);
+});
+
+it("ends its streams when the replica stays unready", async () => {
+  const stream = await post(chatGateway(app, { timeoutMs: 500, recheckMs: 100 }), "watch", WATCH);
+  using _ = vi.spyOn(app.node, "health", "get").mockReturnValue({ ...app.health, ready: false });
+  expect(await within(10_000, "the stream's end", stream.text())).toContain('"view"');
 });
 
 it.each(["close", "stop"])("ends its streams at %s, and answers later requests with 503", async (how) => {

@@ -95,9 +95,15 @@ export class StreamBuffer {
 
 const budgets = new WeakMap<object, StreamBudget>();
 
+/** A buffer that reports each change of its size to `StreamBudget.count`. */
+interface SharedBuffer {
+  readonly bytes: number;
+  trim(bytesMax: number): void;
+}
+
 export class StreamBudget {
   /** Those that are not empty. */
-  readonly #buffers = new Set<StreamBuffer>();
+  readonly #buffers = new Set<SharedBuffer>();
   #bytes = 0;
 
   static of(node: object | undefined): StreamBudget {
@@ -106,7 +112,7 @@ export class StreamBudget {
     return budget;
   }
 
-  count(buffer: StreamBuffer, bytes: number): void {
+  count(buffer: SharedBuffer, bytes: number): void {
     this.#bytes += bytes;
     if (buffer.bytes === 0) this.#buffers.delete(buffer);
     else this.#buffers.add(buffer);
