@@ -4,6 +4,7 @@
  * GW7. Nothing is queued for a browser that does not read. It continues from the feeds when it reads again.
  * GW8. A stream goes on only while `authenticate` keeps returning the same user, in time.
  */
+import { AsyncResource } from "node:async_hooks";
 import { withDeadline } from "../async/deadline.js";
 import { HEARTBEAT_MS, type WatchRequest } from "../browser/wire.js";
 import { type GatewayContext, identify } from "./context.js";
@@ -12,7 +13,7 @@ import type { Visitor } from "./served-kind.js";
 import { WatchedActor, type WatchPort } from "./watched-actor.js";
 
 const COMMENT = ":\n\n";
-/** A poll does not wait longer for an actor that is slow to load. */
+/** A poll does not wait longer for an actor that is slow to load. The next poll finds it loaded. */
 const POLL_WAIT_MS = 1_000;
 
 export class StreamConnection implements ResponseStream, WatchPort {
@@ -20,11 +21,13 @@ export class StreamConnection implements ResponseStream, WatchPort {
   readonly isPoll: boolean;
   visitor: Visitor;
   readonly #request: Request;
+  readonly #scope = new AsyncResource("fractal-tree.GatewayStream");
   readonly #actors: readonly WatchedActor[];
   readonly #onClose: (connection: StreamConnection) => void;
   /** The actors that may have frames, in the order of their turns. */
   readonly #waiting = new Set<WatchedActor>();
-  readonly #openedAtMs: number;
+  /** When a poll was last seen waiting for `allow`. */
+  #checkingAtMs: number;
   #sink: Sink | null = null;
   #isClosed = false;
   #blockedAtMs: number | null = null;
@@ -43,8 +46,8 @@ export class StreamConnection implements ResponseStream, WatchPort {
     this.#request = request;
     this.#onClose = onClose;
     this.#actors = watch.actors.map((target, index) => new WatchedActor(this, index, target));
-    this.#openedAtMs = this.#activeAtMs = context.clock.now();
-    this.#recheckAtMs = this.#openedAtMs + context.settings.recheckMs;
+    this.#checkingAtMs = this.#activeAtMs = context.clock.now();
+    this.#recheckAtMs = this.#activeAtMs + context.settings.recheckMs;
   }
 
   open(sink: Sink): void {
@@ -52,6 +55,10 @@ export class StreamConnection implements ResponseStream, WatchPort {
     this.#sink = sink;
     this.#write(COMMENT);
     for (const actor of this.#actors) void actor.check();
+  }
+
+  inContext<Result>(work: () => Result): Result {
+    return this.#scope.runInAsyncScope(work);
   }
 
   wake(actor: WatchedActor): void {
@@ -73,11 +80,11 @@ export class StreamConnection implements ResponseStream, WatchPort {
 
   tick(nowMs: number): void {
     const isStalled = nowMs - (this.#blockedAtMs ?? nowMs) >= this.context.settings.stallTimeoutMs;
-    const isOverdue = this.isPoll && this.#blockedAtMs === null && nowMs - this.#openedAtMs >= POLL_WAIT_MS;
-    if (isStalled || isOverdue || this.#sink?.mustEnd === true) return this.close();
+    if (isStalled || this.#isOverduePoll(nowMs) || this.#sink?.mustEnd === true) return this.close();
     if (this.#hasWritten) this.#activeAtMs = nowMs;
     this.#hasWritten = false;
     if (nowMs - this.#activeAtMs >= HEARTBEAT_MS && this.#blockedAtMs === null) this.#write(COMMENT);
+    if (this.isPoll && this.#blockedAtMs === null) return;
     if (nowMs >= this.#recheckAtMs) void this.#recheck();
     for (const actor of this.#actors) if (actor.needsRetry) void actor.check();
   }
@@ -104,6 +111,13 @@ export class StreamConnection implements ResponseStream, WatchPort {
     return false;
   }
 
+  /** A poll waits for `allow`, which every later poll would have to run again. */
+  #isOverduePoll(nowMs: number): boolean {
+    if (!this.isPoll || this.#blockedAtMs !== null) return false;
+    if (this.#actors.some(({ isChecking }) => isChecking)) this.#checkingAtMs = nowMs;
+    return nowMs - this.#checkingAtMs >= POLL_WAIT_MS;
+  }
+
   #endPoll(): void {
     if (this.isPoll && this.#blockedAtMs === null && this.#actors.every(({ isAnswered }) => isAnswered)) this.close();
   }
@@ -115,7 +129,7 @@ export class StreamConnection implements ResponseStream, WatchPort {
     try {
       const wait = { clock, what: "authenticate" };
       const visitor = await withDeadline({ timeoutMs: settings.timeoutMs }, wait, () =>
-        identify(settings, this.#request),
+        this.inContext(() => identify(settings, this.#request)),
       );
       if (this.#isClosed || visitor.userId !== this.visitor.userId) return this.close(); // GW8
       this.visitor = visitor;

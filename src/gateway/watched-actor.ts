@@ -12,6 +12,8 @@ export interface WatchPort {
   readonly context: GatewayContext;
   readonly visitor: Visitor;
   readonly isPoll: boolean;
+  /** Runs work in the asynchronous context of the stream's request, where the user's functions may look for a session. */
+  inContext<Result>(work: () => Result): Result;
   /** The actor may have frames to send. */
   wake(actor: WatchedActor): void;
 }
@@ -19,6 +21,7 @@ export interface WatchPort {
 export class WatchedActor implements FrameWriter {
   /** Whether the last check has failed for a reason that may pass. */
   needsRetry = false;
+  isChecking = false;
   readonly #port: WatchPort;
   readonly #prefix: string;
   readonly #wake = (): void => this.#port.wake(this);
@@ -26,7 +29,6 @@ export class WatchedActor implements FrameWriter {
   #reader: FeedReader | null = null;
   #rejection: Rejection | null = null;
   #pending = "";
-  #isChecking = false;
   #isClosed = false;
 
   constructor(port: WatchPort, index: number, target: WatchTarget) {
@@ -41,19 +43,21 @@ export class WatchedActor implements FrameWriter {
 
   /** Starts, continues or ends the watch, as `allow` decides now. Never rejects. */
   async check(): Promise<void> {
-    if (this.#isChecking) return;
+    if (this.isChecking) return;
     const { clock, settings, reporter, kinds } = this.#port.context;
-    this.#isChecking = true;
+    this.isChecking = true;
     this.needsRetry = false;
     try {
       const kind = kindOf(kinds, this.#target);
       const wait = { clock, what: `the permission to watch or create an actor of ${kind.actors.kind}` };
-      await withDeadline({ timeoutMs: settings.timeoutMs }, wait, (deadline) => this.#admit(kind, deadline));
+      await withDeadline({ timeoutMs: settings.timeoutMs }, wait, (deadline) =>
+        this.#port.inContext(() => this.#admit(kind, deadline)),
+      );
       this.#join(kind);
     } catch (thrown) {
       this.#reject(reporter.reject(thrown, kinds.has(this.#target.kind) ? this.#target.kind : "watch"));
     }
-    this.#isChecking = false;
+    this.isChecking = false;
   }
 
   /** Returns the next frames, or an empty string if there are none. */
@@ -78,7 +82,8 @@ export class WatchedActor implements FrameWriter {
     const { kind, seen } = this.#target;
     if (isPoll && seen?.[0] === value.createdAtMs && seen[1] === value.revision) return "";
     try {
-      return this.frame(encode({ view: (context.kinds.get(kind) as ServedKind).viewFor(visitor, value) }));
+      const view = this.#port.inContext(() => (context.kinds.get(kind) as ServedKind).viewFor(visitor, value));
+      return this.frame(encode({ view }));
     } catch (thrown) {
       return this.stateFrame(context.reporter.reject(thrown, kind));
     }

@@ -1,7 +1,9 @@
 /** What a browser may do and see, and the answers to bad requests. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import type { App } from "../../src/app.js";
-import { actorGateway, expose } from "../../src/gateway.js";
+import { type ActorAccess, actorGateway, expose } from "../../src/gateway.js";
 import { eventually } from "../support/eventually.js";
 import { chat, chatGateway, connect, framesOf, logged, outcomeOf, post, startChats } from "./stage.js";
 
@@ -77,6 +79,40 @@ describe("permissions", () => {
     expect(lost.getSnapshot().context).toEqual({});
     isAllowed = true;
     await eventually(() => expect(lost.getSnapshot().context.notes).toEqual([1]));
+  });
+
+  it("calls the server's functions in the asynchronous context of their own request", async () => {
+    const session = new AsyncLocalStorage<string>();
+    const calls = new Set<string>();
+    const record = (name: string, user: string | null): boolean => {
+      calls.add(`${name} for ${user} as ${session.getStore()}`);
+      return true;
+    };
+    using gateway = actorGateway(app, {
+      authenticate: ({ headers }) =>
+        record("authenticate", headers.get("authorization")) && headers.get("authorization"),
+      recheckMs: 10,
+      kinds: [
+        expose(chat, {
+          allow: ({ user }: ActorAccess<string>) => record("allow", user),
+          context: (_, user) => record("context", user),
+        }),
+      ],
+    });
+    await app.actors.of(chat).create("all/session", { id: "all/session" });
+    for (const user of ["ann", "bob"]) {
+      await session.run(user, () => post(gateway as never, "watch", watching("all/session"), { authorization: user }));
+    }
+    calls.clear();
+    await app.actors.of(chat).send("all/session", { type: "ring" });
+    await eventually(() => expect(calls.size).toBeGreaterThanOrEqual(6));
+    expect([...calls].filter((call) => !/for (\w+) as \1$/.test(call))).toEqual([]);
+  });
+
+  it("answers a poll although allow is slow", async () => {
+    await app.actors.of(chat).create("ann/polled", { id: "ann/polled" });
+    const gateway = chatGateway(app, { recheckMs: 50, allow: () => setTimeout(1_200, true) });
+    expect(await (await post(gateway, "watch", { ...watching("ann/polled"), once: true })).text()).toContain('"view"');
   });
 
   it.each([
