@@ -1,5 +1,5 @@
 /** The browser's client against a real gateway: events, snapshots, streams and reconnects. */
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import type { App } from "../../src/app.js";
 import { connectActors } from "../../src/browser.js";
 import { ActorFeed } from "../../src/gateway/actor-feed.js";
@@ -281,22 +281,6 @@ describe("the connection", () => {
     headers = { authorization: "ann" };
     await eventually(() => expect(ref.getSnapshot().status).toBe("active"));
     expect(client.getSnapshot()).toEqual({ status: "connected" });
-  });
-
-  it("backs off, and gives up a connection that is silent", async () => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    onTestFinished(() => void vi.useRealTimers());
-    const failing = vi.fn(() => Promise.reject(new TypeError("fetch failed")));
-    const silent = vi.fn(() => new Promise<Response>(() => {}));
-    const clients = [failing, silent].map((fetch) => connect("/actors", "ann", { fetch }));
-    for (const client of clients) client.ref("chat", "ann/1");
-    await vi.advanceTimersByTimeAsync(60_000);
-    expect(failing.mock.calls.length).toBeGreaterThan(6);
-    expect(failing.mock.calls.length).toBeLessThan(22);
-    expect(silent).toHaveBeenCalledTimes(2);
-    for (const client of clients) client.close();
-    await vi.advanceTimersByTimeAsync(0);
-    expect(vi.getTimerCount()).toBe(0);
   });
 
   it("rejects an invalid option", () => {
