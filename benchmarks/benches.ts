@@ -13,6 +13,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["deep", async () => (await import("./deep.js")).deep],
   ["detection", async () => (await import("./detection.js")).detection],
   ["fanout", async () => (await import("./fanout.js")).fanout],
+  ["gateway", async () => (await import("./gateway/gateway.js")).gateway],
   ["heartbeats", async () => (await import("./heartbeats.js")).heartbeats],
   ["nodes", async () => (await import("./nodes.js")).nodes],
   ["overhead", async () => (await import("./overhead.js")).overhead],

@@ -63,6 +63,34 @@ export const TOPICS: readonly Topic[] = [
           ],
         ],
       },
+      {
+        name: "gateway",
+        method:
+          "Plain HTTP clients read a gateway's streams. The answer has 300 tokens and 1.4 kB, in a conversation of 47 kB on PostgreSQL. The bare servers write the same events with `node:http`, and relay them with `pg` or the NATS client.",
+        figures: [
+          ...[
+            ["Commits for one answer", "commits"],
+            ["WAL for one answer", "WAL"],
+            ["Bytes to the browser for one answer", "bytes to the browser"],
+          ].map(([label = "", row]): Figure => [
+            label,
+            `gateway, one answer, ${row}`,
+            { "with a commit per token": `a commit per token, one answer, ${row}` },
+          ]),
+          ["Chunks delivered to 1,000 readers of one actor", "gateway, broadcast", { bare: "bare, broadcast" }],
+          ...["PostgreSQL", "NATS"].map((transport): Figure => [
+            `From \`emit\` to a reader on another replica through ${transport}, p50`,
+            `gateway, relay through ${transport}, p50`,
+            { bare: `bare, relay through ${transport}, p50` },
+          ]),
+          ["Heap for each of 10,000 idle connections", "gateway, idle, heap per connection"],
+          [
+            "SQL statements of two replicas with these connections",
+            "gateway, idle, statements",
+            { "without them": "no connections, idle, statements" },
+          ],
+        ],
+      },
     ],
   },
   {

@@ -13,8 +13,8 @@ const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes"])
 /** The units of readings that are a ratio within one run. */
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
-/** These limit what timers and polls determine, such as a pause or the cost of an idle process, in absolute terms. */
-const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app"]);
+/** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
+const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "gateway"]);
 
 function dependsOnMachine({ bench, goal, unit }: Row): boolean {
   if (WITH_ABSOLUTE_GOALS.has(bench)) return false;
