@@ -5,13 +5,15 @@
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts`, `trail.ts`, `rate-limits.ts`, `pauses.ts`, `coalescing.ts`,
- * `counters.ts`, `retention.ts`, `turns.ts`, `limit-lines.ts`, `reserve.ts`, `holds.ts` and `handoffs.ts`.
+ * `counters.ts`, `retention.ts`, `turns.ts`, `limit-lines.ts`, `reserve.ts`, `holds.ts`, `handoffs.ts` and `backlog/`.
  */
 import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
 import type { Facts, Proposal, Tables } from "../state/log-machine.js";
 import { bytesOfData } from "../state/plain-data.js";
 import { clockOf, pastOf } from "../state/wall-clock.js";
+import type { BacklogFacts, BacklogLimits, LoadedRows } from "./backlog/contract.js";
+import { Window } from "./backlog/window.js";
 import { Counters } from "./counters.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Capabilities } from "./fitting.js";
@@ -58,7 +60,9 @@ export interface Worker extends WorkerWish {
 export type TasksLimits = Required<TasksOptions>;
 
 export interface BoardContext {
-  readonly facts: Facts;
+  readonly facts: BacklogFacts;
+  /** Undefined without a backlog. */
+  readonly backlog?: BacklogLimits | undefined;
   readonly limits: TasksLimits;
   /** Who asks: the client's lease and its node's path. */
   readonly asker: Pick<Proposal<unknown>, "lease" | "caller">;
@@ -100,6 +104,13 @@ export class Board extends Draft<TaskNotice> {
   usesHandoffs = false;
   /** This decision writes what a root of version 4 would misread. */
   usesFairness = false;
+  /** This decision writes what a root without a backlog would not find. */
+  usesBacklog = false;
+  readonly context: BoardContext;
+  /** Null without a backlog. */
+  readonly window: Window | null;
+  /** The rows of the backlog that were read for this decision. */
+  readonly loaded: LoadedRows | undefined;
   /** What it has to tell, by lease. */
   readonly news = new Map<string, TaskNotice[]>();
   /** Fast because: to look up tables by their names was a fifth of a decision. */
@@ -126,8 +137,12 @@ export class Board extends Draft<TaskNotice> {
     able: null,
   };
 
-  constructor(tables: Tables, { facts, limits, asker }: BoardContext) {
+  constructor(tables: Tables, context: BoardContext) {
     super(tables);
+    const { facts, limits, asker, backlog } = context;
+    this.context = context;
+    this.window = backlog === undefined ? null : new Window(this, backlog);
+    this.loaded = facts.loaded;
     this.#facts = facts;
     this.nowMs = clockOf(facts);
     this.logMs = facts.nowMs;
@@ -289,6 +304,7 @@ export class Board extends Draft<TaskNotice> {
     const stand = this.stand(id);
     const state = taskTable[stand.state][event];
     if (state === undefined) throw new TypeError(`${event} in ${stand.state} of task ${id}`);
+    this.window?.moved(this.row(id), stand.state, state);
     this.setStand(id, Object.assign(moved(stand, state, this.nowMs), change));
   }
 

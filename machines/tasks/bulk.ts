@@ -11,10 +11,10 @@ import type { RequestOf, TaskOutcome } from "./requests.js";
 
 type Sweep = RequestOf<"task.sweep">;
 
-export function sweep(board: Board, request: Sweep): TaskOutcome {
+export function sweep(board: Board, request: Sweep, startMs = board.logMs): TaskOutcome {
   const { action, rest, limit } = request;
-  const untilMs = rest?.untilMs ?? board.logMs;
-  const total = rest?.count ?? Array.from(targets(board, request, untilMs)).length;
+  const untilMs = rest?.untilMs ?? startMs;
+  const total = rest?.count ?? countTargets(board, request, untilMs);
   let count = 0;
   for (const id of targets(board, request, untilMs)) {
     if (count === total) break;
@@ -27,6 +27,10 @@ export function sweep(board: Board, request: Sweep): TaskOutcome {
     count += 1;
   }
   return { type: "task.swept", count, rest: null };
+}
+
+export function countTargets(board: Board, request: Sweep, untilMs = board.logMs): number {
+  return Array.from(targets(board, request, untilMs)).length;
 }
 
 /** Lazy, because one cancellation may end other tasks, as a blocked task does its helpers. */

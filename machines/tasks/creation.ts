@@ -1,5 +1,7 @@
 /** Whoever needs something done: creates a task, needs it no more, or has it tried anew. */
 import { admit, isKeyed, limitWait } from "./admission.js";
+import type { StoredRow } from "./backlog/contract.js";
+import { laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
 import {
@@ -19,26 +21,24 @@ import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuse
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
-import { type Task, termsOf, toTask, toTaskRow, usesFairness, usesFlowControl } from "./rows.js";
+import { type Task, type TaskRow, termsOf, toTask, toTaskRow, usesFairness, usesFlowControl } from "./rows.js";
 import { CREATED } from "./short-forms.js";
 
 const VERSION = /@\d+$/;
 
+/** Who created a task and when, if that was not the asker just now. */
+type Origin = Pick<Task, "by" | "creator" | "createdMs">;
+
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
-export function createTask(board: Board, wish: TaskWish, avoids: string | null = null): TaskOutcome {
+export function createTask(board: Board, wish: TaskWish, avoids: string | null = null, origin?: Origin): TaskOutcome {
   const terms = termsOf(withPushTimeout(board, withDelay(board, wish)));
-  const task = toTask(wish.id, [
-    wish.type,
-    terms,
-    board.asker.caller,
-    board.asker.lease,
-    board.nowMs,
-    null,
-    wish.input,
-  ]);
+  const { by = board.asker.caller, creator = board.asker.lease, createdMs = board.nowMs } = origin ?? {};
+  const task = toTask(wish.id, [wish.type, terms, by, creator, createdMs, null, wish.input]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
   if (known !== undefined) return knownTask(board, known, task.type);
+  const stored = rowById(board, id) ?? (idempotencyKey === null ? undefined : rowByKey(board, idempotencyKey));
+  if (stored !== undefined) return knownRow(board, stored, task); // BKL1
   const earlier = earlierOf(board, task);
   if (earlier !== undefined && task.debounce !== null && board.stand(earlier).token === null) {
     const tooLarge = refuseValue(board, "input", task.input);
@@ -47,26 +47,52 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
     return knownTask(board, earlier, task.type);
   }
   const obstacle = findObstacle(board, task);
+  const row = avoids === null && mayLeaveRoot(board, task) ? toTaskRow(task, terms, null) : null;
+  const lane = row === null ? null : laneFor(board, task, row);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
-  if (refusal !== null) return { refusal };
+  if (refusal !== null && (lane === null || refusal.code !== "TOO_MANY_TASKS")) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
   if (terms !== null && usesFlowControl(task)) {
     board.usesFlowControl = true;
     replacePredecessor(board, task);
     rememberLatest(board, task);
   }
-  if (usesFairness(task)) board.usesFairness = true;
-  const queueId = avoids === null ? queueToJoin(board, task) : null;
-  board.add(id, toTaskRow(task, terms, queueId));
-  countUnfinished(board, task.type, 1);
-  if (idempotencyKey !== null) board.set("keys", idempotencyKey, id);
-  if (avoids !== null) board.setStand(id, { ...board.stand(id), avoids });
   board.note("task.created", id, task.worker);
-  begin(board, task, queueId);
+  if (row !== null && lane !== null) spill(board, lane, task, row);
+  else startTask(board, task, terms, avoids);
   return obstacle === null ? CREATED : { type: "task.created", obstacle: obstacle.message };
 }
 
-function idOfKey(board: Board, key: string): string | undefined {
+/** Puts a task into the root's tables, and offers it to the workers once it is due. */
+export function startTask(board: Board, task: Task, terms: TaskRow[1], avoids: string | null = null): void {
+  const queueId = avoids === null ? queueToJoin(board, task) : null;
+  addTask(board, task, terms, queueId);
+  if (avoids !== null) board.setStand(task.id, { ...board.stand(task.id), avoids });
+  begin(board, task, queueId);
+}
+
+export function addTask(board: Board, task: Task, terms: TaskRow[1], queueId: string | null): void {
+  const row = toTaskRow(task, terms, queueId);
+  board.add(task.id, row);
+  countUnfinished(board, task.type, 1);
+  if (usesFairness(task)) board.usesFairness = true;
+  board.window?.moved(row, null, queueId === null ? "delayed" : "waiting");
+  if (task.idempotencyKey !== null) board.set("keys", task.idempotencyKey, task.id);
+}
+
+/** The root must find these tasks without a look at the backlog: pushed ones, those that coalesce, and schedules' ticks. */
+function mayLeaveRoot({ window, asker }: Board, { worker, debounce, replace }: Task): boolean {
+  return window !== null && (worker ?? debounce ?? replace) === null && asker.lease !== "$schedules";
+}
+
+function knownRow(board: Board, { id, task }: StoredRow, requested: Task): TaskOutcome {
+  const otherType = task === null ? undefined : otherTypeIn(task[0], requested.type);
+  if (otherType !== undefined) return { type: "task.known", id, otherType };
+  const obstacle = findObstacle(board, task === null ? requested : toTask(id, task));
+  return obstacle === null ? { type: "task.known", id } : { type: "task.known", id, obstacle: obstacle.message };
+}
+
+export function idOfKey(board: Board, key: string): string | undefined {
   return (board.get("keys", key) ?? board.get("dead keys", key)) as string | undefined;
 }
 
@@ -89,7 +115,10 @@ function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish & { readonly hasD
 
 /** Returns the task's type if it differs from the requested one. `mail`, `mail@1` and `mail@2` count as the same. */
 function otherTypeOf(board: Board, id: string, requested: string): string | undefined {
-  const [type] = board.row(id);
+  return otherTypeIn(board.row(id)[0], requested);
+}
+
+export function otherTypeIn(type: string, requested: string): string | undefined {
   return type.replace(VERSION, "") === requested.replace(VERSION, "") ? undefined : type;
 }
 
@@ -108,7 +137,8 @@ function queueToJoin(board: Board, task: Task): string | null {
 }
 
 function begin(board: Board, task: Task, queueId: string | null): void {
-  if (task.delayMs > 0) return wakeWhenDue(board, task.id, board.nowMs + task.delayMs);
+  const dueMs = task.createdMs + task.delayMs;
+  if (task.delayMs > 0 && dueMs > board.nowMs) return wakeWhenDue(board, task.id, dueMs);
   if (queueId === null) return admit(board, task);
   joinQueue(board, task, queueId);
   limitWait(board, task);

@@ -115,6 +115,8 @@ export interface HelpTask extends TaskSummary {
 export interface TasksStats {
   /** How many are in each state. */
   readonly tasks: Readonly<Record<TaskState, number>>;
+  /** How many of the delayed, limited and waiting tasks are in the backlog. Absent if the root has no backlog. */
+  readonly backlog?: number;
   /** Those that wait for a worker that is not there: no worker can run them. */
   readonly unrunnable: number;
   /** How long the oldest one has waited for a worker, milliseconds. */
@@ -142,6 +144,8 @@ export interface OldRate {
 export interface TasksHealth {
   readonly unfinished: number;
   readonly tasksMax: number;
+  /** The tasks in the backlog, which `unfinished` does not count. Absent if the root has no backlog. */
+  readonly backlog?: number;
   /** How many tasks wait for a key with an old rate. */
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */

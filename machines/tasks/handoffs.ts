@@ -6,6 +6,8 @@
  * HTK2. A task is not forgotten before its source has released it.
  * HTK3. A start that was cancelled before it arrived creates no task: `handoff cancels` has its id until then.
  */
+import { pullToEnd } from "./backlog/intake.js";
+import { rowById } from "./backlog/outbox.js";
 import { type Board, weigh } from "./board.js";
 import { cancelTask, createTask } from "./creation.js";
 import { shortEnd } from "./ends.js";
@@ -73,6 +75,8 @@ function release(board: Board, { task: id, isCancel }: HeldTaskEnd): void {
   withdrawResult(board, id);
   board.holds.delete(id);
   board.drop("kept", id);
+  const stored = isCancel ? rowById(board, id) : undefined;
+  if (stored !== undefined) pullToEnd(board, stored);
   if (isCancel && board.has(id)) cancelTask(board, id, { reason: "its actor no longer waits for it" });
 }
 

@@ -71,6 +71,8 @@ export interface SweepRest {
   readonly count: number;
   /** The task to continue with, and its round. An older root leaves it out, and starts each decision at the beginning. */
   readonly next?: readonly [id: string, round: number];
+  /** The operation is still at the tasks in the backlog. Those at the root follow. */
+  readonly isInBacklog?: true;
 }
 
 /** Why an operation is requested, and by which person or program. */
@@ -199,11 +201,12 @@ export type TaskRequest =
   | { readonly type: "worker.ask"; readonly worker: string; readonly count: number }
   | ({ readonly type: "worker.list" } & PageWish)
   | { readonly type: "worker.describe"; readonly worker: string }
-  | { readonly type: "task.create"; readonly task: TaskWish }
+  /** `isNamed`: the user gave the id, although it looks like one that the client's lease has made up. */
+  | { readonly type: "task.create"; readonly task: TaskWish; readonly isNamed?: true }
   /** As `task.create`, for a task with terms that a root of version 2 would ignore. */
-  | { readonly type: "task.add"; readonly task: TaskWish }
+  | { readonly type: "task.add"; readonly task: TaskWish; readonly isNamed?: true }
   /** As `task.create`, for a task with terms that a root of version 4 would ignore. */
-  | { readonly type: "task.submit"; readonly task: TaskWish }
+  | { readonly type: "task.submit"; readonly task: TaskWish; readonly isNamed?: true }
   /** Reserves a task that has not started for one worker, or with null for none. */
   | { readonly type: "task.pin"; readonly task: string; readonly worker: string | null }
   | ({
@@ -218,6 +221,8 @@ export type TaskRequest =
   | { readonly type: "type.resume"; readonly taskType: string; readonly by?: string }
   | ({ readonly type: "type.list" } & PageWish)
   | { readonly type: "task.limits" }
+  /** Asks a root with a backlog which task has this idempotency key. */
+  | { readonly type: "task.find"; readonly key: string }
   /** As `task.list`, newest first. */
   | ({ readonly type: "task.latest" } & TaskFilter & PageWish)
   /** The handler of a rate-limited task has started. */
@@ -376,6 +381,7 @@ export type TaskAnswer =
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
   | { readonly type: "task.pinned" }
+  | { readonly type: "task.found"; readonly id: string | null }
   /** `through` is the last sequence number that has been taken. */
   | { readonly type: "handoff.taken"; readonly through: number }
   | { readonly type: "handoff.noted" }

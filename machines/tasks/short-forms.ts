@@ -14,7 +14,7 @@ export function shortRequest(request: TaskRequest): Short["request"] {
   if (request.type === "task.complete") {
     return request.result === undefined ? [0, request.token] : [0, request.token, request.result];
   }
-  if (request.type !== "task.create" || hasTerms(request.task)) return request;
+  if (request.type !== "task.create" || request.isNamed === true || hasTerms(request.task)) return request;
   const { id, type, input } = request.task;
   return input === undefined ? [1, id, type] : [1, id, type, input];
 }

@@ -19,6 +19,9 @@
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
 import { claimByHand, ownWorker, report, reportRunning, settle } from "./attempts.js";
+import { answerWithBacklog } from "./backlog/client-requests.js";
+import type { BacklogFacts, BacklogLimits, FeederRequest } from "./backlog/contract.js";
+import { answerFeeder } from "./backlog/feeder-requests.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { sweep } from "./bulk.js";
@@ -59,10 +62,19 @@ const FLOW_CONTROL_VERSION = 3;
 const HANDOFFS_VERSION = 4;
 /** The layout with fair keys and several limits. A log has it once a task has used either. */
 const FAIRNESS_VERSION = 5;
+/** The layout with a backlog. A log has it once a task has gone there. */
+const BACKLOG_VERSION = 6;
 
 const HOST = { lease: "", caller: null };
 
-export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest, TaskAnswer, TaskNotice> {
+type TasksMachine = LogMachine<TaskRequest, TaskAnswer, TaskNotice>;
+
+export function createTasks(options: TasksOptions = {}): TasksMachine {
+  return tasksMachine(options, undefined);
+}
+
+/** With `backlog`, the machine needs a feeder beside it: see `backlog/contract.ts`. */
+export function tasksMachine(options: TasksOptions, backlog: BacklogLimits | undefined): TasksMachine {
   const reserveMax = Math.floor((options.tasksMax ?? DEFAULTS.tasksMax) / 10);
   const limits: TasksLimits = {
     ...DEFAULTS,
@@ -71,23 +83,24 @@ export function createTasks(options: TasksOptions = {}): LogMachine<TaskRequest,
     ...options,
   };
   const byHost = (act: (board: Board, about: string) => void) => (tables: Tables, about: string, facts: Facts) => {
-    const board = new Board(tables, { facts, limits, asker: HOST });
+    const board = new Board(tables, { facts, limits, asker: HOST, backlog });
     act(board, about);
     return concluded(board).effects;
   };
   return {
     name: "tasks",
     version: 2,
-    latestVersion: FAIRNESS_VERSION,
+    latestVersion: BACKLOG_VERSION,
     // A bulk operation or a resume is one small request, and a log's records may be smaller than TK7 assumes.
     maySpanRecords: true,
     // Version 1 had other rows: only a board that was never used is the same.
     canRead: (tables) => ["tasks", "workers", "trail"].every((table) => tables.size(table) === 0),
-    decide: (tables, proposal, facts): Decision<TaskAnswer, TaskNotice> => {
-      const board = new Board(tables, { facts, limits, asker: proposal });
-      const outcome = answer(board, proposal.request);
+    decide: (tables, proposal, facts: BacklogFacts): Decision<TaskAnswer, TaskNotice> => {
+      const board = new Board(tables, { facts, limits, asker: proposal, backlog });
+      const outcome = facts.isFeeder === true ? ofFeeder(board, proposal.request) : answer(board, proposal.request);
       if ("refusal" in outcome) return outcome;
       const decision = concluded(board).answering(outcome);
+      if (board.usesBacklog) return { ...decision, version: BACKLOG_VERSION };
       if (board.usesFairness) return { ...decision, version: FAIRNESS_VERSION };
       if (board.usesHandoffs) return { ...decision, version: HANDOFFS_VERSION };
       return board.usesFlowControl ? { ...decision, version: FLOW_CONTROL_VERSION } : decision;
@@ -107,7 +120,14 @@ function concluded(board: Board): Board {
   return board;
 }
 
+/** Neither the request nor its answer ever leaves the root's process. */
+function ofFeeder(board: Board, request: unknown): TaskAnswer {
+  return { type: "task.value", value: answerFeeder(board, request as FeederRequest) };
+}
+
 function answer(board: Board, request: TaskRequest): TaskOutcome {
+  const outcome = board.window === null ? null : answerWithBacklog(board, request);
+  if (outcome !== null) return outcome;
   switch (request.type) {
     case "batch":
       return answerBatch(board, request.requests);
@@ -142,6 +162,8 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
       return listPaused(board, request);
     case "task.limits":
       return { type: "task.limits", valueBytesMax: board.limits.valueBytesMax };
+    case "task.find":
+      return { refusal: ROOT_TOO_OLD };
     case "task.block":
       return reportBlocker(board, request);
     case "worker.block":

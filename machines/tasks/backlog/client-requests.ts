@@ -1,0 +1,178 @@
+/** Clients' requests that concern the backlog: which rows each needs, and how it is answered with them. */
+import type { Board } from "../board.js";
+import { countTargets, sweep } from "../bulk.js";
+import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
+import { healthOf } from "../health.js";
+import { holdOf } from "../holds.js";
+import { notEnded, refuseValue } from "../refusals.js";
+import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
+import { fullRequest } from "../short-forms.js";
+import { statsOf } from "../stats.js";
+import type { Lookup, StoredRow } from "./contract.js";
+import { pullToEnd, pullToStart } from "./intake.js";
+import { allLanes, countIn, hasLanes, matchingLanes } from "./lanes.js";
+import { isOutboxFull, outboxRows, rowById, rowByKey, untaken } from "./outbox.js";
+import {
+  describeRow,
+  headReadsOf,
+  LIST_PAGE,
+  listWithBacklog,
+  pageReadOf,
+  queuesWithBacklog,
+  statsWithBacklog,
+  summaryOfRow,
+  taskRowOf,
+} from "./views.js";
+
+type Sweep = RequestOf<"task.sweep">;
+
+const SWEEP_ROWS_MAX = 400;
+
+/** Returns null if the request can be decided at once, as nearly all can. */
+export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
+  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), heads: [], needsInbox: false };
+  const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
+  const ownIds = `${Number(lease).toString(36)}.`;
+  for (const each of requests) addNeeds(board, each, ownIds, lookup);
+  const mustWait = isOutboxFull(board) && requests.some(isCreation);
+  return mustWait || lookup.needsInbox || lookup.ids.length + lookup.keys.length > 0 ? lookup : null;
+}
+
+function isCreation({ type }: TaskRequest): boolean {
+  return type === "task.create" || type === "task.add" || type === "task.submit" || type === "handoff.start";
+}
+
+function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lookup): void {
+  const needId = (id: string): unknown => board.has(id) || lookup.ids.push(id);
+  const needKey = (key: TaskWish["idempotencyKey"]): unknown =>
+    typeof key !== "string" || idOfKey(board, key) !== undefined || lookup.keys.push(key);
+  const id = namedId(request);
+  if (id !== null) needId(id);
+  else if (request.type === "task.find") needKey(request.key);
+  else if (request.type === "handoff.end") {
+    for (const { task, isCancel } of request.ends) if (isCancel && holdOf(board, task) !== undefined) needId(task);
+  } else if (request.type === "task.create" || request.type === "task.add" || request.type === "task.submit") {
+    // Without lanes only the inbox can have the id, and its rows are deduplicated when they are read.
+    if (!hasLanes(board)) return;
+    // No task has an id that the client's lease has just made up.
+    if (request.isNamed === true || !request.task.id.startsWith(ownIds)) needId(request.task.id); // BKL1
+    needKey(request.task.idempotencyKey);
+  } else addListNeeds(board, request, lookup);
+}
+
+function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void {
+  if (request.type === "task.list" || request.type === "task.latest") {
+    const read = pageReadOf(board, request);
+    if (read !== null) lookup.pages.set(LIST_PAGE, read);
+  } else if (request.type === "task.sweep" && isInBacklog(request)) {
+    const lanes = matchingLanes(board, request.filter).map(({ number }) => number);
+    const untilMs = request.rest?.untilMs ?? Number.MAX_SAFE_INTEGER;
+    const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
+    if (lanes.length > 0) lookup.pages.set(pageNameOf(request), { lanes, offset: 0, limit, order: "any", untilMs });
+  } else if (request.type === "queue.list") lookup.heads.push(...headReadsOf(board));
+  else if (request.type !== "task.stats") return;
+  lookup.needsInbox = true;
+}
+
+function namedId(request: TaskRequest): string | null {
+  if (request.type === "task.pin") return request.task;
+  return "id" in request && typeof request.id === "string" ? request.id : null;
+}
+
+/** Returns null if the request is left to the rest of the machine. The task that it names is then at the root. */
+export function answerWithBacklog(board: Board, request: TaskRequest): TaskOutcome | null {
+  switch (request.type) {
+    case "task.list":
+    case "task.latest":
+      return listWithBacklog(board, request);
+    case "queue.list":
+      return queuesWithBacklog(board, request);
+    case "task.stats":
+      return { type: "task.counted", stats: statsWithBacklog(board, statsOf(board)) };
+    case "task.health":
+      return { type: "task.health", health: { ...healthOf(board), backlog: countIn(allLanes(board)) } };
+    case "task.find":
+      return { type: "task.found", id: idOfKey(board, request.key) ?? rowByKey(board, request.key)?.id ?? null };
+    case "task.sweep":
+      return isInBacklog(request) ? cancelRows(board, request) : null;
+    default: {
+      const id = namedId(request);
+      const stored = id === null || board.has(id) ? undefined : rowById(board, id);
+      return stored === undefined ? null : answerOfRow(board, request, stored);
+    }
+  }
+}
+
+/** A read leaves the task where it is, and so does a request that is rejected. */
+function answerOfRow(board: Board, request: TaskRequest, stored: StoredRow): TaskOutcome | null {
+  const { id, state } = summaryOfRow(board, stored);
+  switch (request.type) {
+    case "task.describe":
+      return { type: "task.described", task: describeRow(board, stored) };
+    case "task.read":
+      return { type: "task.value", value: request.what === "input" ? stored.task?.[6] : undefined };
+    case "task.follow":
+      return followRow(board, request, stored);
+    case "task.redrive":
+      return { refusal: notEnded(id, state) };
+    case "task.cancel": {
+      const { ifState = state, ...cancellation } = request;
+      if (ifState !== state) return { type: "task.cancelled", state };
+      pullToEnd(board, stored);
+      return cancelTask(board, id, cancellation);
+    }
+    case "task.resolve": {
+      const refusal = refuseValue(board, "result", request.result);
+      if (refusal !== null) return { refusal };
+      pullToEnd(board, stored);
+      return null;
+    }
+    default:
+      pullToStart(board, id);
+      return null;
+  }
+}
+
+function followRow(board: Board, { id, taskType }: RequestOf<"task.follow">, stored: StoredRow): TaskOutcome {
+  const [type, , , creator] = taskRowOf(board, stored);
+  const otherType = taskType === undefined ? undefined : otherTypeIn(type, taskType);
+  if (otherType !== undefined) return { type: "task.followed", round: 0, end: null, otherType };
+  const { lease } = board.asker;
+  const followers = board.followers(id);
+  if (lease !== creator && !followers.includes(lease)) board.set("follows", id, [...followers, lease]);
+  return { type: "task.followed", round: 0, end: null };
+}
+
+function isInBacklog({ action, rest }: Sweep): boolean {
+  return action === "cancel" && (rest === null || rest.isInBacklog === true);
+}
+
+function pageNameOf({ filter, rest }: Sweep): string {
+  return JSON.stringify([filter, rest?.untilMs]);
+}
+
+/** The requests before it in its batch may have created them. */
+function matchesInOutbox(board: Board, { filter, limit }: Sweep, untilMs: number): readonly StoredRow[] {
+  const lanes = new Set(matchingLanes(board, filter).map(({ number }) => number));
+  return outboxRows(board)
+    .filter((row) => lanes.has(row.lane) && row.task[4] <= untilMs && untaken(board, row) !== undefined)
+    .slice(0, limit);
+}
+
+/** Cancels in the backlog first and at the root afterwards, so that a task which is admitted meanwhile is still found. */
+function cancelRows(board: Board, request: Sweep): TaskOutcome {
+  const untilMs = request.rest?.untilMs ?? board.logMs;
+  const page = board.loaded?.pages.get(pageNameOf(request)) ?? [];
+  const rows = page.length > 0 ? page : matchesInOutbox(board, request, untilMs);
+  if (rows.length === 0) return sweep(board, { ...request, rest: null }, untilMs);
+  const total = request.rest?.count ?? countIn(matchingLanes(board, request.filter)) + countTargets(board, request);
+  let count = 0;
+  for (const stored of rows) {
+    if (count > 0 && board.isFull) break; // TK7
+    if (untaken(board, stored) === undefined) continue;
+    pullToEnd(board, stored);
+    cancelTask(board, stored.id, request);
+    count += 1;
+  }
+  return { type: "task.swept", count, rest: { untilMs, count: Math.max(0, total - count), isInBacklog: true } };
+}

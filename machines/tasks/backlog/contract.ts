@@ -1,0 +1,135 @@
+/**
+ * What the task machine and the root's feeder exchange. The backlog is a table outside the log, which only the feeder
+ * writes. A task gets there through the outbox, which is in the log, and comes back by an admission.
+ *
+ * BKL1. An id or an idempotency key names one task, whether that is at the root, in the outbox or in the table.
+ * BKL2. The decision that takes a row stores a receipt, which stays until the row is deleted. So no row is taken twice.
+ * BKL3. The tasks of a lane reach the root in the order of their creation, unless a request names one of them.
+ * BKL4. Tasks that cannot start take only a bounded part of the root, and no room from tasks that can.
+ */
+import type { Facts } from "../../state/log-machine.js";
+import type { TaskRequest } from "../requests.js";
+import type { TaskRow } from "../rows.js";
+
+export interface BacklogLimits {
+  readonly windowSize: number;
+  readonly windowBytes: number;
+  readonly keysMax: number;
+}
+
+/** A row of the backlog or of the inbox. `task` is null if the row cannot be read. */
+export interface StoredRow {
+  readonly number: number;
+  /** `INBOX` for a row of the inbox. */
+  readonly lane: number;
+  readonly id: string;
+  readonly task: TaskRow | null;
+}
+
+export interface NewRow extends StoredRow {
+  readonly task: TaskRow;
+  /** When the task becomes due or expires, in milliseconds since 1970. */
+  readonly wakeMs: number | null;
+}
+
+/** The lane of the rows that users' transactions have written. */
+export const INBOX = 0;
+/** The `createdMs` of such a row: its task is created when the root reads it. */
+export const NOT_CREATED = 0;
+/** The creator of such a task. No client has this lease. */
+export const NO_CREATOR = "$inbox";
+
+export type Receipt = readonly [lane: number, number: number];
+
+/** Asks for the first rows of a lane whose numbers are above `after`. */
+export interface LaneRead {
+  readonly lane: number;
+  readonly after: number;
+  readonly limit: number;
+}
+
+/** Asks for rows of several lanes, in the order of their numbers. */
+export interface PageRead {
+  readonly lanes: readonly number[];
+  readonly offset: number;
+  readonly limit: number;
+  readonly order: "oldest" | "newest" | "any";
+  /** Leaves out tasks that were created later. */
+  readonly untilMs: number;
+}
+
+/** What has to happen before a client's request is decided. */
+export interface Lookup {
+  readonly ids: string[];
+  readonly keys: string[];
+  /** By a name under which the request finds the rows again. */
+  readonly pages: Map<string, PageRead>;
+  /** The lanes whose first rows are needed. */
+  readonly heads: LaneRead[];
+  /** The answer covers all tasks, so the inbox is read first. */
+  needsInbox: boolean;
+}
+
+/** The rows that were read for one decision. */
+export interface LoadedRows {
+  readonly byId: ReadonlyMap<string, StoredRow>;
+  readonly byKey: ReadonlyMap<string, StoredRow>;
+  readonly pages: ReadonlyMap<string, readonly StoredRow[]>;
+  readonly heads: readonly StoredRow[];
+}
+
+export interface BacklogFacts extends Facts {
+  readonly loaded?: LoadedRows;
+  /** Only the feeder may send a `FeederRequest`. */
+  readonly isFeeder?: true;
+}
+
+/** What the table lacks. `flushed` is the number of the last row that the log knows to be in the table. */
+export interface Pending {
+  readonly flushed: number;
+  readonly rows: readonly NewRow[];
+  readonly receipts: readonly Receipt[];
+}
+
+export interface Plan {
+  readonly reads: readonly LaneRead[];
+  readonly lanes: number;
+}
+
+/** The feeder's requests with their answers. */
+export interface FeederCalls {
+  /** The first of a term. */
+  readonly "backlog.open": { readonly request: object; readonly answer: void };
+  readonly "backlog.isPending": { readonly request: object; readonly answer: boolean };
+  readonly "backlog.pending": { readonly request: object; readonly answer: Pending };
+  /** The table has the outbox up to `flushed`, and no longer has the rows of the receipts. */
+  readonly "backlog.written": {
+    readonly request: { readonly flushed: number; readonly receipts: readonly Receipt[] };
+    readonly answer: void;
+  };
+  /** The table has no rows of these lanes, or of any if none are named. */
+  readonly "backlog.recount": { readonly request: { readonly lanes?: readonly number[] }; readonly answer: void };
+  readonly "backlog.count": { readonly request: object; readonly answer: number };
+  readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
+  readonly "backlog.lookup": {
+    readonly request: { readonly request: TaskRequest; readonly lease: string };
+    readonly answer: Lookup | null;
+  };
+  readonly "backlog.admit": { readonly request: RowsRequest; readonly answer: Taken };
+  readonly "backlog.wake": { readonly request: RowsRequest; readonly answer: Taken };
+  readonly "backlog.ingest": { readonly request: RowsRequest; readonly answer: Taken };
+}
+
+interface RowsRequest {
+  readonly rows: readonly StoredRow[];
+}
+
+/** `count` of the rows were dealt with, and `full` lists the lanes that had no room for their next row. */
+export interface Taken {
+  readonly count: number;
+  readonly full: readonly number[];
+}
+
+export type FeederRequest<Type extends keyof FeederCalls = keyof FeederCalls> = {
+  readonly [Each in Type]: { readonly type: Each } & FeederCalls[Each]["request"];
+}[Type];

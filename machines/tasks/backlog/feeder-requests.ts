@@ -1,0 +1,44 @@
+/** Decides the requests of the root's feeder. */
+import type { Board } from "../board.js";
+import { lookupOf } from "./client-requests.js";
+import type { FeederRequest } from "./contract.js";
+import { admitRows, ingestRows, wakeRows } from "./intake.js";
+import { allLanes, countIn } from "./lanes.js";
+import { isPending, markWritten, pendingOf, recount } from "./outbox.js";
+import { planReads } from "./plan.js";
+import { windowOf } from "./room.js";
+
+export function answerFeeder(board: Board, request: FeederRequest): unknown {
+  switch (request.type) {
+    case "backlog.lookup":
+      return lookupOf(board, request.request, request.lease);
+    case "backlog.plan":
+      return planReads(board);
+    case "backlog.count":
+      return countIn(allLanes(board));
+    case "backlog.isPending":
+      return isPending(board);
+    case "backlog.pending":
+      return pendingOf(board);
+    case "backlog.admit":
+      return admitRows(board, request.rows);
+    case "backlog.wake":
+      return wakeRows(board, request.rows);
+    case "backlog.ingest":
+      return ingestRows(board, request.rows);
+    case "backlog.written":
+      return markWritten(board, request.flushed, request.receipts);
+    case "backlog.recount":
+      return recount(board, request.lanes);
+    default:
+      return recountWindow(board);
+  }
+}
+
+/** The previous root may have had other limits, or no backlog. */
+function recountWindow(board: Board): void {
+  const window = windowOf(board);
+  window.clear();
+  for (const [id] of board.tasks.entries())
+    if (board.ends.get(id) === undefined) window.moved(board.row(id), null, board.stand(id).state);
+}

@@ -1,0 +1,112 @@
+/** Makes tasks of the rows that the feeder has read, and of those that a request names. */
+import { type Board, weigh } from "../board.js";
+import { addTask, createTask, startTask } from "../creation.js";
+import { endTask } from "../ends.js";
+import type { TaskWish } from "../requests.js";
+import { type Task, type TaskRow, toTask } from "../rows.js";
+import { NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
+import { laneAt } from "./lanes.js";
+import { dueLaneFor, dueMsOf, laneFor, rowById, spill, take, untaken } from "./outbox.js";
+import { fitsInTurn, roomOf, windowOf } from "./room.js";
+
+/** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
+const UNKNOWN_TYPE = "unreadable";
+
+type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
+
+/** Takes the rows that fit into the window. Each lane's rows come in their order. */
+export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
+  return eachRow(board, rows, (stored, task, row) => {
+    const isOverflow = laneAt(board, stored.lane)?.sort === "overflow";
+    const sort = isOverflow ? dueLaneFor(board, task, row) : null;
+    if (isOverflow ? sort === "overflow" : !fitsInTurn(roomOf(board, task, row[1]))) return false;
+    const weight = windowOf(board).weightOf(row);
+    take(board, stored, { weight, after: stored.number, turn: board.token(), sinceMs: dueMsOf(task) });
+    if (sort === null) restore(board, task, row);
+    else spill(board, sort, task, row);
+    return true;
+  });
+}
+
+/** Takes rows whose time has come: a delayed task joins its lane, and one that has waited too long expires at the root. */
+export function wakeRows(board: Board, rows: readonly StoredRow[]): Taken {
+  return eachRow(board, rows, (stored, task, row) => {
+    const isDelayed = laneAt(board, stored.lane)?.sort === "delayed";
+    take(board, stored);
+    const sort = isDelayed ? laneFor(board, task, row) : null;
+    if (sort === null) restore(board, task, row);
+    else spill(board, sort, task, row);
+    return true;
+  });
+}
+
+/** Creates the tasks of rows in the inbox, as `create` does. A task that is rejected becomes a dead letter. */
+export function ingestRows(board: Board, rows: readonly StoredRow[]): Taken {
+  return eachRow(board, rows, (stored, { id, type, input, by, creator, ...task }, row) => {
+    take(board, stored);
+    const createdMs = task.createdMs === NOT_CREATED ? board.nowMs : task.createdMs;
+    const wish = { ...row[1], id, type, input } as TaskWish;
+    const outcome = createTask(board, wish, null, { by, creator, createdMs });
+    if ("refusal" in outcome) {
+      const { code, message } = outcome.refusal;
+      bury(board, id, [type, row[1], by, creator, createdMs, null, input], `${message} (${code})`);
+    }
+    return true;
+  });
+}
+
+/** `handle` returns false if the row's lane has no room. The lane's later rows then stay, too (BKL3). */
+function eachRow(board: Board, rows: readonly StoredRow[], handle: Handler): Taken {
+  const full = new Set<number>();
+  let count = 0;
+  for (const stored of rows) {
+    if (count > 0 && board.isFull) break; // TK7
+    count += 1;
+    if (full.has(stored.lane) || untaken(board, stored) === undefined) continue; // BKL2
+    if (stored.task === null) buryUnreadable(board, stored);
+    else if (handle(stored, toTask(stored.id, stored.task), stored.task)) board.count(weigh(stored.task[6]) / 4);
+    else full.add(stored.lane);
+  }
+  return { count, full: [...full] };
+}
+
+/** A schedule may have taken the id meanwhile, because its ticks do not look into the backlog. */
+function restore(board: Board, task: Task, row: TaskRow): void {
+  const { id, waitMs } = task;
+  if (board.has(id)) return;
+  startTask(board, task, row[1]);
+  const { state } = board.stand(id);
+  if (waitMs !== null && (state === "waiting" || state === "limited"))
+    board.wakeAt(board.alarmOf("wait", id), dueMsOf(task) + waitMs);
+}
+
+/** Brings a task to the root out of turn. Does nothing if the backlog does not have it. */
+export function pullToStart(board: Board, id: string): void {
+  const stored = rowById(board, id);
+  if (stored === undefined) return;
+  if (stored.task === null) return buryUnreadable(board, stored);
+  take(board, stored);
+  restore(board, toTask(id, stored.task), stored.task);
+}
+
+/** Brings a row's task to the root without offering it to a worker. The caller ends it in the same decision. */
+export function pullToEnd(board: Board, stored: StoredRow): void {
+  if (stored.task === null) return buryUnreadable(board, stored);
+  take(board, stored);
+  if (!board.has(stored.id)) addTask(board, toTask(stored.id, stored.task), stored.task[1], null);
+  board.count(weigh(stored.task[6]) / 4);
+}
+
+function buryUnreadable(board: Board, stored: StoredRow): void {
+  const type = laneAt(board, stored.lane)?.type ?? UNKNOWN_TYPE;
+  take(board, stored);
+  bury(board, stored.id, [type, null, null, NO_CREATOR, board.nowMs, null], "its row cannot be read");
+}
+
+function bury(board: Board, id: string, row: TaskRow, reason: string): void {
+  if (board.has(id) || rowById(board, id) !== undefined) return;
+  addTask(board, toTask(id, row), row[1], null);
+  // Only a running task can die.
+  board.move(id, "task.claimed");
+  endTask(board, id, { state: "dead", message: `it could not be admitted: ${reason}` });
+}

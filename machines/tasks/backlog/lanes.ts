@@ -1,0 +1,107 @@
+/**
+ * The lanes that have tasks in the backlog. The root knows how many each has, but not the tasks.
+ *
+ * `backlog lanes` has each lane by its number, `backlog names` leads from a name to the number, and `backlog due <type>`
+ * lists a type's lanes of the sort `due`.
+ */
+import { isKeyed } from "../admission.js";
+import type { Board } from "../board.js";
+import type { TaskFilter } from "../requests.js";
+import { type Task, type TaskRow, toTask } from "../rows.js";
+import type { TaskState } from "../task.js";
+import { countLimited, windowOf } from "./room.js";
+import { groupOf, laneOf, sharedTerms } from "./window.js";
+
+/**
+ * `delayed` has the tasks of a group that are not due. `overflow` has a group's due tasks while their type has `keysMax`
+ * lanes: they wait there, in order, until their own lanes can be opened.
+ */
+export type LaneSort = "due" | "delayed" | "overflow";
+
+export interface Lane {
+  readonly number: number;
+  readonly sort: LaneSort;
+  readonly type: string;
+  /** What its tasks share. */
+  readonly terms: TaskRow[1];
+  readonly count: number;
+  /** The weight of the task that was admitted last, or of the first, as an estimate for the next ones. */
+  readonly weight: number;
+  /** The number of the last row that was admitted in turn. */
+  readonly after: number;
+  /** Grows with each turn of any lane; 0 before the first. */
+  readonly turn: number;
+  /** No task of the lane was due earlier, in milliseconds since 1970. */
+  readonly sinceMs: number;
+}
+
+const LANES = "backlog lanes";
+const NAMES = "backlog names";
+
+function nameOf(sort: LaneSort, type: string, terms: TaskRow[1]): string {
+  return `${sort} ${sort === "due" ? laneOf(type, terms) : groupOf(type, terms)}`;
+}
+
+export function hasLanes(board: Board): boolean {
+  return board.size(LANES) > 0;
+}
+
+export function laneAt(board: Board, number: number): Lane | undefined {
+  return board.get(LANES, String(number)) as Lane | undefined;
+}
+
+export function findLane(board: Board, sort: LaneSort, [type, terms]: TaskRow): Lane | undefined {
+  const number = hasLanes(board) ? (board.get(NAMES, nameOf(sort, type, terms)) as number | undefined) : undefined;
+  return number === undefined ? undefined : laneAt(board, number);
+}
+
+export function allLanes(board: Board): readonly Lane[] {
+  return Array.from(board.entries(LANES), ([, lane]) => lane as Lane);
+}
+
+export function mayOpenLane(board: Board, type: string): boolean {
+  return board.size(`backlog due ${type}`) < windowOf(board).limits.keysMax;
+}
+
+/** The caller stores it with `setLane`. */
+export function openLane(board: Board, sort: LaneSort, row: TaskRow, sinceMs: number): Lane {
+  const [type, terms] = row;
+  const number = board.token();
+  board.set(NAMES, nameOf(sort, type, terms), number);
+  if (sort === "due") board.set(`backlog due ${type}`, String(number), true);
+  const shared = { sort, type, terms: sharedTerms(terms, sort === "due") };
+  return { number, ...shared, count: 0, weight: windowOf(board).weightOf(row), after: 0, turn: 0, sinceMs };
+}
+
+/** A lane without tasks is deleted. */
+export function setLane(board: Board, lane: Lane): void {
+  const { number, sort, type, terms, count } = lane;
+  board.set(LANES, String(number), count > 0 ? lane : undefined);
+  if (count > 0) return;
+  board.delete(NAMES, nameOf(sort, type, terms));
+  board.drop(`backlog due ${type}`, String(number));
+}
+
+/** Returns a task that stands for all of the lane. */
+export function sampleOf({ type, terms }: Lane): Task {
+  return toTask("", [type, terms, null, "", 0, null]);
+}
+
+export function stateOf(board: Board, lane: Lane): Extract<TaskState, "delayed" | "limited" | "waiting"> {
+  if (lane.sort === "delayed") return "delayed";
+  const task = sampleOf(lane);
+  return isKeyed(task) && (board.isPaused(lane.type) || countLimited(board, task) > 0) ? "limited" : "waiting";
+}
+
+export function matchingLanes(board: Board, { state, taskType, capability }: TaskFilter): readonly Lane[] {
+  return allLanes(board).filter(
+    (lane) =>
+      (taskType === undefined || lane.type === taskType) &&
+      (state === null || stateOf(board, lane) === state) &&
+      (capability === undefined || Object.hasOwn(lane.terms?.needs ?? {}, capability)),
+  );
+}
+
+export function countIn(lanes: readonly Lane[]): number {
+  return lanes.reduce((sum, { count }) => sum + count, 0);
+}

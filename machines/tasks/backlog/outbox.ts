@@ -1,0 +1,142 @@
+/**
+ * The changes that the backlog's table does not have yet: new rows, and receipts for rows that are to be deleted.
+ *
+ * `backlog outbox` has the new rows by task id, `backlog keys` their ids by idempotency key, `backlog receipts` the lane
+ * of each taken row by its number, and `backlog` the last number that was written and the bytes of the outbox.
+ */
+import { type Board, weigh } from "../board.js";
+import { hasRoomFor } from "../reserve.js";
+import type { Task, TaskRow } from "../rows.js";
+import { INBOX, type NewRow, type Pending, type Receipt, type StoredRow } from "./contract.js";
+import { allLanes, findLane, type Lane, laneAt, type LaneSort, mayOpenLane, openLane, setLane } from "./lanes.js";
+import { fitsAtOnce, roomOf, windowOf } from "./room.js";
+
+type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
+
+const OUTBOX = "backlog outbox";
+const KEYS = "backlog keys";
+const RECEIPTS = "backlog receipts";
+const STATE = "backlog";
+/** Beyond this, new tasks wait for the table. */
+const OUTBOX_BYTES_MAX = 4_194_304;
+/** About what a row takes besides its input. */
+const ROW_BYTES = 512;
+
+export function dueMsOf({ createdMs, delayMs }: Task): number {
+  return createdMs + delayMs;
+}
+
+/** Returns the sort of lane in which a task has to wait, or null if it stays at the root. */
+export function laneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
+  const window = windowOf(board);
+  if (task.delayMs > 0 && dueMsOf(task) > board.nowMs)
+    return window.load("delayed", task.type) < window.limits.windowSize && hasRoomFor(board, task.type)
+      ? null
+      : "delayed";
+  return findLane(board, "overflow", row) === undefined ? dueLaneFor(board, task, row) : "overflow"; // BKL3
+}
+
+/** As `laneFor`, for a due task that is not behind any in an overflow. */
+export function dueLaneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
+  if (findLane(board, "due", row) !== undefined) return "due"; // BKL3
+  if (fitsAtOnce(roomOf(board, task, row[1]))) return null;
+  return mayOpenLane(board, task.type) ? "due" : "overflow";
+}
+
+/** Appends a task to its lane. */
+export function spill(board: Board, sort: LaneSort, task: Task, row: TaskRow): void {
+  const dueMs = dueMsOf(task);
+  const lane = findLane(board, sort, row) ?? openLane(board, sort, row, dueMs);
+  const wakeMs = sort === "delayed" ? dueMs : task.waitMs === null ? null : dueMs + task.waitMs;
+  setLane(board, { ...lane, count: lane.count + 1 });
+  board.set(OUTBOX, task.id, [board.token(), lane.number, wakeMs, row] satisfies OutboxRow);
+  if (task.idempotencyKey !== null) board.set(KEYS, task.idempotencyKey, task.id);
+  board.set(STATE, "bytes", numberOf(board, "bytes") + bytesOf(row));
+  board.usesBacklog = true;
+}
+
+/** Finds a task in the outbox, or among the rows that were read for this decision (BKL1). */
+export function rowById(board: Board, id: string): StoredRow | undefined {
+  if (board.window === null) return undefined;
+  const own = board.get(OUTBOX, id) as OutboxRow | undefined;
+  return untaken(board, own && toNewRow(id, own)) ?? untaken(board, board.loaded?.byId.get(id));
+}
+
+export function rowByKey(board: Board, key: string): StoredRow | undefined {
+  const id = board.get(KEYS, key) as string | undefined;
+  const own = id === undefined ? undefined : rowById(board, id);
+  return own?.task?.[1]?.idempotencyKey === key ? own : untaken(board, board.loaded?.byKey.get(key));
+}
+
+export function untaken<Row extends StoredRow>(board: Board, row: Row | undefined): Row | undefined {
+  return row === undefined || board.get(RECEIPTS, receiptKey(row.lane, row.number)) !== undefined ? undefined : row;
+}
+
+/** Removes a row from its lane. The caller makes a task of it, or spills it again. */
+export function take(board: Board, { lane: number, ...row }: StoredRow, change?: Partial<Lane>): void {
+  board.set(RECEIPTS, receiptKey(number, row.number), number); // BKL2
+  const lane = laneAt(board, number);
+  if (lane !== undefined) setLane(board, { ...lane, ...change, count: lane.count - 1 });
+}
+
+export function isPending(board: Board): boolean {
+  return board.size(OUTBOX) + board.size(RECEIPTS) > 0;
+}
+
+export function isOutboxFull(board: Board): boolean {
+  return numberOf(board, "bytes") > OUTBOX_BYTES_MAX;
+}
+
+export function pendingOf(board: Board): Pending {
+  return {
+    flushed: numberOf(board, "flushed"),
+    rows: outboxRows(board),
+    receipts: Array.from(board.entries(RECEIPTS), ([key, lane]): Receipt => [lane as number, Math.abs(Number(key))]),
+  };
+}
+
+export function markWritten(board: Board, flushed: number, receipts: readonly Receipt[]): void {
+  let bytes = 0;
+  for (const { number, id, task } of outboxRows(board)) {
+    if (number > flushed) {
+      bytes += bytesOf(task);
+      continue;
+    }
+    const key = task[1]?.idempotencyKey ?? null;
+    if (key !== null && board.get(KEYS, key) === id) board.delete(KEYS, key);
+    board.delete(OUTBOX, id);
+  }
+  for (const [lane, number] of receipts) board.delete(RECEIPTS, receiptKey(lane, number));
+  board.set(STATE, "bytes", bytes);
+  board.set(STATE, "flushed", flushed);
+}
+
+/** The table has no rows of these lanes, or of any if none are named. So only their rows in the outbox count. */
+export function recount(board: Board, numbers?: readonly number[]): void {
+  const counts = new Map<number, number>();
+  for (const row of outboxRows(board))
+    if (untaken(board, row) !== undefined) counts.set(row.lane, (counts.get(row.lane) ?? 0) + 1);
+  const lanes = numbers?.flatMap((number) => laneAt(board, number) ?? []) ?? allLanes(board);
+  for (const lane of lanes) setLane(board, { ...lane, count: counts.get(lane.number) ?? 0 });
+}
+
+export function outboxRows(board: Board): readonly NewRow[] {
+  return Array.from(board.entries(OUTBOX), ([id, row]) => toNewRow(id, row as OutboxRow));
+}
+
+function toNewRow(id: string, [number, lane, wakeMs, task]: OutboxRow): NewRow {
+  return { number, lane, id, task, wakeMs };
+}
+
+/** The inbox numbers its rows independently. */
+function receiptKey(lane: number, number: number): string {
+  return String(lane === INBOX ? -number : number);
+}
+
+function numberOf(board: Board, name: "bytes" | "flushed"): number {
+  return (board.get(STATE, name) as number | undefined) ?? 0;
+}
+
+function bytesOf(row: TaskRow): number {
+  return ROW_BYTES + weigh(row[6]);
+}

@@ -1,0 +1,53 @@
+/** Chooses the lanes whose next rows the feeder reads. The lanes of a group share its window, and take turns. */
+import type { Board } from "../board.js";
+import type { LaneRead, Plan } from "./contract.js";
+import { allLanes, type Lane, mayOpenLane, sampleOf } from "./lanes.js";
+import { fitsInTurn, type Room, roomOf } from "./room.js";
+import { groupOf } from "./window.js";
+
+interface Candidate extends Room {
+  readonly lane: Lane;
+}
+
+const ROWS_MAX = 2_000;
+const OVERFLOW_ROWS = 500;
+
+export function planReads(board: Board): Plan {
+  const lanes = allLanes(board).toSorted((one, other) => one.turn - other.turn);
+  const limits = new Map<Lane, number>();
+  const groups = new Map<string, Candidate[]>();
+  for (const lane of lanes) {
+    if (lane.sort === "overflow" && mayOpenLane(board, lane.type)) limits.set(lane, OVERFLOW_ROWS);
+    const room = lane.sort === "due" ? roomOf(board, sampleOf(lane), lane.terms) : null;
+    if (room === null) continue;
+    // Lanes that wait for a limit share a window of their own, so that they do not shrink the others' shares (BKL4).
+    const name = `${room.limited > 0} ${groupOf(lane.type, lane.terms)}`;
+    const group = groups.get(name) ?? [];
+    group.push({ ...room, lane });
+    groups.set(name, group);
+  }
+  for (const group of groups.values()) share(group, limits);
+  const reads: LaneRead[] = [];
+  let rest = ROWS_MAX;
+  for (const lane of lanes) {
+    const limit = Math.min(limits.get(lane) ?? 0, rest);
+    if (limit > 0) reads.push({ lane: lane.number, after: lane.after, limit });
+    rest -= limit;
+  }
+  return { reads, lanes: lanes.length };
+}
+
+/** A lane is refilled when half of its share is gone, so that rows are read in batches. */
+function share(group: readonly Candidate[], limits: Map<Lane, number>): void {
+  let planned = 0;
+  for (const candidate of group) {
+    const { lane, size, own, group: waiting, limited } = candidate;
+    const each = Math.ceil(size / group.length);
+    const free = 2 * size - Math.max(waiting, limited);
+    if (!fitsInTurn(candidate) || own > each / 2 || free < size / 2) continue;
+    const limit = Math.min(Math.ceil(Math.min(each - own, free - planned) / lane.weight), lane.count);
+    if (limit <= 0) continue;
+    limits.set(lane, limit);
+    planned += limit * lane.weight;
+  }
+}

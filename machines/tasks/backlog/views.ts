@@ -1,0 +1,136 @@
+/** Adds the tasks in the backlog to what the root tells of its own. */
+import { Board } from "../board.js";
+import type { TaskDescription, TaskQueue, TasksStats, TaskSummary } from "../descriptions.js";
+import { describeTask } from "../explaining.js";
+import { matching } from "../filters.js";
+import { listQueues, listTasks, pageOf } from "../lists.js";
+import { findObstacle } from "../obstacles.js";
+import type { PageWish, RequestOf, TaskAnswer } from "../requests.js";
+import { type TaskRow, toTask } from "../rows.js";
+import { type LaneRead, NO_CREATOR, type PageRead, type StoredRow } from "./contract.js";
+import { allLanes, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
+import { dueMsOf } from "./outbox.js";
+import { groupOf } from "./window.js";
+
+type ListRequest = RequestOf<"task.list" | "task.latest">;
+type Listed<Type> = Extract<TaskAnswer, { readonly type: Type }>;
+
+export const LIST_PAGE = "list";
+const PAGE_ROWS_MAX = 200;
+const HEADS_MAX = 200;
+
+/** A row that cannot be read is shown with what its lane knows, until its turn makes it a dead letter. */
+export function taskRowOf(board: Board, { lane: number, task }: StoredRow): TaskRow {
+  const lane = laneAt(board, number);
+  return task ?? [lane?.type ?? "", lane?.terms ?? null, null, NO_CREATOR, lane?.sinceMs ?? 0, null];
+}
+
+export function summaryOfRow(board: Board, stored: StoredRow): TaskSummary {
+  const task = toTask(stored.id, taskRowOf(board, stored));
+  const lane = laneAt(board, stored.lane);
+  const state = lane === undefined ? "waiting" : stateOf(board, lane);
+  const sinceMs = state === "delayed" ? task.createdMs : dueMsOf(task);
+  return { id: task.id, type: task.type, state, sinceMs, worker: null };
+}
+
+/** Describes the task on a draft that is thrown away. */
+export function describeRow(board: Board, stored: StoredRow): TaskDescription {
+  const { id, type, state, sinceMs } = summaryOfRow(board, stored);
+  const draft = new Board(board, board.context);
+  draft.add(id, taskRowOf(board, stored));
+  draft.setStand(id, { ...draft.stand(id), state, sinceMs });
+  const described = describeTask(draft, id);
+  const others = (laneAt(board, stored.lane)?.count ?? 1) - 1;
+  const place = `it is in the backlog, with ${others} other tasks like it`;
+  const hasReason = state !== "waiting" || described.obstacle !== null || board.isPaused(type);
+  const explanation = hasReason ? `${described.explanation}; ${place}` : `${place}: it waits for its turn`;
+  return { ...described, explanation };
+}
+
+/** The tasks at the root count as older than those in the backlog. */
+export function pageReadOf(board: Board, request: ListRequest): PageRead | null {
+  const lanes = matchingLanes(board, request);
+  if (lanes.length === 0) return null;
+  const isNewestFirst = request.type === "task.latest";
+  const offset = request.offset - (isNewestFirst ? 0 : Array.from(matching(board, request, false)).length);
+  const limit = Math.min(request.limit + Math.min(offset, 0), PAGE_ROWS_MAX);
+  if (limit <= 0 || offset >= countIn(lanes)) return null;
+  const order = isNewestFirst ? "newest" : "oldest";
+  const numbers = lanes.map(({ number }) => number);
+  return { lanes: numbers, offset: Math.max(offset, 0), limit, order, untilMs: Number.MAX_SAFE_INTEGER };
+}
+
+export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer {
+  const rows = (board.loaded?.pages.get(LIST_PAGE) ?? []).map((row) => summaryOfRow(board, row));
+  const count = countIn(matchingLanes(board, request));
+  if (request.type === "task.latest") {
+    if (rows.length > 0) return { type: "task.listed", items: rows, hasMore: true };
+    return listTasks(board, { ...request, offset: Math.max(0, request.offset - count) });
+  }
+  const own = listTasks(board, request) as Listed<"task.listed">;
+  if (own.hasMore) return own;
+  const items = [...own.items, ...rows].slice(0, request.limit);
+  return { type: "task.listed", items, hasMore: count > 0 && items.length > 0 };
+}
+
+export function statsWithBacklog(board: Board, own: TasksStats): TasksStats {
+  const tasks = { ...own.tasks };
+  let { unrunnable, longestWaitMs } = own;
+  const lanes = allLanes(board);
+  for (const lane of lanes) {
+    const state = stateOf(board, lane);
+    tasks[state] += lane.count;
+    if (state !== "waiting") continue;
+    if (findObstacle(board, sampleOf(lane)) !== null) unrunnable += lane.count;
+    longestWaitMs = Math.max(longestWaitMs, board.nowMs - board.past(lane.sinceMs));
+  }
+  return { ...own, tasks, unrunnable, longestWaitMs, backlog: countIn(lanes) };
+}
+
+/** Returns the lanes of waiting tasks by group. */
+function waitingGroups(board: Board): ReadonlyMap<string, readonly Lane[]> {
+  const groups = new Map<string, Lane[]>();
+  for (const lane of matchingLanes(board, { state: "waiting" })) {
+    const name = groupOf(lane.type, lane.terms);
+    const group = groups.get(name) ?? [];
+    group.push(lane);
+    groups.set(name, group);
+  }
+  return groups;
+}
+
+/** A group may have no queue at the root, and is then described by a row. */
+export function headReadsOf(board: Board): readonly LaneRead[] {
+  const firsts = Array.from(waitingGroups(board).values(), (lanes) => lanes[0] as Lane);
+  return firsts.slice(0, HEADS_MAX).map(({ number, after }) => ({ lane: number, after, limit: 1 }));
+}
+
+export function queuesWithBacklog(board: Board, request: PageWish): TaskAnswer {
+  const groups = new Map(waitingGroups(board));
+  if (groups.size === 0) return listQueues(board, request);
+  const withRows = (queue: TaskQueue, [type, terms]: TaskRow): TaskQueue => {
+    const name = groupOf(type, terms);
+    const waiting = queue.waiting + countIn(groups.get(name) ?? []);
+    groups.delete(name);
+    return { ...queue, waiting };
+  };
+  const queues = ownQueues(board).map((queue) => withRows(queue, board.row(queue.next)));
+  for (const head of board.loaded?.heads ?? []) {
+    const { id: next, type, needs, priority, sinceMs, obstacle, explanation } = describeRow(board, head);
+    const flags = { isUnrunnable: obstacle !== null, isPaused: board.isPaused(type) };
+    const empty = { type, needs, priority, waiting: 0, next, sinceMs, ...flags, explanation };
+    const queue = withRows(empty, taskRowOf(board, head));
+    if (queue.waiting > 0) queues.push(queue);
+  }
+  queues.sort((one, other) => Number(other.isUnrunnable) - Number(one.isUnrunnable) || other.waiting - one.waiting);
+  return { type: "queue.listed", ...pageOf(queues, request, (queue) => queue) };
+}
+
+function ownQueues(board: Board): readonly TaskQueue[] {
+  const queues: TaskQueue[] = [];
+  for (;;) {
+    const page = listQueues(board, { offset: queues.length, limit: Infinity }) as Listed<"queue.listed">;
+    queues.push(...page.items);
+    if (!page.hasMore) return queues;
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Counts the tasks at the root that are not running, so that a decision can tell whether there is room for another.
+ *
+ * A group has the tasks that the same workers can run and that are equally urgent. A lane has the tasks of a group with
+ * the same fair key and limits. A task weighs 1, or more if its input exceeds its share of `windowBytes`.
+ */
+import type { Draft } from "../../state/draft.js";
+import { bytesOfData } from "../../state/plain-data.js";
+import type { TaskRow } from "../rows.js";
+import type { TaskState } from "../task.js";
+import type { BacklogLimits } from "./contract.js";
+
+type Terms = TaskRow[1];
+
+/** By type, the delayed tasks. By group, the waiting ones. By lane and in total, the waiting and the limited ones. */
+const TABLES = { delayed: "window delayed", group: "window groups", lane: "window lanes", total: "window" } as const;
+
+const GROUP_TERMS = ["needs", "cost", "priority"] as const;
+const LANE_TERMS = ["fairKey", "limit", "rateLimit", "limits"] as const;
+
+export function groupOf(type: string, terms: Terms): string {
+  if (terms === null || (terms.needs ?? terms.cost ?? terms.priority) === undefined) return type;
+  const { needs = {}, cost = 1, priority = 0 } = terms;
+  const text = `${JSON.stringify(needs)} ${cost} ${priority}`;
+  return text === "{} 1 0" ? type : `${type}\n${text}`;
+}
+
+export function laneOf(type: string, terms: Terms): string {
+  const keys = terms === null ? [] : LANE_TERMS.map((name) => keysIn(terms[name]));
+  return `${groupOf(type, terms)}\n${keys.some((key) => key !== null) ? JSON.stringify(keys) : ""}`;
+}
+
+/** A changed `max` keeps the lane, and with it the order of the key's tasks. */
+function keysIn(term: unknown): unknown {
+  if (Array.isArray(term)) return term.map(keysIn);
+  return typeof term === "object" && term !== null ? (term as { readonly key: string }).key : (term ?? null);
+}
+
+/** Returns the terms that all tasks of a group share, and with `hasKeys` those of a lane. */
+export function sharedTerms(terms: Terms, hasKeys: boolean): Terms {
+  const names: readonly string[] = hasKeys ? [...GROUP_TERMS, ...LANE_TERMS] : GROUP_TERMS;
+  return terms === null ? null : Object.fromEntries(Object.entries(terms).filter(([name]) => names.includes(name)));
+}
+
+export class Window {
+  readonly limits: BacklogLimits;
+  readonly #draft: Draft<unknown>;
+
+  constructor(draft: Draft<unknown>, limits: BacklogLimits) {
+    this.#draft = draft;
+    this.limits = limits;
+  }
+
+  load(of: keyof typeof TABLES, key = ""): number {
+    return (this.#draft.get(TABLES[of], key) as number | undefined) ?? 0;
+  }
+
+  /** Call it when a task arrives at the root, with `from` null, and whenever its state changes. */
+  moved(row: TaskRow, from: TaskState | null, to: TaskState): void {
+    if (from !== null) this.#count(row, from, -1);
+    this.#count(row, to, 1);
+  }
+
+  clear(): void {
+    for (const table of Object.values(TABLES))
+      for (const [key] of Array.from(this.#draft.entries(table))) this.#draft.delete(table, key);
+  }
+
+  #count(row: TaskRow, state: TaskState, sign: 1 | -1): void {
+    if (state !== "delayed" && state !== "waiting" && state !== "limited") return;
+    const [type, terms] = row;
+    const weight = sign * this.weightOf(row);
+    if (state === "delayed") return this.#add("delayed", type, weight);
+    if (state === "waiting") this.#add("group", groupOf(type, terms), weight);
+    this.#add("lane", laneOf(type, terms), weight);
+    this.#add("total", "", weight);
+  }
+
+  /** The input of a debounced task changes while it waits. */
+  weightOf(row: TaskRow): number {
+    const { windowSize, windowBytes } = this.limits;
+    if (row[6] === undefined || (row[1]?.debounce ?? null) !== null) return 1;
+    return Math.ceil((bytesOfData(row[6]) * windowSize) / windowBytes);
+  }
+
+  #add(of: keyof typeof TABLES, key: string, weight: number): void {
+    const load = this.load(of, key) + weight;
+    this.#draft.set(TABLES[of], key, load > 0 ? load : undefined);
+  }
+}

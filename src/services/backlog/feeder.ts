@@ -1,0 +1,251 @@
+/**
+ * Connects the task machine to the backlog's table during one term. It admits rows while the root has room, reads the
+ * inbox, and reads the rows that a client's request names before that request is decided.
+ *
+ * BKF1. A row is read and decided on without a flush in between, so it is still in the table or has a receipt. One
+ *       serial queue orders the reads and the flushes.
+ * BKF2. The inbox is always read from its start, because transactions commit out of the order of their rows.
+ */
+import {
+  type BacklogFacts,
+  INBOX,
+  type LoadedRows,
+  type Lookup,
+  type StoredRow,
+  type Taken,
+} from "../../../machines/tasks/backlog/contract.js";
+import type { TaskRequest } from "../../../machines/tasks/requests.js";
+import { SerialQueue } from "../../async/serial-queue.js";
+import { sleep } from "../../async/sleep.js";
+import type { Decide } from "../../log/decisions.js";
+import { codeOf } from "../../mishaps.js";
+import { MachineCalls, type MachinePort } from "./machine-calls.js";
+import { TableWriter } from "./table-writer.js";
+import type { BacklogTable } from "./table.js";
+
+export interface FeederPort extends MachinePort {
+  readonly log: string;
+  readonly term: number;
+  readonly table: BacklogTable;
+  /** The table cannot be used. The feeder tries again. */
+  failed(error: unknown): void;
+  rebuilt(rows: number): void;
+}
+
+/** A client's request cannot be decided now, and the client is to send it again. */
+export class BacklogUnavailableError extends Error {
+  readonly code = "BACKLOG_UNAVAILABLE";
+}
+
+type RowsCall = "backlog.admit" | "backlog.wake" | "backlog.ingest";
+
+const POLL_MS = 250;
+const RETRY_MS = 500;
+/** Between two rounds, so that each has a batch to work on. A plan looks at every lane, so many lanes lengthen it. */
+const PAUSE_MS = 5;
+const PAUSE_PER_LANE_MS = 0.01;
+const ROWS_MAX = 500;
+/** How many batches of the inbox a list or a bulk operation reads first. */
+const INBOX_BATCHES_MAX = 20;
+
+const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [] };
+
+export class Feeder {
+  readonly #port: FeederPort;
+  readonly #machine: MachineCalls;
+  readonly #writer: TableWriter;
+  readonly #serial = new SerialQueue();
+  readonly #closed = new AbortController();
+  /** Ends the wait for the next poll. */
+  #idle: AbortController | null = null;
+  #isOpen = false;
+  #hasChanged = false;
+  #hasInbox = false;
+  #pollMs = -Infinity;
+  #wakeMs = Infinity;
+  #lanes = 0;
+
+  constructor(port: FeederPort) {
+    this.#port = port;
+    this.#machine = new MachineCalls(port);
+    this.#writer = new TableWriter({
+      ...port,
+      machine: this.#machine,
+      willWake: (wakeMs) => void (this.#wakeMs = Math.min(this.#wakeMs, wakeMs)),
+    });
+  }
+
+  /** Call it after the term's first decision. It does not wait for the table. @throws TermOverError */
+  async open(): Promise<void> {
+    const opening = this.#machine.decide({ type: "backlog.open" });
+    this.#isOpen = true;
+    await opening;
+    void this.#run();
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#idle?.abort();
+  }
+
+  /** Call it after each decision. */
+  changed(): void {
+    this.#hasChanged = true;
+    this.#idle?.abort();
+  }
+
+  /**
+   * Calls `decide` with a function that gives a decision the rows which the request needs.
+   *
+   * @throws BacklogUnavailableError
+   */
+  withRows<Result>(
+    request: TaskRequest,
+    lease: string,
+    decide: (withRows: <Value>(decision: Decide<Value>) => Decide<Value>) => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.#isOpen) return Promise.reject(new BacklogUnavailableError());
+    const lookUp = (): Lookup | null => this.#machine.peek({ type: "backlog.lookup", request, lease });
+    const first = lookUp();
+    if (first === null) return decide((decision) => decision);
+    // BKF1: the queue is held until the decision is made, but not until it counts.
+    const loading = this.#serial.run(async () => {
+      const loaded = await this.#load(first, lookUp).catch((error: unknown) => this.#unavailable(error));
+      return [decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts))] as const;
+    });
+    return loading.then(([deciding]) => deciding);
+  }
+
+  #unavailable(error: unknown): never {
+    this.#report(error);
+    throw new BacklogUnavailableError();
+  }
+
+  async #load({ needsInbox }: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
+    const { table } = this.#port;
+    this.#closed.signal.throwIfAborted();
+    for (let rest = needsInbox ? INBOX_BATCHES_MAX : 0; rest > 0 && (await this.#ingest()) === ROWS_MAX;) rest -= 1;
+    for (;;) {
+      await this.#writer.flush();
+      const lookup = lookUp();
+      if (lookup === null) return NO_ROWS;
+      const found = await this.#find(lookup.ids, lookup.keys);
+      const committed = found.filter(({ lane }) => lane === INBOX);
+      if (committed.length > 0) {
+        await this.#create(committed);
+        continue;
+      }
+      const pages = new Map<string, readonly StoredRow[]>();
+      for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
+      const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
+      return { ...indexed(found), pages, heads };
+    }
+  }
+
+  async #find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
+    return ids.length + keys.length === 0 ? [] : await this.#port.table.find(ids, keys);
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#port;
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      this.#hasChanged = false;
+      try {
+        await this.#serial.run(() => this.#round());
+      } catch (error) {
+        if (codeOf(error) === "TERM_OVER") return;
+        this.#report(error);
+        await sleep(clock, RETRY_MS, signal);
+      }
+      const idleMs = Math.min(this.#pollMs - clock.now(), this.#wakeMs - clock.wallNow());
+      if (!this.#hasChanged && !this.#hasInbox && !signal.aborted && idleMs > 0)
+        await sleep(clock, idleMs, (this.#idle = new AbortController()).signal);
+      this.#idle = null;
+      await sleep(clock, PAUSE_MS + this.#lanes * PAUSE_PER_LANE_MS, signal);
+    }
+  }
+
+  async #round(): Promise<void> {
+    const { clock, table } = this.#port;
+    await this.#writer.flush();
+    if (clock.now() >= this.#pollMs) {
+      this.#pollMs = clock.now() + POLL_MS;
+      const { hasInbox, wakeMs } = await table.status();
+      [this.#hasInbox, this.#wakeMs] = [hasInbox, wakeMs ?? Infinity];
+    }
+    await this.#admit();
+    if (this.#hasInbox) this.#hasInbox = (await this.#ingest()) > 0;
+    if (this.#wakeMs <= clock.wallNow()) await this.#wake();
+  }
+
+  async #admit(): Promise<void> {
+    const { reads, lanes } = this.#machine.peek({ type: "backlog.plan" });
+    this.#lanes = lanes;
+    if (reads.length === 0) return;
+    const rows = await this.#port.table.readLanes(reads);
+    if (rows.length > 0) return this.#take("backlog.admit", rows);
+    // The lanes' rows are still in the outbox, or were deleted by hand.
+    await this.#machine.decide({ type: "backlog.recount", lanes: reads.map(({ lane }) => lane) });
+  }
+
+  async #wake(): Promise<void> {
+    await this.#writer.flush();
+    const rows = await this.#port.table.readWoken(Math.floor(this.#port.clock.wallNow()), ROWS_MAX);
+    if (rows.length === 0) this.#wakeMs = Infinity;
+    await this.#take("backlog.wake", rows);
+  }
+
+  /** Returns how many rows it has read. */
+  async #ingest(): Promise<number> {
+    await this.#writer.flush();
+    const rows = await this.#port.table.readInbox(ROWS_MAX); // BKF2
+    if (rows.length > 0) await this.#create(rows);
+    return rows.length;
+  }
+
+  async #create(rows: readonly StoredRow[]): Promise<void> {
+    const ids = rows.map(({ id }) => id);
+    const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
+    const found = this.#machine.peek({ type: "backlog.count" }) === 0 ? [] : await this.#find(ids, keys);
+    await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found.filter(({ lane }) => lane !== INBOX)) });
+  }
+
+  /** Has the machine deal with all rows, in as many decisions as that takes. */
+  async #take(type: RowsCall, all: readonly StoredRow[], loaded = NO_ROWS): Promise<void> {
+    for (let rows = all; rows.length > 0;) {
+      const { count, full } = await this.#takeFirst(type, rows, loaded);
+      const fullLanes = new Set(full);
+      rows = rows.slice(count).filter(({ lane }) => !fullLanes.has(lane));
+    }
+  }
+
+  /** A row with terms that make the machine throw counts as unreadable, so that it blocks no other. */
+  async #takeFirst(type: RowsCall, rows: readonly StoredRow[], loaded: LoadedRows): Promise<Taken> {
+    try {
+      return await this.#machine.decide({ type, rows }, { loaded });
+    } catch (error) {
+      const first = rows[0] as StoredRow;
+      if (isPassing(error) || (rows.length === 1 && first.task === null)) throw error;
+      const fewer = rows.length > 1 ? rows.slice(0, rows.length >> 1) : [{ ...first, task: null }];
+      return await this.#takeFirst(type, fewer, loaded);
+    }
+  }
+
+  #report(error: unknown): void {
+    if (!isPassing(error) && !this.#closed.signal.aborted) this.#port.failed(error);
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  return codeOf(error) === "TERM_OVER" || codeOf(error) === "LOG_BUSY";
+}
+
+function indexed(rows: readonly StoredRow[]): Pick<LoadedRows, "byId" | "byKey"> {
+  const byKey = new Map<string, StoredRow>();
+  for (const row of rows) {
+    const key = row.task?.[1]?.idempotencyKey ?? null;
+    if (key !== null) byKey.set(key, row);
+  }
+  return { byId: new Map(rows.map((row) => [row.id, row])), byKey };
+}

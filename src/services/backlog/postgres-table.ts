@@ -1,0 +1,196 @@
+/** The root's statements on the backlog in PostgreSQL. */
+import {
+  INBOX,
+  type LaneRead,
+  type NewRow,
+  type PageRead,
+  type StoredRow,
+} from "../../../machines/tasks/backlog/contract.js";
+import { InvalidOptionError } from "../../errors.js";
+import { BinaryArray } from "../../postgres/binary-array.js";
+import type { Database } from "../../postgres/database.js";
+import { GENERATION } from "../../postgres/generation.js";
+import { decodeRow, encodeRow } from "./row-codec.js";
+import type { BacklogTable, Position, TableChange, TableStatus } from "./table.js";
+
+type Selected = readonly [lane: number, number: number, id: string, task: string];
+
+/** A read ends with the row that exceeds this. */
+const READ_BYTES_MAX = 2_097_152;
+const MOVED_ROWS_MAX = 2_000;
+/** The latest format of the inbox that this release reads. */
+const IS_READABLE = "format <= 1";
+const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'))::text as json";
+const COLUMNS = "lane, number, id, task";
+const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
+const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
+
+export class PostgresTable implements BacklogTable {
+  readonly #database: Database;
+  readonly #s: string;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#s = database.schema;
+  }
+
+  async position(log: string): Promise<Position> {
+    const [[owner, flushed, generation]] = (await this.#database.rows(
+      `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
+       on conflict (is_only) do update set log = p.log
+       returning json_build_array(log, flushed, ${GENERATION})::text as json`,
+      [log],
+    )) as [[string, number, string]];
+    if (owner === log) return { flushed, generation };
+    throw new InvalidOptionError("schema", this.#s, `another one, because its backlog belongs to the log ${owner}`);
+  }
+
+  /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
+  async write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
+    const s = this.#s;
+    const own = receipts.filter(([lane]) => lane !== INBOX);
+    const moved = await this.#database.rows(
+      `with moved as (update ${s}.task_backlog_position set flushed = $3 where ${IS_AT} returning 1),
+       inserted as (
+         insert into ${s}.task_backlog select lane, number, created_ms, wake_ms, id, nullif(key, ''), task
+         from unnest($4::bigint[], $5::bigint[], $6::bigint[], $7::bigint[], $8::bytea[], $9::bytea[], $10::bytea[])
+           as added (lane, number, created_ms, wake_ms, id, key, task)
+         where exists (select from moved)),
+       deleted as (
+         delete from ${s}.task_backlog where exists (select from moved) and ctid = any (array(
+           select (select ctid from ${s}.task_backlog b where b.lane = r.lane and b.number = r.number)
+           from unnest($11::bigint[], $12::bigint[]) as r (lane, number)))),
+       read as (delete from ${s}.task_inbox where exists (select from moved) and number = any ($13::bigint[]))
+       select 'true' as json from moved`,
+      [
+        from.flushed,
+        from.generation,
+        flushed,
+        ...columnsOf(rows),
+        bigints(own.map(([lane]) => lane)),
+        bigints(own.map(([, number]) => number)),
+        bigints(receipts.flatMap(([lane, number]) => (lane === INBOX ? number : []))),
+      ],
+    );
+    return moved.length > 0;
+  }
+
+  async moveToInbox({ flushed, generation }: Position): Promise<number> {
+    const s = this.#s;
+    const [count = 0] = await this.#database.rows<number>(
+      `with held as (select from ${s}.task_backlog_position where ${IS_AT} for update),
+       deleted as (
+         delete from ${s}.task_backlog where exists (select from held) and ctid = any (array(
+           select ctid from ${s}.task_backlog order by lane, number limit ${MOVED_ROWS_MAX})) returning *),
+       inserted as (insert into ${s}.task_inbox (id, key, task) select id, key, task from deleted order by number)
+       select count(*)::text as json from deleted`,
+      [flushed, generation],
+    );
+    return count;
+  }
+
+  async status(): Promise<TableStatus> {
+    const [status] = await this.#database.rows<TableStatus>(
+      `select json_build_object(
+         'hasInbox', (select min(number) from ${this.#s}.task_inbox where ${IS_READABLE}) is not null,
+         'wakeMs', (select min(wake_ms) from ${this.#s}.task_backlog))::text as json`,
+    );
+    return status as TableStatus;
+  }
+
+  find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
+    const first = (columns: string, table: string, column: string, values: string): string =>
+      `select found.* from unnest(${values}::bytea[]) wanted,
+         lateral (select ${columns} from ${this.#s}.${table} ${column} = wanted limit 1) found`;
+    const inbox = `task_inbox where ${IS_READABLE} and`;
+    return this.#read(
+      `select ${ROW} from (
+         ${first(COLUMNS, "task_backlog where", "id", "$1")} union ${first(COLUMNS, "task_backlog where", "key", "$2")}
+         union ${first(INBOX_COLUMNS, inbox, "id", "$1")} union ${first(INBOX_COLUMNS, inbox, "key", "$2")}
+       ) found order by number`,
+      [byteas(ids.map(utf8)), byteas(keys.map(utf8))],
+    );
+  }
+
+  readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
+    return this.#readFirst(
+      `select found.*, place from unnest($1::bigint[], $2::bigint[], $3::bigint[]) with ordinality r (lane, after, most, place),
+         lateral (select ${COLUMNS} from ${this.#s}.task_backlog
+           where lane = r.lane and number > r.after order by number limit r.most) found`,
+      "place, number",
+      (["lane", "after", "limit"] as const).map((name) => bigints(reads.map((read) => read[name]))),
+    );
+  }
+
+  /** It sorts only the keys, so that a large offset reads no inputs. */
+  readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
+    const by = order === "newest" ? "number desc" : "number";
+    return this.#readFirst(
+      `select found.* from (
+         select keys.* from unnest($1::bigint[]) wanted,
+           lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted and created_ms <= $4
+             order by ${by} limit $2::bigint + $3::bigint) keys
+         ${order === "any" ? "" : `order by ${by}`} offset $2 limit $3) page,
+       lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`,
+      by,
+      [bigints(lanes), offset, limit, untilMs],
+    );
+  }
+
+  readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
+    return this.#readFirst(
+      `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`,
+      "wake_ms, number",
+      [nowMs, limit],
+    );
+  }
+
+  readInbox(limit: number): Promise<readonly StoredRow[]> {
+    const select = `select ${INBOX_COLUMNS} from ${this.#s}.task_inbox where ${IS_READABLE} order by number limit $1`;
+    return this.#readFirst(select, "number", [limit]);
+  }
+
+  /** Returns as many of the selected rows as fit into `READ_BYTES_MAX`. */
+  #readFirst(select: string, order: string, values: unknown[]): Promise<readonly StoredRow[]> {
+    return this.#read(
+      `select ${ROW} from (
+         select *, sum(octet_length(task)) over (order by ${order} rows unbounded preceding) - octet_length(task) as before
+         from (${select}) selected) counted
+       where before < ${READ_BYTES_MAX} order by ${order}`,
+      values,
+    );
+  }
+
+  async #read(statement: string, values: unknown[]): Promise<readonly StoredRow[]> {
+    return (await this.#database.rows<Selected>(statement, values)).map(([lane, number, id, task]) => ({
+      lane,
+      number,
+      id: Buffer.from(id, "base64").toString(),
+      task: decodeRow(Buffer.from(task, "base64")),
+    }));
+  }
+}
+
+function columnsOf(rows: readonly NewRow[]): readonly (Buffer | null)[] {
+  return [
+    bigints(rows.map(({ lane }) => lane)),
+    bigints(rows.map(({ number }) => number)),
+    bigints(rows.map(({ task }) => Math.floor(task[4]))),
+    bigints(rows.map(({ wakeMs }) => (wakeMs === null ? null : Math.ceil(wakeMs)))),
+    byteas(rows.map(({ id }) => utf8(id))),
+    byteas(rows.map(({ task }) => utf8(task[1]?.idempotencyKey ?? ""))),
+    byteas(rows.map(({ task }) => encodeRow(task))),
+  ];
+}
+
+function bigints(values: readonly (number | null)[]): Buffer | null {
+  return values.reduce((array, value) => array.bigint(value), new BinaryArray("bigint")).take();
+}
+
+function byteas(values: readonly Uint8Array[]): Buffer | null {
+  return values.reduce((array, value) => array.bytea(value), new BinaryArray("bytea")).take();
+}
+
+function utf8(text: string): Uint8Array {
+  return Buffer.from(text);
+}

@@ -1,0 +1,152 @@
+/** The task queue with a backlog in PostgreSQL, and the same tests without one. */
+import { Pool, type PoolClient } from "pg";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { type App, type AppOptions, startApp } from "../../src/app.js";
+import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
+import { postgresBacklog } from "../../src/postgres.js";
+import { hosting, type RunningTask, tasks } from "../../src/services.js";
+import { recorder } from "../app/shop.js";
+import { createMany, queueConformance, resultsOf } from "../services/backlog/conformance.js";
+import { eventually } from "../support/eventually.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+
+type Options = Omit<AppOptions, "name" | "storage">;
+
+const TINY = { windowSize: 2, keysMax: 4 };
+const echo = ({ input }: RunningTask): unknown => input;
+
+let storage: string;
+let admin: Pool;
+let schemas = 0;
+
+beforeAll(async () => {
+  const postgres = await startPostgres(await findPostgres());
+  storage = postgres.connectionString;
+  admin = new Pool({ connectionString: storage }).on("error", () => {});
+  return async () => {
+    await admin.end();
+    await postgres[Symbol.asyncDispose]();
+  };
+});
+
+function start(options: Options = {}): Promise<App> {
+  const parts = { backlog: TINY, ...options.parts };
+  return startApp({ name: "shop", storage, schema: `s${++schemas}`, ...options, parts });
+}
+
+async function begin(pool = admin): Promise<PoolClient> {
+  const client = await pool.connect();
+  onTestFinished(() => client.release(true));
+  await client.query("begin");
+  return client;
+}
+
+async function count(table: string): Promise<number | null> {
+  return (await admin.query(`select from ${table}`)).rowCount;
+}
+
+describe("without a backlog", () =>
+  queueConformance((options) => startApp({ name: "shop", storage: "memory", ...options })));
+describe("with a tiny window", () => queueConformance(start));
+
+it("accepts more than tasksMax, keeps few at the root, and hands the rest to the next root", async () => {
+  const options = { schema: "many", parts: { services: { tasks: { tasksMax: 8 } } } };
+  await using first = await start(options);
+  await using second = await start(options);
+  const created = await createMany(second, { type: "mail" }, 40);
+  expect(await second.tasks.stats()).toMatchObject({ tasks: { waiting: 40 }, backlog: 38 });
+  await first.stop();
+  const starts: unknown[] = [];
+  await second.tasks.work({ mail: ({ input }) => starts.push(input) });
+  await resultsOf(created);
+  expect(starts).toEqual(created.map((_, index) => index));
+  await eventually(async () => expect(await count("many.task_backlog")).toBe(0));
+});
+
+it("bounds the window in bytes", async () => {
+  await using app = await start({ parts: { backlog: { windowBytes: 100_000 } } });
+  const created = await createMany(app, { type: "mail", input: "x".repeat(60_000) }, 80);
+  expect((await app.tasks.stats()).backlog).toBe(78);
+  await app.tasks.work({ mail: ({ input }) => String(input).length });
+  expect(new Set(await resultsOf(created))).toEqual(new Set([60_000]));
+});
+
+it("creates a task exactly if its transaction commits, also out of order and with an id in use", async () => {
+  await using app = await start({ tasks: { mail: echo } });
+  const [early, late, failing] = [await begin(), await begin(), await begin()];
+  const slow = await app.tasks.create({ type: "mail", input: "slow", transaction: early });
+  const loser = await app.tasks.create({ type: "mail", input: "second", idempotencyKey: "k", transaction: early });
+  const winner = await app.tasks.create({ type: "mail", input: "first", idempotencyKey: "k", transaction: late });
+  const undone = await app.tasks.create({ type: "mail", transaction: failing });
+  expect(await app.tasks.get(winner.id)).toBeNull();
+  await late.query("commit");
+  expect(await app.tasks.get(winner.id)).toMatchObject({ input: "first" });
+  const results = resultsOf([winner, slow, loser]);
+  await Promise.all([early.query("commit"), failing.query("rollback")]);
+  expect(await results).toEqual(["first", "slow", "first"]);
+  await expect(undone.result).rejects.toMatchObject({ reason: "UNKNOWN_TASK" });
+  expect(await app.tasks.list()).toHaveLength(2);
+});
+
+it("rejects a transaction that it cannot join, and leaves it usable", async () => {
+  await using app = await start({ schema: "joined" });
+  await using plain = await startApp({ name: "shop", storage: "memory" });
+  await admin.query("create database other");
+  const otherPool = new Pool({ connectionString: storage.replace("/postgres?", "/other?") });
+  onTestFinished(() => otherPool.end());
+  const [transaction, foreign] = [await begin(), await begin(otherPool)];
+  const mail = { type: "mail", transaction };
+  for (const create of [
+    () => plain.tasks.create(mail),
+    () => app.tasks.create({ ...mail, transaction: foreign }),
+    () => app.tasks.create({ ...mail, transaction: admin }),
+    () => app.tasks.create({ ...mail, debounce: { key: "k", delayMs: 1 } }),
+    () => app.tasks.create({ ...mail, replace: { key: "k" } }),
+    () => app.tasks.push("worker", mail),
+  ])
+    await expect(create()).rejects.toThrow(/^transaction must be/);
+  for (const client of [transaction, foreign]) expect((await client.query("commit")).command).toBe("COMMIT");
+  expect(await count("joined.task_inbox")).toBe(0);
+});
+
+it("makes dead letters of rows that it cannot admit, and leaves those of a newer format", async () => {
+  await using app = await start({ schema: "bad", parts: { services: { tasks: { valueBytesMax: 100 } } } });
+  const stored = await createMany(app, (index) => ({ type: "mail", id: `m${index}` }), 6);
+  await eventually(async () => expect(await count("bad.task_backlog")).toBe(4));
+  const transaction = await begin();
+  await transaction.query("update bad.task_backlog set task = 'junk' where id = 'm3'");
+  await transaction.query("insert into bad.task_inbox (id, task, format) values ('junk', '', 1), ('new', '', 2)");
+  await app.tasks.create({ type: "mail", id: "large", input: "x".repeat(500), transaction });
+  const good = await app.tasks.create({ type: "mail", input: "good", transaction });
+  await transaction.query("commit");
+  await app.tasks.work({ mail: echo });
+  expect(await resultsOf([good, ...stored.slice(4)])).toEqual(["good", 4, 5]);
+  for (const [id, reason] of Object.entries({ large: "TOO_LARGE", junk: "cannot be read", m3: "cannot be read" }))
+    expect(await app.tasks.explain(id)).toMatchObject({ state: "dead", explanation: expect.stringContaining(reason) });
+  await eventually(async () => expect(await count("bad.task_inbox")).toBe(1));
+});
+
+it("enqueues the backlog's tasks again when the log is lost", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "lost", ...TINY });
+  const { logger, warnings } = recorder();
+  const startRoot = async () => {
+    const hosted = hosting(memoryLog(), { backlog });
+    const root = createNode({ path: "shop", transport: memoryTransport(), logger, ...hosted });
+    await root.start();
+    return root;
+  };
+  await using first = await startRoot();
+  for (const id of ["a", "b", "c", "d", "e"]) await tasks(first).create({ type: "mail", id, input: id });
+  await tasks(first).stats();
+  await first.stop();
+  await using second = await startRoot();
+  await tasks(second).work({ mail: echo });
+  expect(await Promise.all(["c", "d", "e"].map((id) => tasks(second).result(id)))).toEqual(["c", "d", "e"]);
+  expect(warnings).toMatchObject([{ event: "backlog.rebuilt", rows: 3 }]);
+});
+
+it("rejects wrong options", async () => {
+  expect(() => postgresBacklog({ windowSize: 0 })).toThrow(/windowSize/);
+  expect(() => hosting(memoryLog(), { backlog: {} as never })).toThrow(/postgresBacklog/);
+  await expect(start({ parts: { backlog: { schema: "x" } as never } })).rejects.toThrow(/parts.backlog/);
+});
