@@ -1,6 +1,7 @@
 /** The transport and the storage that a replica runs on. */
 import type { ActorState } from "../actors/state/state.js";
 import type { Log } from "../log/log.js";
+import type { TaskBacklog } from "../services/backlog/table.js";
 import type { Transport } from "../transport/transport.js";
 import type { StateManager } from "../workflows/state/state-manager.js";
 
@@ -8,6 +9,8 @@ export interface AppStorage {
   readonly transport: Transport;
   /** The root's log: tasks, schedules, locks and the store. */
   readonly log: Log;
+  /** Only on PostgreSQL. */
+  readonly backlog?: TaskBacklog;
   /** Undefined for the memory of the host. */
   readonly actors: ActorState | undefined;
   /** Undefined for the root's store. */

@@ -11,7 +11,7 @@ import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";
 import { timeoutsOf } from "./timeouts.js";
 
-type Parts = Pick<AppStorage, "transport" | "log">;
+type Parts = Pick<AppStorage, "transport" | "log" | "backlog">;
 
 /** What speeds up a change of the root. A storage that only one process can use has neither. */
 interface Failover {
@@ -26,7 +26,7 @@ export function createMember(options: ResolvedAppOptions, { transport }: Parts):
 
 export function createRoot(
   options: ResolvedAppOptions,
-  { transport, log }: Parts,
+  { transport, log, backlog }: Parts,
   replica: HostingReplica | null = null,
   onSurety?: (isSure: boolean) => void,
 ): Node {
@@ -37,7 +37,7 @@ export function createRoot(
     onSurety?.(isSure);
     services.onSurety?.(isSure);
   };
-  const hosted = hostingIn(replica, log, { leaseMs, ...services, onSurety: notify });
+  const hosted = hostingIn(replica, log, { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify });
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 

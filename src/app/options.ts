@@ -23,6 +23,7 @@ import {
 } from "../option-checks.js";
 import type { SqlPool } from "../postgres/session.js";
 import { assertToken } from "../protocol/path.js";
+import { BACKLOG_OPTIONS, type BacklogOptions } from "../services/backlog/postgres-backlog.js";
 import type { HostingOptions } from "../services/host/hosting-options.js";
 import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
 import type { WorkOptions } from "../services/tasks/task-options.js";
@@ -96,6 +97,8 @@ interface AppParts {
   readonly root?: NodePart;
   /** Options of `hosting`: the limits of tasks, locks and the store. */
   readonly services?: HostingOptions;
+  /** How much of the task queue the root keeps in memory, on PostgreSQL. */
+  readonly backlog?: BacklogOptions;
   /** Options of `actors(node).host`. */
   readonly actors?: Omit<ActorHostOptions, "state" | "timeoutMs" | "signal">;
   /** Options of `tasks(node).work`. @default { slots: 10, finishOnStop: true } */
@@ -138,8 +141,9 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
   const { canBeRoot = true, failoverMs = 10_000, shutdownTimeoutMs = 15_000 } = options;
   const { clock = realClock, logger = PROCESS_WARNINGS, parts = {} } = options;
   checkHosted(options);
-  known("parts", record("parts", parts), ["node", "root", "services", "actors", "tasks"]);
+  known("parts", record("parts", parts), ["node", "root", "services", "backlog", "actors", "tasks"]);
   for (const [part, given] of Object.entries(parts)) record(`parts.${part}`, given ?? {});
+  known("parts.backlog", parts.backlog ?? {}, BACKLOG_OPTIONS);
   atLeast("failoverMs", delay("failoverMs", failoverMs), "three seconds", FAILOVER_MIN_MS);
   // After a crash, the start waits for an election and for the leases of the dead replica.
   const { startTimeoutMs = Math.min(Math.max(60_000, 2 * failoverMs), DELAY_MAX_MS) } = options;

@@ -8,6 +8,8 @@ import { type Address, Connections } from "../postgres/connections.js";
 import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
 import { keepConnection } from "../postgres/kept-connection.js";
+import { postgresBacklog } from "../services/backlog/postgres-backlog.js";
+import { partsOf } from "../services/backlog/table.js";
 import { notificationArrives } from "../transport/postgres/listen-probe.js";
 import { postgresTransport } from "../transport/postgres/postgres-transport.js";
 import type { Transport } from "../transport/transport.js";
@@ -33,7 +35,7 @@ export async function openPostgres(
 ): Promise<AppStorage> {
   const { name, schema = "fractal_tree", autoMigrate = true, logger } = options;
   const { silenceMs, leaseMs } = timeoutsOf(options);
-  // Actors and workflows share one pool. The log and the transport have a connection each beside it.
+  // Actors, workflows and the backlog share one pool. The log and the transport have a connection each beside it.
   const pool = address.pool ?? (await createPool(address.connectionString, POOL_SIZE));
   closers.add(address.pool === undefined ? { close: () => pool.end() } : keepConnection(pool));
   const shared = { pool, schema, autoMigrate };
@@ -41,10 +43,12 @@ export async function openPostgres(
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
   const registration = closers.add(new Registration(database, pool, options));
   const workflows = closers.add(postgresState({ ...shared, leaseMs }));
+  const backlog = closers.add(postgresBacklog({ ...options.parts.backlog, ...shared }));
   const prepare = async (): Promise<void> => {
     await claimSchema(database, name);
     await registration.register(signal);
     await workflows.initialize();
+    await partsOf(backlog).open();
   };
   await untilReachable(prepare, isDown, options, signal);
   const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
@@ -53,6 +57,7 @@ export async function openPostgres(
     log: closers.add(postgresLog({ ...address, schema, autoMigrate, silenceMs, leaseMs, onWarning })),
     actors: closers.add(postgresActors(shared)),
     workflows,
+    backlog,
     findDead: () => registration.findDead(),
     ping: (timeoutMs) => database.heartbeat("select 'true' as json", [], timeoutMs),
     isDown,

@@ -49,6 +49,8 @@ export class Replica implements App {
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
     this.node = createMember(options, storage);
+    const backlog = options.parts.services?.backlog ?? storage.backlog;
+    if (backlog !== undefined) tasks(this.node, { backlog });
     this.#options = options;
     this.#storage = storage;
     this.#cutoff = new OutageCutoff(this.node, options, storage.ping);

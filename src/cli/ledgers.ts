@@ -5,12 +5,14 @@ import { LEDGER as ACTOR_LEDGER } from "../actors/state/postgres/schema.js";
 import { APP_LEDGER } from "../app/app-schema.js";
 import { LOG_LEDGER } from "../log/postgres/schema.js";
 import type { Ledger } from "../postgres/migrations.js";
+import { BACKLOG_LEDGER } from "../services/backlog/postgres-schema.js";
 import { WORKFLOW_LEDGER } from "../workflows/state/postgres-schema.js";
 import { SIGNAL_LEDGER } from "../workflows/state/postgres-signals.js";
 
 export const LEDGERS: Readonly<Record<string, Ledger>> = {
   application: APP_LEDGER,
   log: LOG_LEDGER,
+  backlog: BACKLOG_LEDGER,
   actors: ACTOR_LEDGER,
   history: HISTORY_LEDGER,
   posts: INBOX_LEDGER,

@@ -29,7 +29,10 @@ export class MachineCalls {
     this.#port = port;
   }
 
-  async decide<Type extends Call>(request: Request<Type>, more?: Pick<BacklogFacts, "loaded">): Promise<AnswerTo<Type>> {
+  async decide<Type extends Call>(
+    request: Request<Type>,
+    more?: Pick<BacklogFacts, "loaded">,
+  ): Promise<AnswerTo<Type>> {
     const decide: Decide<With<Outcome>> = (tables, facts) =>
       this.#step((this.#tables = tables), { ...facts, ...more }, request);
     return valueOf(await this.#port.decide(decide)) as AnswerTo<Type>;

@@ -153,7 +153,13 @@ export class HostDecisions {
     });
   }
 
-  propose(proposed: Proposed, proposal: Proposal, caller: string | null): Decide<With<Outcome | Gone>> {
+  /** `decoded` is the proposal's request, if the host has had a look at it. */
+  propose(
+    proposed: Proposed,
+    proposal: Proposal,
+    caller: string | null,
+    decoded?: unknown,
+  ): Decide<With<Outcome | Gone>> {
     return heard(proposed.lease, (tables, facts) => {
       const { lease, knownBelow, told, seen } = proposed;
       const [number, service, bytes] = proposal;
@@ -162,7 +168,7 @@ export class HostDecisions {
       const repetition = repetitionOf(tables, lease, number);
       // Nobody waits for the answer to an old one.
       if (repetition !== null) return only(repetition.type === "old" ? GONE : (repetition.outcome as Outcome));
-      const request = decodePayload(bytes, "request");
+      const request = decoded ?? decodePayload(bytes, "request");
       const decided = this.#stepsOf(service).decide(tables, { request, lease, caller }, facts);
       const { changes = [], maySpanRecords = false, result: step } = decided;
       // What has changed nothing may be decided anew.
@@ -185,6 +191,23 @@ export class HostDecisions {
       const { changes = [], result } = this.#stepsOf(service).decide(tables, { request, lease: "", caller }, known);
       if (changes.length > 0) throw new TypeError(`${service} is to be asked this under a lease`);
       return { result: outcomeOf(result) };
+    };
+  }
+
+  /** A request of the host itself. */
+  own({ service, request }: Asked): Decide<With<Outcome>> {
+    return (tables, facts) => {
+      const { changes = [], result } = this.#stepsOf(service).decide(
+        tables,
+        { request, lease: "", caller: null },
+        facts,
+      );
+      const { changes: tells, consequences } = follow(tables, service, result, facts);
+      return {
+        changes: changes.concat(tells),
+        maySpanRecords: true,
+        result: { consequences, result: outcomeOf(result) },
+      };
     };
   }
 

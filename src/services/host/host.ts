@@ -10,6 +10,7 @@
 import { hostname } from "node:os";
 import { LeaseBook } from "../../../machines/log/lease-book.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
+import type { TaskRequest } from "../../../machines/tasks/requests.js";
 import type { Decide } from "../../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../../log/machine-alarms.js";
 import { followsSilence, type Term } from "../../log/term.js";
@@ -17,7 +18,11 @@ import { codeOf, surface } from "../../mishaps.js";
 import type { exits } from "../../node/caller/exits.js";
 import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
+import { decodePayload } from "../../protocol/payload.js";
 import { Alarm } from "../../time/alarm.js";
+import { Feeder } from "../backlog/feeder.js";
+import { backlogReports } from "../backlog/reports.js";
+import type { BacklogTable } from "../backlog/table.js";
 import { clockReports } from "./clock-reports.js";
 import {
   type Gone,
@@ -27,6 +32,8 @@ import {
   type Opening,
   type Outcome,
   PARTS,
+  type Proposal,
+  type Proposed,
   type Read,
   type ReadAnswer,
   type Renewal,
@@ -54,6 +61,7 @@ export interface HostPort {
   readonly store: StoreOptions;
   /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
   readonly isAmongReplicas: boolean;
+  readonly backlog?: BacklogTable | undefined;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
@@ -65,6 +73,7 @@ const REPLICA_LENGTHENING_MAX = 1.2;
 const DEAF_MS = 100;
 
 const UNSURE: Unsure = Object.freeze({ status: "unsure" });
+const REPEATABLE: ReadonlySet<string> = new Set(["TERM_OVER", "LOG_BUSY", "BACKLOG_UNAVAILABLE"]);
 
 export class Host {
   readonly #port: HostPort;
@@ -73,6 +82,7 @@ export class Host {
   readonly #pushes: StorePushes;
   readonly #schedules: ScheduleReports;
   readonly #queue: QueueMonitor;
+  readonly #feeder: Feeder | null;
   readonly #answers: ReadAnswers;
   readonly #leases: LeaseBook;
   readonly #look: Alarm;
@@ -113,6 +123,7 @@ export class Host {
       reports: clockReports(node),
     });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
+    this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);
   }
 
   /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
@@ -137,8 +148,10 @@ export class Host {
         if (state === "dead") this.#doubt(boot, node.path).catch(unlessOver);
       }),
     );
-    if (this.#port.isAmongReplicas && followsSilence(term))
-      await Promise.all(estate.leases.map(([lease]) => this.#suspectWorkers(lease))); // HS4
+    const opening = this.#isOpen ? this.#feeder?.open() : undefined;
+    const isSuspicious = this.#port.isAmongReplicas && followsSilence(term);
+    const suspects = isSuspicious ? estate.leases : [];
+    await Promise.all([opening, ...suspects.map(([lease]) => this.#suspectWorkers(lease))]); // HS4
   }
 
   /** What its own node held is given back: that is decided before the term is. */
@@ -148,6 +161,7 @@ export class Host {
     this.#look.stop();
     this.#alarms.close();
     this.#queue.close();
+    this.#feeder?.close();
     for (const forget of this.#forget) forget();
   }
 
@@ -164,7 +178,7 @@ export class Host {
     propose: (proposed, { caller }) =>
       this.#ifSure(async () => {
         this.#heard(proposed);
-        const decided = proposed.proposals.map((each) => this.#decide(this.#decisions.propose(proposed, each, caller)));
+        const decided = proposed.proposals.map((each) => this.#propose(proposed, each, caller));
         const outcomes = await Promise.all(decided);
         const gone = outcomes.find((each) => each.status === "gone");
         return gone ?? { status: "decided", outcomes: outcomes as Outcome[] };
@@ -188,7 +202,33 @@ export class Host {
 
   async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
     if (read.service === PARTS) return this.#answers.next(read, caller);
-    return this.#answers.fit(await this.#port.term.decide(this.#decisions.ask(read, caller)), read, caller);
+    const { term } = this.#port;
+    const ask = this.#decisions.ask(read, caller);
+    const feeder = read.service === "tasks" ? this.#feeder : null;
+    const asking = feeder?.withRows(read.request as TaskRequest, "", (withRows) => term.decide(withRows(ask)));
+    return this.#answers.fit(await (asking ?? term.decide(ask)), read, caller);
+  }
+
+  #propose(proposed: Proposed, proposal: Proposal, caller: string | null): Promise<Outcome | Gone> {
+    const [, service, bytes] = proposal;
+    if (this.#feeder === null || service !== "tasks")
+      return this.#decide(this.#decisions.propose(proposed, proposal, caller));
+    const request = decodePayload(bytes, "request") as TaskRequest;
+    const propose = this.#decisions.propose(proposed, proposal, caller, request);
+    return this.#feeder.withRows(request, proposed.lease, (withRows) => this.#decide(withRows(propose)));
+  }
+
+  #feederOf(table: BacklogTable): Feeder {
+    const { node, term } = this.#port;
+    return new Feeder({
+      clock: node.clock,
+      log: term.log,
+      term: term.number,
+      table,
+      decisions: this.#decisions,
+      decide: (decide) => this.#decide(decide),
+      ...backlogReports(node),
+    });
   }
 
   async #open({ boot, attempt, wantedMs }: Opening, path: string | null): Promise<Opened | Gone> {
@@ -224,7 +264,7 @@ export class Host {
     try {
       return await answer();
     } catch (error) {
-      if (codeOf(error) === "TERM_OVER" || codeOf(error) === "LOG_BUSY") return UNSURE;
+      if (REPEATABLE.has(codeOf(error))) return UNSURE;
       throw error;
     }
   }
@@ -274,6 +314,7 @@ export class Host {
       this.#schedules.take(notice);
     }
     this.#queue.changed();
+    this.#feeder?.changed();
   }
 
   /** Returns when to look again. */

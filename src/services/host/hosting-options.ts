@@ -10,6 +10,7 @@ import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.
 import { WORKSTREAMS_LIMITS } from "../../../machines/workstreams/workstreams.js";
 import { delay, delayOrNone, duration, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { InvalidOptionError } from "../../errors.js";
+import type { TaskBacklog } from "../backlog/table.js";
 
 export interface HostingOptions {
   /**
@@ -27,6 +28,8 @@ export interface HostingOptions {
   readonly store?: StoreOptions;
   /** Limits of the tasks, and how long ended ones are kept. */
   readonly tasks?: TasksOptions;
+  /** Where tasks wait that do not fit into memory: see `postgresBacklog`. Give it to every candidate. @default none */
+  readonly backlog?: TaskBacklog;
   /** Limits of the workstreams, and how long ended groups are kept. */
   readonly workstreams?: WorkstreamsOptions;
   /** Limits of the schedules. */

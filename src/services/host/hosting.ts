@@ -4,7 +4,7 @@ import { createElections } from "../../../machines/elections/elections.js";
 import { createLocks } from "../../../machines/locks/locks.js";
 import { createSchedules } from "../../../machines/schedules/schedules.js";
 import { createStore } from "../../../machines/store/store.js";
-import { createTasks } from "../../../machines/tasks/tasks.js";
+import { tasksMachine } from "../../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { elect, type Election } from "../../log/elect.js";
@@ -18,6 +18,7 @@ import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
 import { onAbort } from "../../shared-listeners.js";
 import { timetable } from "../../timetable/timetable.js";
+import { partsOf } from "../backlog/table.js";
 import { Host } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
@@ -61,6 +62,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
     "elections",
     "store",
     "tasks",
+    "backlog",
     "workstreams",
     "schedules",
     "machines",
@@ -71,6 +73,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
   const machines = machinesOf(options, processOfLog(on));
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
+  const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog).table;
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
@@ -82,6 +85,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
       machines,
       leaseMs,
       store: options.store ?? {},
+      backlog,
       isAmongReplicas: replica !== null,
     });
     setOwnHost(node, host.handlers);
@@ -111,7 +115,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
 
 /** Their clients know the types of their requests. @throws InvalidOptionError */
 function machinesOf(
-  { locks, barriers, elections, store, tasks, workstreams, schedules, machines = [] }: HostingOptions,
+  { locks, barriers, elections, store, tasks, workstreams, schedules, backlog, machines = [] }: HostingOptions,
   logProcess: string | undefined,
 ): readonly Machine[] {
   const own = [
@@ -119,7 +123,7 @@ function machinesOf(
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
-    createTasks(tasks),
+    tasksMachine(tasks ?? {}, backlog && partsOf(backlog).limits),
     createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
   ];

@@ -60,6 +60,10 @@ export class BoardLine {
     return this.#idPrefix + (++this.#ids).toString(36);
   }
 
+  hasMade(id: string): boolean {
+    return id.startsWith(this.#idPrefix);
+  }
+
   claimOpened(): void {
     this.#claims += 1;
   }

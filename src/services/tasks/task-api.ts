@@ -11,6 +11,7 @@ import type {
 import type { TaskState } from "../../../machines/tasks/task.js";
 import type { Given } from "../../node/options/operation.js";
 import type { WaitOptions } from "../../node/wait.js";
+import type { SqlSession } from "../../postgres/session.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { OpenBlocker } from "./task-blockers.js";
 import type { DeclaredTask, DeclaredTaskOptions } from "./task-definition.js";
@@ -29,6 +30,15 @@ export interface Task<Result = unknown> {
   readonly obstacle: string | null;
   /** What its handler returned. @throws TaskFailedError, IdConflictError if the existing task is of another type */
   readonly result: Promise<Result>;
+}
+
+/** The option of `create` that joins your transaction. */
+export interface InTransaction {
+  /**
+   * A transaction that you have begun in the backlog's database. The task exists only if you commit. Duplicates are
+   * found after the commit, so `isNew` is always true. Not with `debounce` or `replace`. @default none
+   */
+  readonly transaction?: SqlSession | undefined;
 }
 
 /** What `get` returns. */
@@ -74,7 +84,7 @@ export interface Tasks {
   create<Input, Result>(
     declared: DeclaredTask<Input, Result>,
     input: Given<Input>,
-    options?: DeclaredTaskOptions,
+    options?: DeclaredTaskOptions & InTransaction,
     wait?: HostWaitOptions,
   ): Promise<Task<Result>>;
   /**
@@ -89,7 +99,7 @@ export interface Tasks {
    * console.log(await result);
    * ```
    */
-  create<Result = unknown>(options: TaskOptions, wait?: HostWaitOptions): Promise<Task<Result>>;
+  create<Result = unknown>(options: TaskOptions & InTransaction, wait?: HostWaitOptions): Promise<Task<Result>>;
   /** Enqueues a task of a declared type for one named worker. */
   push<Input, Result>(
     worker: string,
@@ -167,7 +177,7 @@ export interface Tasks {
   owner(id: string, wait?: HostWaitOptions): Promise<string | null>;
   /** Returns a task's input, and its result if it has completed. @throws RequestRefusedError (`UNKNOWN_TASK`) */
   values(id: string, wait?: HostWaitOptions): Promise<{ readonly input: unknown; readonly result: unknown }>;
-  /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. */
+  /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. Tasks in a backlog count as the newest. */
   list(options?: TaskListOptions, wait?: HostWaitOptions): Promise<readonly TaskSummary[]>;
   /** Counts the waiting tasks by type and needs: first those that no worker can run, then the longest queues. */
   queues(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;

@@ -9,23 +9,26 @@ import type { FollowedTasks } from "./followed-tasks.js";
 import type { Task } from "./task-api.js";
 import type { RemoteBoard } from "./task-board.js";
 import { fitsTask } from "./task-options.js";
+import { TransactionCreator } from "./transaction-creator.js";
 
 export class TaskCreator {
+  readonly inTransactions: TransactionCreator;
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
 
   constructor(board: RemoteBoard, followed: FollowedTasks) {
     this.#board = board;
     this.#followed = followed;
+    this.inTransactions = new TransactionCreator(board, followed);
   }
 
-  create(wish: TaskWish, until?: AbortSignal): Promise<Task> {
+  create(wish: TaskWish, until?: AbortSignal, transaction?: unknown): Promise<Task> {
     const { instruments, path } = this.#board;
-    if (instruments === undefined) return this.#propose(wish, until);
+    const send = (task: TaskWish): Promise<Task> =>
+      transaction === undefined ? this.#propose(task, until) : this.inTransactions.create(task, transaction);
+    if (instruments === undefined) return send(wish);
     const activity = { kind: "taskCreation", name: wish.type, path, about: wish.id, meta: wish.meta ?? null } as const;
-    return instruments.around(activity, (meta) =>
-      this.#propose(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish, until),
-    );
+    return instruments.around(activity, (meta) => send(meta !== null && fitsTask(meta) ? { ...wish, meta } : wish));
   }
 
   /** The client names the task, so that a repeated request finds the one that is there. */
@@ -36,7 +39,7 @@ export class TaskCreator {
       const follower = this.#followed.add(task.id);
       let answer: AnswerTo<"task.created" | "task.known">;
       try {
-        answer = await line.propose<"task.created" | "task.known">(requestFor(task), until);
+        answer = await line.propose<"task.created" | "task.known">(requestFor(task, line.hasMade(wish.id)), until);
       } catch (error) {
         this.#followed.forget(follower);
         if (codeOf(error) === "LEASE_LOST" && until?.aborted !== true) continue;
@@ -72,7 +75,8 @@ export class TaskCreator {
 }
 
 /** An older root rejects `task.add` or `task.submit`, whereas it would accept `task.create` and ignore the terms that it does not know. */
-function requestFor(task: TaskWish): TaskRequest {
-  if (usesFairness(task)) return { type: "task.submit", task };
-  return { type: task.runAtMs !== undefined || usesFlowControl(task) ? "task.add" : "task.create", task };
+function requestFor(task: TaskWish, isNamed: boolean): TaskRequest {
+  const isAdded = task.runAtMs !== undefined || usesFlowControl(task);
+  const type = usesFairness(task) ? "task.submit" : isAdded ? "task.add" : "task.create";
+  return isNamed ? { type, task, isNamed } : { type, task };
 }

@@ -15,13 +15,14 @@ import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, known, oneOf, record } from "../../option-checks.js";
+import { partsOf, type TaskBacklog } from "../backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { HeldTasks } from "./held-tasks.js";
-import type { CancelTaskOptions, Task, TaskActionOptions, TaskDetails, Tasks } from "./task-api.js";
+import type { CancelTaskOptions, InTransaction, Task, TaskActionOptions, TaskDetails, Tasks } from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
 import { reasonOf, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
@@ -51,6 +52,11 @@ export type { Task, Tasks };
 type Declared = DeclaredTask<never, unknown>;
 type Count = { readonly count: number };
 
+export interface TasksClientOptions extends ServiceOptions {
+  /** The root's backlog, for `create` with `transaction`. The node keeps it for later calls. @default none */
+  readonly backlog?: TaskBacklog;
+}
+
 const serviceOf = perHost((client) => new TasksOfNode(client));
 
 /**
@@ -63,8 +69,16 @@ const serviceOf = perHost((client) => new TasksOfNode(client));
  * console.log(await result); // 3
  * ```
  */
-export function tasks(node: Endpoint, options?: ServiceOptions): Tasks {
-  return serviceOf(node, options);
+export function tasks(node: Endpoint, options?: TasksClientOptions): Tasks {
+  if (options?.backlog === undefined) return serviceOf(node, options && withoutBacklog(options));
+  const service = serviceOf(node, withoutBacklog(options));
+  service.useBacklog(options.backlog);
+  return service;
+}
+
+function withoutBacklog(options: TasksClientOptions): ServiceOptions {
+  known("options", options, ["at", "backlog"]);
+  return options.at === undefined ? {} : { at: options.at };
 }
 
 export function heldTasksOf(node: Endpoint): HeldTasks {
@@ -92,6 +106,10 @@ class TasksOfNode implements Tasks {
     this.#followed = new FollowedTasks(this.#board);
     this.#creator = new TaskCreator(this.#board, this.#followed);
     this.#crew = new Crew(this.#board, this.#followed);
+  }
+
+  useBacklog(backlog: TaskBacklog): void {
+    this.#creator.inTransactions.inbox = partsOf(backlog).inbox;
   }
 
   async work(
@@ -300,16 +318,20 @@ class TasksOfNode implements Tasks {
     const declared = isDeclared(what) ? what : null;
     const wait = rest[declared === null ? 0 : 2] as HostWaitOptions | undefined;
     let wish: TaskWish;
+    let transaction: unknown;
     try {
-      wish = toWish(declared === null ? (what as TaskOptions) : mergeOptions(declared, rest[0], rest[1] as undefined));
+      let options: TaskOptions & InTransaction =
+        declared === null ? (what as TaskOptions) : mergeOptions(declared, rest[0], rest[1] as undefined);
+      if ("transaction" in record("options", options)) ({ transaction, ...options } = options);
+      wish = toWish(options);
     } catch (error) {
       throw await this.#board.namingLimit(error);
     }
     if (worker !== null) wish = { ...wish, worker };
     if (declared !== null && declared.input !== null) await checkInput(declared, rest[0]);
-    if (wait === undefined) return (await this.#creator.create(wish)) as Task<never>;
+    if (wait === undefined) return (await this.#creator.create(wish, undefined, transaction)) as Task<never>;
     known("wait", record("wait", wait), WAIT_OPTIONS);
-    return (await this.#board.within(wait, (until) => this.#creator.create(wish, until))) as Task<never>;
+    return (await this.#board.within(wait, (until) => this.#creator.create(wish, until, transaction))) as Task<never>;
   }
 
   async #describe(id: string, until: AbortSignal | undefined): Promise<TaskDescription> {

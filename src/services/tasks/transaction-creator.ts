@@ -29,11 +29,18 @@ export class TransactionCreator {
     for (const [name, value] of Object.entries(decided))
       if (value !== undefined) throw invalid(`left out with ${name}, which the root must decide at once`);
     if (this.inbox === null)
-      throw invalid("left out without a backlog in PostgreSQL: use startApp on PostgreSQL, or tasks(node, { backlog })");
+      throw invalid(
+        "left out without a backlog in PostgreSQL: use startApp on PostgreSQL, or tasks(node, { backlog })",
+      );
     const wish = given.id === "" ? { ...given, id: randomUUID() } : given;
     const hasEnded = await this.inbox.add(transaction, wish, this.#board.path);
     const { id, type, idempotencyKey = null } = wish;
-    return { id, isNew: true, obstacle: null, result: new LazyResult(() => this.#result(id, type, idempotencyKey, hasEnded)) };
+    return {
+      id,
+      isNew: true,
+      obstacle: null,
+      result: new LazyResult(() => this.#result(id, type, idempotencyKey, hasEnded)),
+    };
   }
 
   /** After a rollback there is no such task, and the result rejects with `UNKNOWN_TASK`. */
