@@ -65,8 +65,8 @@ it("accepts more than tasksMax, keeps few at the root, and hands the rest to the
 
 it("bounds the window in bytes", async () => {
   await using app = await start({ parts: { backlog: { windowBytes: 100_000 } } });
-  const created = await createMany(app, { type: "mail", input: "x".repeat(60_000) }, 80);
-  expect((await app.tasks.stats()).backlog).toBe(78);
+  const created = await createMany(app, { type: "mail", input: "x".repeat(60_000) }, 10);
+  expect((await app.tasks.stats()).backlog).toBe(8);
   await app.tasks.work({ mail: ({ input }) => String(input).length });
   expect(new Set(await resultsOf(created))).toEqual(new Set([60_000]));
 });

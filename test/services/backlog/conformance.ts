@@ -53,7 +53,9 @@ export function queueConformance(start: StartQueue): void {
     const byId = await createMany(app, (index) => ({ type: "mail", id: `id\0${index}` }));
     const byKey = await createMany(app, (index) => ({ type: "mail", idempotencyKey: `k${index}` }));
     const again = [...byId, ...byKey, await app.tasks.create({ type: "mail", id: unnamed.id })];
-    expect(again.map(({ id, isNew }) => [id, isNew])).toEqual([...first, ...first, unnamed].map(({ id }) => [id, false]));
+    expect(again.map(({ id, isNew }) => [id, isNew])).toEqual(
+      [...first, ...first, unnamed].map(({ id }) => [id, false]),
+    );
     const other = await app.tasks.create({ type: "print", id: "id\u000011" });
     await expect(other.result).rejects.toMatchObject({ code: "ID_CONFLICT" });
     await app.tasks.work({ mail: echo });
