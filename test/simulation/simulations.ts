@@ -5,6 +5,7 @@ import { POOLS } from "../pools/simulation/simulation.js";
 import { RAFT } from "../raft/simulation/simulation.js";
 import { AGREEMENT_MUTATIONS, runAgreementMutation } from "../services/simulation/mutations/run-mutation.js";
 import { tellServices } from "../services/simulation/tell.js";
+import { BACKLOGS } from "../services/backlog/simulation/simulation.js";
 import { BOARDS } from "../services/tasks/simulation/simulation.js";
 import { WORKFLOWS } from "../workflows/simulation/simulation.js";
 import { WORKSTREAMS } from "../workstreams/simulation/simulation.js";
@@ -49,6 +50,7 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
   pools: POOLS,
   routes: ROUTES,
   tasks: BOARDS,
+  backlog: BACKLOGS,
   workstreams: WORKSTREAMS,
   agreement: {
     what: "logs with locks, barriers, elections and a store on them",

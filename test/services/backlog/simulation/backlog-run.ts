@@ -1,0 +1,217 @@
+/**
+ * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
+ * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
+ */
+import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
+import type { SweepRest, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
+import { termsOf } from "../../../../machines/tasks/rows.js";
+import { sleep } from "../../../../src/async/sleep.js";
+import type { Random } from "../../../../src/index.js";
+import type { Outcome } from "../../../../src/services/host/host-contract.js";
+import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
+import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
+import { pick } from "../../simulation/stage.js";
+import { Roots } from "./roots.js";
+import { SimulatedTable } from "./simulated-table.js";
+
+/** `mail` has a worker. `held` is paused and its ids repeat, and `bulk` is cancelled in bulk: both start only at the end. */
+type Type = "mail" | "held" | "bulk";
+
+interface Accepted {
+  readonly type: string;
+  /** The tasks of one lane that were created directly start in order. */
+  readonly lane: string | null;
+  readonly dueMs: number;
+  starts: number;
+  fate: "runs" | "cancelled" | "either";
+}
+
+const OPERATIONS = 50;
+/** Above what the windows of all lanes and the tasks that were fetched out of turn can hold. */
+const HELD_MAX = 30;
+const REST_MS = 20_000;
+
+export class BacklogRun {
+  readonly journal: string[] = [];
+  readonly #seed: number;
+  readonly #random: Random;
+  readonly #clock = new SimulatedClock();
+  readonly #table: SimulatedTable;
+  readonly #roots: Roots;
+  readonly #accepted = new Map<string, Accepted>();
+  readonly #broken: BrokenRule[] = [];
+  #ids = 0;
+  #sweeps = 0;
+
+  constructor(seed: number) {
+    const [clock, random] = [this.#clock, seededRandom(seed)];
+    this.#seed = seed;
+    this.#random = random;
+    this.#table = new SimulatedTable(clock, random);
+    const port = { clock, random, table: this.#table, breaks: (what: string) => this.breaks(what) };
+    this.#roots = new Roots({ ...port, told: (notice) => this.#told(notice) });
+  }
+
+  breaks(what: string): void {
+    this.#note(`BROKEN: ${what}`);
+    this.#broken.push({ invariant: what.replace(/^\S*\d\S* /, "a task "), what, atMs: this.#clock.now() });
+  }
+
+  async run(): Promise<SeedReport> {
+    let isOver = false;
+    void this.#play()
+      .catch((error: unknown) => this.breaks(String(error)))
+      .then(() => (isOver = true));
+    if (!(await this.#clock.runUntil(() => isOver || this.#broken.length > 0, { withinMs: 10 * REST_MS })))
+      this.breaks("a request is never answered");
+    const { terms } = this.#roots;
+    const counts = { steps: this.#clock.steps, nodes: terms, calls: OPERATIONS, handovers: terms - 1, recoveryMs: 0 };
+    return { seed: this.#seed, broken: this.#broken, ...counts };
+  }
+
+  async #play(): Promise<void> {
+    await this.#roots.begin();
+    await this.#roots.send({ type: "type.pause", taskType: "held", reason: "" });
+    await this.#register("w1", ["mail", "held"]);
+    const operations: Promise<void>[] = [];
+    for (let count = 0; count < OPERATIONS; count += 1) {
+      operations.push(this.#operate().catch((error: unknown) => this.breaks(String(error))));
+      await sleep(this.#clock, this.#random() ** 3 * 120);
+      if (this.#roots.held > HELD_MAX) this.breaks("the root holds too many tasks");
+      if (this.#random() > 0.12) continue;
+      this.#note("a new root");
+      this.#roots.elect();
+    }
+    await Promise.all(operations);
+    this.#table.isCalm = true;
+    await this.#drain(["mail"]);
+    await this.#roots.send({ type: "type.resume", taskType: "held" });
+    await this.#register("w2", ["bulk"]);
+    await this.#drain(["mail", "held", "bulk"]);
+    await this.#until("the backlog is not empty", () => this.#table.rows.length + this.#roots.held === 0);
+    const counted = answerIn<"task.counted">(await this.#roots.send({ type: "task.stats" }));
+    if (counted?.stats.backlog !== 0) this.breaks("the root counts rows that the table lacks");
+  }
+
+  #operate(): Promise<void> {
+    const chance = this.#random();
+    if (chance < 0.55) return this.#create();
+    if (chance < 0.8) return this.#transact();
+    if (chance < 0.9) return this.#describe();
+    return chance < 0.97 ? this.#cancel() : this.#sweep();
+  }
+
+  #wish(): TaskWish {
+    const type = pick<Type>(this.#random, "mail", "mail", "mail", "held", "bulk");
+    const few = (count: number): number => Math.floor(this.#random() * count);
+    if (type === "held") return { id: `h${few(8)}`, type };
+    const wish = { id: `t${++this.#ids}`, type };
+    if (this.#random() < 0.15) return { ...wish, delayMs: 1 + few(1_500) };
+    return type === "mail" && this.#random() < 0.6 ? { ...wish, limit: { key: `k${few(5)}`, max: 1 } } : wish;
+  }
+
+  async #create(): Promise<void> {
+    const task = this.#wish();
+    const sentMs = this.#clock.now();
+    await this.#roots.send({ type: "task.create", task }, (outcome) => {
+      if (outcome.status !== "answered") return this.breaks(`${task.id} was rejected: ${outcome.refusal.message}`);
+      const isOrdered = task.type === "mail" && task.delayMs === undefined;
+      this.#accept(task, isOrdered ? (task.limit?.key ?? "") : null, sentMs);
+    });
+  }
+
+  async #transact(): Promise<void> {
+    const wish = this.#wish();
+    const commit = this.#table.insert({ id: wish.id, task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null] });
+    await sleep(this.#clock, this.#random() ** 2 * 800);
+    if (this.#random() < 0.2) return;
+    commit();
+    this.#accept(wish, null, this.#clock.now());
+  }
+
+  #accept({ id, type, delayMs = 0 }: TaskWish, lane: string | null, sinceMs: number): void {
+    this.#note(`${id} is accepted`);
+    const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
+    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, lane, dueMs: sinceMs + delayMs - 1, starts: 0, fate });
+  }
+
+  #any(types: readonly string[]): readonly [string, Accepted] | undefined {
+    const all = [...this.#accepted].filter(([, { type }]) => types.includes(type));
+    return all[all.length - 1 - Math.floor(this.#random() ** 2 * all.length)];
+  }
+
+  async #describe(): Promise<void> {
+    const [id, task] = this.#any(["mail", "held", "bulk"]) ?? [];
+    if (id !== undefined && task !== undefined) await this.#find({ type: "task.describe", id }, id, task);
+  }
+
+  async #cancel(): Promise<void> {
+    const [id, task] = this.#any(["mail"]) ?? [];
+    if (id !== undefined && task !== undefined) await this.#find({ type: "task.cancel", id, reason: "" }, id, task);
+  }
+
+  async #find(request: TaskRequest, id: string, task: Accepted): Promise<void> {
+    await this.#roots.send(request, (outcome) => {
+      if (task.starts > 0 || task.fate !== "runs") return;
+      if (outcome.status === "refused") this.breaks(`${id} is not found`);
+      else if (request.type === "task.cancel") task.fate = "cancelled";
+    });
+  }
+
+  async #sweep(): Promise<void> {
+    const targets = [...this.#accepted.values()].filter(({ type }) => type === "bulk");
+    for (const task of targets) if (task.fate === "runs") task.fate = "either";
+    this.#sweeps += 1;
+    const request = { action: "cancel", filter: { state: null, taskType: "bulk" }, reason: "", limit: 2 } as const;
+    let rest: SweepRest | null = null;
+    do {
+      const outcome: Outcome = await this.#roots.send({ type: "task.sweep", ...request, rest });
+      rest = answerIn<"task.swept">(outcome)?.rest ?? null;
+    } while (rest !== null);
+    for (const task of targets) task.fate = "cancelled";
+    this.#sweeps -= 1;
+  }
+
+  #told(notice: TaskNotice): void {
+    if (notice.type !== "task.assigned") return;
+    const { id, token } = notice.assignment;
+    this.#note(`${id} starts`);
+    this.#checkStart(id);
+    const complete = (): void => void this.#roots.send({ type: "task.complete", token });
+    this.#clock.setTimeout(complete, this.#random() * (this.#table.isCalm ? 5 : 150));
+  }
+
+  #checkStart(id: string): void {
+    const task = this.#accepted.get(id);
+    if (task === undefined) return this.breaks(`${id} starts, but was never accepted`);
+    if (task.fate === "cancelled") this.breaks(`${id} starts after it was cancelled`);
+    if (this.#clock.now() < task.dueMs) this.breaks(`${id} starts before it is due`);
+    const waits = ({ lane, starts, fate }: Accepted): boolean => lane === task.lane && starts === 0 && fate === "runs";
+    if (++task.starts > 1) return this.breaks(`${id} starts twice`);
+    const all = [...this.#accepted.values()];
+    if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
+  }
+
+  async #register(worker: string, types: readonly Type[]): Promise<void> {
+    await this.#roots.send({ type: "worker.register", worker, types, capabilities: {}, slots: 1, isPulling: false });
+  }
+
+  #drain(types: readonly string[]): Promise<void> {
+    const isDone = ({ type, starts, fate }: Accepted): boolean => !types.includes(type) || starts > 0 || fate !== "runs";
+    const isDrained = (): boolean => this.#table.inbox.length === 0 && [...this.#accepted.values()].every(isDone);
+    return this.#until(`a task of the types ${types.join()} never starts`, isDrained);
+  }
+
+  async #until(fault: string, holds: () => boolean): Promise<void> {
+    for (const endMs = this.#clock.now() + REST_MS; !holds(); await sleep(this.#clock, 100))
+      if (this.#clock.now() > endMs) return this.breaks(fault);
+  }
+
+  #note(what: string): void {
+    this.journal.push(`${this.#clock.now().toFixed(0)} ${what}`);
+  }
+}
+
+function answerIn<Type extends TaskAnswer["type"]>(outcome: Outcome): Extract<TaskAnswer, { type: Type }> | undefined {
+  return outcome.status === "answered" ? (outcome.answer as Extract<TaskAnswer, { type: Type }>) : undefined;
+}

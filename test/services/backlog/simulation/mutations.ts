@@ -1,0 +1,75 @@
+/** Known bugs of the backlog. */
+import type { Edit, Mutation } from "../../../simulation/mutations/mutation.js";
+
+const OUTBOX = "machines/tasks/backlog/outbox.ts";
+const WRITER = "src/services/backlog/table-writer.ts";
+const FEEDER = "src/services/backlog/feeder.ts";
+
+const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
+  {
+    name: "receipts-lost",
+    bug: "a new root forgets the receipts, and admits their rows again",
+    file: "machines/tasks/backlog/feeder-requests.ts",
+    find: "  window.clear();",
+    replace: "  window.clear(); markWritten(board, pendingOf(board).flushed, pendingOf(board).receipts);",
+  },
+  {
+    name: "unconfirmed-write",
+    bug: "rows are deleted before the decision that admits them counts",
+    file: WRITER,
+    find: 'await machine.decide({ type: "backlog.pending" })',
+    replace: 'machine.peek({ type: "backlog.pending" })',
+  },
+  {
+    name: "outbox-twice",
+    bug: "a new root inserts the rows that the former one has written already",
+    file: WRITER,
+    find: "number > from.flushed && ",
+    replace: "",
+  },
+  {
+    name: "lost-write-ignored",
+    bug: "a root takes its write for done although another root's came first",
+    file: WRITER,
+    find: "if (!(await table.write(from, { flushed, rows, receipts }))) return null;",
+    replace: "await table.write(from, { flushed, rows, receipts });",
+  },
+  {
+    name: "inbox-by-cursor",
+    bug: "the inbox is read after the last number that was seen",
+    file: FEEDER,
+    find: "const rows = await this.#port.table.readInbox(ROWS_MAX);",
+    replace: `const rows = (await this.#port.table.readInbox(ROWS_MAX)).filter(({ number }) => number > (this.seen ?? 0));
+      this.seen = rows.at(-1)?.number ?? this.seen;`,
+  },
+  {
+    name: "inbox-not-deduplicated",
+    bug: "a row of the inbox is not compared with the backlog",
+    file: FEEDER,
+    find: "=== 0 ? [] : await this.#find(ids, keys);",
+    replace: "=== 0 ? [] : [];",
+  },
+  {
+    name: "lookup-races",
+    bug: "rows are read for a request while the feeder moves them",
+    file: FEEDER,
+    find: "const loading = this.#serial.run(",
+    replace: "const loading = new SerialQueue().run(",
+  },
+  {
+    name: "overtakes-backlog",
+    bug: "a new task takes free room at the root although its lane has rows",
+    file: OUTBOX,
+    find: 'if (findLane(board, "due", row) !== undefined) return "due";',
+    replace: "",
+  },
+  {
+    name: "sweep-skips-backlog",
+    bug: "a bulk cancellation ends with the first page of the backlog",
+    file: "machines/tasks/backlog/client-requests.ts",
+    find: "(rest === null || rest.isInBacklog === true)",
+    replace: "rest === null",
+  },
+];
+
+export const BACKLOG_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({ name, bug, edits: [edit], withinSeeds: 300 }));

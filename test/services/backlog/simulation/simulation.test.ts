@@ -1,0 +1,21 @@
+/** Backlogs under faults, in virtual time. `npm run simulate -- --backlog` runs more. */
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { applyEdit } from "../../../simulation/mutations/mutation.js";
+import { BacklogRun } from "./backlog-run.js";
+import { BACKLOG_MUTATIONS } from "./mutations.js";
+
+it.each([1, 2, 3, 4, 5, 6])("seed %i keeps every promise", async (seed) => {
+  const run = new BacklogRun(seed);
+  expect((await run.run()).broken, run.journal.join("\n")).toEqual([]);
+});
+
+it("a seed is the same each time", async () => {
+  expect(await new BacklogRun(9).run()).toEqual(await new BacklogRun(9).run());
+});
+
+it("the known bugs fit the sources", () => {
+  for (const edit of BACKLOG_MUTATIONS.flatMap(({ edits }) => edits)) {
+    expect(() => applyEdit(readFileSync(edit.file, "utf8"), edit)).not.toThrow();
+  }
+});
