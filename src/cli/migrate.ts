@@ -10,9 +10,9 @@ const USAGE = "usage: fractal-tree migrate --storage URL [--schema NAME] [--json
 
 const HELP = `${USAGE}
 
-Creates or updates the tables of an application, its log, its actors, their history and its workflows, for replicas that
-start with autoMigrate: false. Run it as a role that may create tables, before each deploy. It is safe to repeat, and
-beside running replicas. docs/reference/cli.md lists the privileges that the replicas' role needs.
+Creates or updates all tables of an application, for replicas that start with autoMigrate: false. Run it as a role that
+may create tables, before each deploy. It is safe to repeat, and beside running replicas. docs/reference/cli.md lists
+the privileges that the replicas' role needs.
 
   --json               one line of JSON: { ok, schema, parts: [{ part, version, applied }] }
 

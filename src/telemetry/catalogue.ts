@@ -48,6 +48,7 @@ export const METRICS = {
   "tasks.unrunnable": gauge("Tasks that no registered worker can run."),
   "tasks.longest_wait": metric("gauge", "s")("How long the oldest waiting task has waited."),
   "tasks.unfinished": gauge("Tasks that count against tasksMax."),
+  "tasks.backlog": gauge("Tasks in the backlog, which do not count against tasksMax."),
   "tasks.unfinished_max": gauge("The limit tasksMax, at which new tasks are rejected."),
   "tasks.behind_old_rate": gauge("Tasks that wait because older tasks hold back a raised rate limit."),
   schedules: gauge("Schedules that are active, blocked or paused.", "state"),

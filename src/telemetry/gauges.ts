@@ -73,6 +73,7 @@ async function ofTaskLimits(node: Node): Promise<readonly Reading[]> {
   return [
     ["tasks.unfinished", health.unfinished],
     ["tasks.unfinished_max", health.tasksMax],
+    ["tasks.backlog", health.backlog ?? 0],
     ["tasks.behind_old_rate", health.behindOldRate],
   ];
 }

@@ -1,4 +1,5 @@
 /** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
+import { truncate } from "node:fs/promises";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -164,9 +165,9 @@ test("migrate prepares all tables for a role that may not create any", async () 
   await expect(start(options)).rejects.toThrow("migrations behind");
   expect(await cli(`migrate --schema locked --storage ${urlOf("worker")}`)).toContain("permission denied");
   expect(await cli("migrate --schema locked")).toMatch(
-    /^exit 0(\n(application|log|actors|history|posts|workflows|signals): created .*){7}\n/,
+    /^exit 0(\n(application|log|backlog|actors|history|posts|workflows|signals): created .*){8}\n/,
   );
-  expect(await cli("migrate --schema locked")).toMatch(/^exit 0(\n\w+: unchanged){7}\n/);
+  expect(await cli("migrate --schema locked")).toMatch(/^exit 0(\n\w+: unchanged){8}\n/);
   await sql("grant usage on schema locked to worker; grant select on all tables in schema locked to worker");
   const asWorker = { FRACTAL_TREE_STORAGE: urlOf("worker"), FRACTAL_TREE_SCHEMA: "locked" };
   expect(await cli("doctor", asWorker)).toMatch(/warn +privileges +this role lacks/);
@@ -185,6 +186,23 @@ test("migrate prepares all tables for a role that may not create any", async () 
 test("doctor fails for a read-only database", async () => {
   await sql("create role reader login; alter role reader set default_transaction_read_only = on");
   expect(await cli(`doctor --storage ${urlOf("reader")}`)).toMatch(/^exit 1.*FAIL +postgres.*read_only off/s);
+});
+
+test("backup and restore include the backlog, and reject a damaged one", async () => {
+  const file = join(folder, "queue.backup");
+  const parts = { backlog: { windowSize: 1 } };
+  {
+    await using app = await start({ name: "queue", schema: "queue", parts });
+    for (const id of ["a", "b", "c"]) await app.tasks.create({ id, type: "print", input: id });
+    expect(await cli("doctor --schema queue")).toContain("2 in the backlog");
+    expect(await cli(`backup ${file} --schema queue`)).toContain("holds the backlog of 2 tasks");
+  }
+  expect(await cli(`restore ${file} --dir ${join(folder, "raft")}`, {})).toContain("which need PostgreSQL");
+  expect(await cli(`restore ${file} --schema requeued`)).toMatch(/^exit 0/);
+  await using copy = await start({ name: "queue", schema: "requeued", tasks: { print: ({ input }) => input }, parts });
+  expect(await Promise.all(["a", "b", "c"].map((id) => copy.tasks.result(id)))).toEqual(["a", "b", "c"]);
+  await truncate(`${file}.backlog`, 60);
+  expect(await cli(`backup ${file} --verify`, {})).toContain("queue.backup.backlog cannot be used");
 });
 
 test("backup and restore bring the tasks and keys of a folder into PostgreSQL, and into another schema", async () => {

@@ -1,18 +1,21 @@
 /** Lets one piece of test code run against any release. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as actors from "../../src/actors.js";
 import type * as core from "../../src/index.js";
 import type * as nats from "../../src/nats.js";
+import type * as postgres from "../../src/postgres.js";
 import type * as raft from "../../src/raft.js";
 import type * as services from "../../src/services.js";
 import type * as workflows from "../../src/workflows.js";
 
-export type Release = typeof core & typeof nats & typeof raft & typeof services & typeof workflows & typeof actors;
+export type Release = typeof core & typeof nats & typeof raft & typeof services & typeof workflows & typeof actors & typeof postgres;
 
 /** The module URLs of a built checkout. */
 export function entryPointsOf(checkout: string): readonly string[] {
   const names = ["index", "nats", "raft", "services", "workflows", "actors"];
+  if (existsSync(join(checkout, "dist/src/postgres.js"))) names.push("postgres");
   return names.map((name) => pathToFileURL(join(checkout, `dist/src/${name}.js`)).href);
 }
 

@@ -3,6 +3,7 @@
  * With `--history` after the name, it writes those of the history to test/compat/frozen-history/NAME.
  * With `--handoffs`, it writes actors that wait for tasks and runs to test/compat/frozen-handoffs/NAME.
  * With `--transactions`, it writes waiting posts and signals to test/compat/frozen-transactions/NAME.
+ * With `--backlog`, it writes a task backlog and its backup to test/compat/frozen-backlog/NAME.
  */
 import { execFileSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -10,6 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { entryPointsOf, importAll } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
+import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
@@ -20,12 +22,13 @@ if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freez
 
 const FORMATS = {
   actors: ACTOR_FORMATS,
+  backlog: BACKLOG_FORMATS,
   history: HISTORY_FORMATS,
   handoffs: HANDOFF_FORMATS,
   transactions: TRANSACTION_FORMATS,
 };
 const samples =
-  (["history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ?? "actors";
+  (["backlog", "history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ?? "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.

@@ -9,12 +9,14 @@ import type { Release } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { loadRelease } from "./releases.js";
 import { ACTOR_FORMATS, dataFolder, originOf, STORED_FORMATS, type StoredFormat } from "./stored-formats.js";
+import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { TRANSACTION_FORMATS } from "./stored-transactions.js";
 
 const FROZEN = fileURLToPath(new URL("frozen", import.meta.url));
 const FROZEN_ACTORS = fileURLToPath(new URL("frozen-actors", import.meta.url));
+const FROZEN_BACKLOG = fileURLToPath(new URL("frozen-backlog", import.meta.url));
 const FROZEN_HISTORY = fileURLToPath(new URL("frozen-history", import.meta.url));
 const FROZEN_HANDOFFS = fileURLToPath(new URL("frozen-handoffs", import.meta.url));
 const FROZEN_TRANSACTIONS = fileURLToPath(new URL("frozen-transactions", import.meta.url));
@@ -57,6 +59,12 @@ describe.for(Object.entries(STORED_FORMATS))("%s", ([name, format]) => {
 describe.for(Object.entries(ACTOR_FORMATS))("actors in %s", ([engine, format]) => {
   test.for(readdirSync(FROZEN_ACTORS))("continue from the frozen %s", async (name) => {
     await expect(checkArchive(format, join(FROZEN_ACTORS, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
+  });
+});
+
+describe.for(Object.entries(BACKLOG_FORMATS))("a task backlog in %s", ([engine, format]) => {
+  test.for(readdirSync(FROZEN_BACKLOG))("continues from the frozen %s", async (name) => {
+    await expect(checkArchive(format, join(FROZEN_BACKLOG, name, `${engine}.tar.gz`))).resolves.toBeUndefined();
   });
 });
 

@@ -15,6 +15,7 @@ import { environment } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { backupActors, type TakeBackup, verifyActors, warnOfUnlistedSets } from "./actor-logs.js";
+import { backlogFileOf, verifyBacklog } from "./backlog-file.js";
 import { logStorageOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
@@ -35,7 +36,8 @@ const USAGE =
 const HELP = `${USAGE}
 
 Writes a consistent, checksummed copy of a log to FILE while the log stays in service. Progress goes to stderr.
-With --storage the copy has the tasks, schedules and keys, but no actors or workflows. See docs/operations/backup.md.
+With --storage the copy has the tasks, schedules and keys, but no actors or workflows. The task backlog goes to
+FILE.backlog. See docs/operations/backup.md.
 
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
   --dir FOLDER                                 reads a Raft folder instead, whether or not its member runs
@@ -81,7 +83,11 @@ export async function backup(args: readonly string[]): Promise<number> {
     const { verify = false, overwrite = false } = flags;
     if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
     const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
-    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info }) : describeFile(file, info, verify));
+    const tasks = verify || storageIn(flags) !== undefined ? await verifyBacklog(file, info) : null;
+    const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
+    const lines = [describeFile(file, info, verify)];
+    if (backlog !== undefined) lines.push(`${backlog.file} holds the backlog of ${tasks} tasks; keep the files together`);
+    console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, backlog }) : lines.join("\n"));
     return 0;
   });
 }

@@ -1,12 +1,15 @@
 /** `backup` and `restore` with `--storage`: the logs in a PostgreSQL schema. */
+import { existsSync } from "node:fs";
 import { backupLog } from "../../log/backup/backup.js";
 import { verifyBackup } from "../../log/backup/file.js";
+import type { BackupInfo } from "../../log/backup/format.js";
 import type { ProgressOptions } from "../../log/backup/progress.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
 import { applicationName, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
 import type { TakeBackup } from "./actor-logs.js";
+import { backlogFileOf, restoreBacklog, verifyBacklog, withBacklog } from "./backlog-file.js";
 import { rejectFlags } from "./shared.js";
 
 const QUERY_TIMEOUT_MS = 30_000;
@@ -29,9 +32,32 @@ export async function withStoredLogs<Result>(
     throw new UsageError("--actors cannot save an application's actors, which are in tables; use pg_dump", usage);
   await using log = postgresLog({ ...storage, autoMigrate: false });
   return await work(
-    (name, options) => backupLog(name, { ...options, log }),
+    (name, options) => {
+      const take = (): Promise<BackupInfo> => backupLog(name, { ...options, log });
+      return actors ? take() : withBacklog(storage, { log: name, file: options.file }, take);
+    },
     () => applicationName(storage, {}, QUERY_TIMEOUT_MS),
   );
+}
+
+/**
+ * Restores the backlogs beside the files. It comes before the logs, so that no root finds a log without its backlog.
+ *
+ * @throws UsageError if a backlog has tasks and the target is not PostgreSQL
+ */
+export async function restoreBacklogs(
+  files: readonly string[],
+  target: { readonly storage: Storage | undefined; readonly log: string | undefined },
+  wait: ProgressOptions,
+  usage: string,
+): Promise<void> {
+  for (const file of files.filter((each) => existsSync(backlogFileOf(each)))) {
+    const info = await verifyBackup(file, wait);
+    const count = await verifyBacklog(file, info);
+    if (target.storage !== undefined) await restoreBacklog(target.storage, file, info, target.log ?? info.log);
+    else if (count !== 0)
+      throw new UsageError(`${backlogFileOf(file)} holds ${count} tasks, which need PostgreSQL; give --storage`, usage);
+  }
 }
 
 /** Rejects a backup that the schema's application would never read, because its log has another name. @throws UsageError */

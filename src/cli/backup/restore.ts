@@ -12,7 +12,7 @@ import { integerVariable, present } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
-import { assertOwnLog, logStorageOf } from "./postgres.js";
+import { assertOwnLog, logStorageOf, restoreBacklogs } from "./postgres.js";
 import {
   CLUSTER_OPTIONS,
   clusterOptionsOf,
@@ -46,6 +46,7 @@ Into JetStream (the default)
 
 Into PostgreSQL, with --storage
   Restore before the application's first start, into a log with the application's name. Missing tables are created.
+  The tasks in FILE.backlog are restored with it.
 
 Into Raft
   --dir FOLDER                                 a new folder: a log of its own, or the first member of a new cluster
@@ -99,8 +100,9 @@ export async function restore(args: readonly string[]): Promise<number> {
   return runOperation(flags, USAGE, async (wait) => {
     const { dir } = flags;
     const options = { ...wait, ...own };
+    if (storage !== undefined && flags.log === undefined) await assertOwnLog(storage, files, wait, USAGE);
+    await restoreBacklogs(files, { storage, log: flags.log }, wait, USAGE);
     if (storage !== undefined) {
-      if (flags.log === undefined) await assertOwnLog(storage, files, wait, USAGE);
       const backups = await intoPostgres(files, storage, options);
       return print(flags, { backups }, backups.length > 1 ? [] : [startAdvice(flags.log ?? backups[0]?.log)]);
     }

@@ -58,10 +58,11 @@ async function checkServices(client: Endpoint, timeoutMs: number): Promise<reado
 }
 
 async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
-  const { workers, unrunnable, longestWaitMs, tasks: counts } = await tasks(client).stats();
+  const { workers, unrunnable, longestWaitMs, backlog = 0, tasks: counts } = await tasks(client).stats();
+  const stored = backlog === 0 ? "" : `, ${backlog} in the backlog`;
   const services = judged(
     "services",
-    `the host answers; ${workers} workers; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead`,
+    `the host answers; ${workers} workers; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
     [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
     [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
   );

@@ -1,0 +1,186 @@
+/**
+ * The backup of a task backlog: a second file beside the backup of its log, because it may exceed the memory.
+ *
+ * The file is gzip, whose checksum finds damage. Its first line is a `Header` as JSON. Each further line is the name of
+ * a table, a space, and a row as JSON.
+ */
+import { createReadStream, createWriteStream, existsSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createGunzip, createGzip } from "node:zlib";
+import { syncFolder } from "../../log/backup/atomic-file.js";
+import type { BackupInfo } from "../../log/backup/format.js";
+import { textOf } from "../../mishaps.js";
+import { migrate } from "../../postgres/migrations.js";
+import { quotedSchema } from "../../postgres/schema-name.js";
+import { queryJson, type SqlSession } from "../../postgres/session.js";
+import { BACKLOG_LEDGER } from "../../services/backlog/postgres-schema.js";
+import { type Storage, withSession } from "../storage.js";
+
+interface Header {
+  readonly format: number;
+  /** The checksum of the log's backup. */
+  readonly backup: string;
+  readonly flushed: number;
+}
+
+const TABLES = ["task_backlog", "task_inbox"] as const;
+const STATEMENT_TIMEOUT_MS = 600_000;
+const FETCHED_ROWS = 200;
+const INSERTED_BYTES = 1_048_576;
+
+export function backlogFileOf(file: string): string {
+  return `${file}.backlog`;
+}
+
+/**
+ * Runs `backUpLog`, and saves the backlog that belongs to that backup. The root cannot write the table while the log
+ * is read, so the table's snapshot fits the log at any moment of that time.
+ */
+export async function withBacklog(
+  storage: Storage,
+  { log, file }: { readonly log: string; readonly file: string },
+  backUpLog: () => Promise<BackupInfo>,
+): Promise<BackupInfo> {
+  const s = quotedSchema(storage.schema);
+  return await outsideSession(storage, async (session, outside) => {
+    const flushed = await lockPosition(session, s, log);
+    const info = await outside(backUpLog);
+    if (flushed === undefined) await outside(() => rm(backlogFileOf(file), { force: true }));
+    else {
+      await session.query("rollback to savepoint locked");
+      await outside(() => writeLines(backlogFileOf(file), linesOf(session, s, { format: 1, backup: info.checksum, flushed })));
+    }
+    return info;
+  });
+}
+
+/** Returns undefined if the log has no backlog. */
+async function lockPosition(session: SqlSession, s: string, log: string): Promise<number | undefined> {
+  const table = `${s}.task_backlog_position`;
+  const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
+  if (exists !== true) return undefined;
+  await session.query(`begin isolation level repeatable read; savepoint locked; lock table ${table} in share mode`);
+  const [[owner, flushed] = [log, 0]] = await queryJson<[string, number]>(
+    session,
+    `select json_build_array(log, flushed)::text as json from ${table}`,
+  );
+  if (owner === log) return flushed;
+  await session.query("rollback");
+  return undefined;
+}
+
+async function* linesOf(session: SqlSession, s: string, header: Header): AsyncIterable<string> {
+  yield `${JSON.stringify(header)}\n`;
+  for (const table of TABLES) {
+    await session.query(`declare ${table} no scroll cursor for select to_json(t)::text as json from ${s}.${table} t`);
+    for (;;) {
+      const { rows } = await session.query(`fetch ${FETCHED_ROWS} from ${table}`);
+      if (rows.length === 0) break;
+      yield rows.map((row) => `${table} ${(row as { readonly json: string }).json}\n`).join("");
+    }
+  }
+}
+
+async function writeLines(file: string, lines: AsyncIterable<string>): Promise<void> {
+  const draft = `${file}.${process.pid}.tmp`;
+  try {
+    await pipeline(lines, createGzip({ level: 1 }), createWriteStream(draft, { mode: 0o600, flush: true }));
+    await rename(draft, file);
+  } finally {
+    await rm(draft, { force: true });
+  }
+  await syncFolder(dirname(file));
+}
+
+/** Returns how many tasks the backlog beside a backup has; null if there is none. @throws Error if it is damaged */
+export async function verifyBacklog(file: string, info: BackupInfo): Promise<number | null> {
+  if (!existsSync(backlogFileOf(file))) return null;
+  let count = -1;
+  for await (const _ of readLines(file, info)) count += 1;
+  return count;
+}
+
+/** Fills the empty tables in one transaction. Does nothing if an interrupted restore has filled them. */
+export async function restoreBacklog(storage: Storage, file: string, info: BackupInfo, log: string): Promise<void> {
+  const s = quotedSchema(storage.schema);
+  await outsideSession(storage, async (session, outside) => {
+    const lines = readLines(file, info);
+    const { flushed } = JSON.parse(String((await outside(() => lines.next())).value)) as Header;
+    await migrate(session, s, BACKLOG_LEDGER);
+    await session.query("begin");
+    const [isSame] = await queryJson<boolean>(
+      session,
+      `select to_json(log = $1 and flushed = $2)::text as json from ${s}.task_backlog_position`,
+      [log, flushed],
+    );
+    if (isSame === undefined) {
+      await session.query(`insert into ${s}.task_backlog_position values (true, $1, $2)`, [log, flushed]);
+      await insertRows(session, s, lines);
+      await session.query("commit");
+    }
+    await lines.return();
+    const message = `the schema ${s} has a backlog already, so nothing was restored; give another --schema`;
+    if (isSame === false) await outside(() => Promise.reject(new Error(message)));
+  });
+}
+
+async function insertRows(session: SqlSession, s: string, lines: AsyncIterable<string>): Promise<void> {
+  let batch: string[] = [];
+  let bytes = 0;
+  const insert = async (): Promise<void> => {
+    for (const table of TABLES) {
+      const rows = batch.filter((line) => line.startsWith(`${table} `)).map((line) => line.slice(table.length));
+      const select = `select * from json_populate_recordset(null::${s}.${table}, $1::json)`;
+      await session.query(`insert into ${s}.${table} overriding system value ${select}`, [`[${rows.join()}]`]);
+    }
+    [batch, bytes] = [[], 0];
+  };
+  for await (const line of lines) {
+    batch.push(line);
+    if ((bytes += line.length) > INSERTED_BYTES) await insert();
+  }
+  await insert();
+}
+
+/** Yields the header and then the rows. */
+async function* readLines(file: string, { checksum }: BackupInfo): AsyncGenerator<string, void> {
+  const path = backlogFileOf(file);
+  const text = createGunzip().setEncoding("utf8");
+  // The loop gets the error.
+  pipeline(createReadStream(path), text).catch(() => {});
+  let [rest, isFirst] = ["", true];
+  try {
+    for await (const chunk of text) {
+      const lines = (rest + String(chunk)).split("\n");
+      rest = lines.pop() ?? "";
+      if (isFirst && lines[0] !== undefined) checkHeader(JSON.parse(lines[0]) as Header, checksum);
+      isFirst &&= lines.length === 0;
+      yield* lines;
+    }
+    if (isFirst) throw new Error("it is empty");
+  } catch (error) {
+    throw new Error(`${path} cannot be used: ${textOf(error)}`, { cause: error });
+  }
+}
+
+function checkHeader({ format, backup }: Header, checksum: string): void {
+  if (format !== 1) throw new Error("a newer release has written it");
+  if (backup !== checksum) throw new Error("it belongs to another backup");
+}
+
+/** As `withSession`, which takes every error for one of PostgreSQL. Those of work given to `outside` stay as they are. */
+async function outsideSession<Result>(
+  storage: Storage,
+  work: (session: SqlSession, outside: <Value>(act: () => Promise<Value>) => Promise<Value>) => Promise<Result>,
+): Promise<Result> {
+  let own: { readonly error: unknown } | undefined;
+  const outside = <Value>(act: () => Promise<Value>): Promise<Value> =>
+    act().catch((error: unknown) => Promise.reject((own = { error }).error as Error));
+  try {
+    return await withSession(storage, STATEMENT_TIMEOUT_MS, (session) => work(session, outside));
+  } catch (error) {
+    throw own === undefined ? error : own.error;
+  }
+}

@@ -1,0 +1,29 @@
+/** A root of the previous release knows no backlog. It shares a log until a task has gone there, and then stands back. */
+import { afterAll, expect, test } from "vitest";
+import { stopPostgres, writeDump } from "./postgres-dumps.js";
+import { loadRelease, PREVIOUS } from "./releases.js";
+import { dataFolder } from "./stored-formats.js";
+import { withQueue } from "./stored-backlog.js";
+
+afterAll(stopPostgres);
+
+test("the previous release leads while the queue is short, and not once the backlog has a task", async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+  await using data = await dataFolder();
+  await writeDump(data.path, async (connectionString) => {
+    const runInPrevious = async (): Promise<unknown> => {
+      await using log = current.postgresLog({ connectionString });
+      await using root = previous.createNode({ path: "shop", transport: previous.memoryTransport(), ...previous.hosting(log) });
+      await root.start();
+      await previous.tasks(root).work({ mail: () => "sent" });
+      return await previous.tasks(root).result("first");
+    };
+    await withQueue(current, connectionString, (tasks) => tasks.create({ type: "mail", id: "first" }));
+    expect(await runInPrevious()).toBe("sent");
+    await withQueue(current, connectionString, async (tasks) => {
+      for (const id of ["second", "third"]) await tasks.create({ type: "mail", id });
+      expect((await tasks.stats()).backlog).toBe(1);
+    });
+    await expect(runInPrevious()).rejects.toMatchObject({ cause: { code: "LOG_TOO_NEW" } });
+  });
+});
