@@ -146,6 +146,8 @@ export interface TasksHealth {
   readonly tasksMax: number;
   /** The tasks in the backlog, which `unfinished` does not count. Absent if the root has no backlog. */
   readonly backlog?: number;
+  /** The tasks in a backlog that this root was not given, and so cannot reach. Absent if there are none. */
+  readonly stranded?: number;
   /** How many tasks wait for a key with an old rate. */
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */

@@ -1,4 +1,5 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
+import { allLanes, countIn } from "./backlog/lanes.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
 import { throttledTable } from "./rate-limits.js";
@@ -18,9 +19,11 @@ export function healthOf(board: Board): TasksHealth {
   const throttled = keys.filter((key) => board.size(throttledTable(key)) > 0);
   const windows = throttled.length === 0 ? new Map<string, Window[]>() : windowsByKey(board);
   const oldRates = throttled.flatMap((key) => findOldRate(board, key, windows.get(key) ?? []) ?? []);
+  const stored = countIn(allLanes(board));
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
+    ...(board.window === null ? stored > 0 && { stranded: stored } : { backlog: stored }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };

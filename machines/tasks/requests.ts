@@ -221,7 +221,7 @@ export type TaskRequest =
   | { readonly type: "type.resume"; readonly taskType: string; readonly by?: string }
   | ({ readonly type: "type.list" } & PageWish)
   | { readonly type: "task.limits" }
-  /** Asks a root with a backlog which task has this idempotency key. */
+  /** Asks which task has this idempotency key. */
   | { readonly type: "task.find"; readonly key: string }
   /** As `task.list`, newest first. */
   | ({ readonly type: "task.latest" } & TaskFilter & PageWish)

@@ -22,10 +22,11 @@ import { claimByHand, ownWorker, report, reportRunning, settle } from "./attempt
 import { answerWithBacklog } from "./backlog/client-requests.js";
 import type { BacklogFacts, BacklogLimits, FeederRequest } from "./backlog/contract.js";
 import { answerFeeder } from "./backlog/feeder-requests.js";
+import { rowByKey } from "./backlog/outbox.js";
 import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { sweep } from "./bulk.js";
-import { cancelTask, createTask, followTask, pinTask, redriveTask, resolveTask } from "./creation.js";
+import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
 import { endHeld, offerAgain, readHeld, startHeld, watchHeld } from "./handoffs.js";
@@ -126,8 +127,10 @@ function ofFeeder(board: Board, request: unknown): TaskAnswer {
 }
 
 function answer(board: Board, request: TaskRequest): TaskOutcome {
-  const outcome = board.window === null ? null : answerWithBacklog(board, request);
-  if (outcome !== null) return outcome;
+  return (board.window === null ? null : answerWithBacklog(board, request)) ?? answerAtRoot(board, request);
+}
+
+function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
   switch (request.type) {
     case "batch":
       return answerBatch(board, request.requests);
@@ -163,7 +166,7 @@ function answer(board: Board, request: TaskRequest): TaskOutcome {
     case "task.limits":
       return { type: "task.limits", valueBytesMax: board.limits.valueBytesMax };
     case "task.find":
-      return { refusal: ROOT_TOO_OLD };
+      return { type: "task.found", id: idOfKey(board, request.key) ?? rowByKey(board, request.key)?.id ?? null };
     case "task.block":
       return reportBlocker(board, request);
     case "worker.block":

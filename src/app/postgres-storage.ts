@@ -9,7 +9,7 @@ import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
 import { keepConnection } from "../postgres/kept-connection.js";
 import { postgresBacklog } from "../services/backlog/postgres-backlog.js";
-import { partsOf } from "../services/backlog/table.js";
+import { partsOf } from "../services/host/backlog/table.js";
 import { notificationArrives } from "../transport/postgres/listen-probe.js";
 import { postgresTransport } from "../transport/postgres/postgres-transport.js";
 import type { Transport } from "../transport/transport.js";

@@ -13,7 +13,11 @@ test("the previous release leads while the queue is short, and not once the back
   await writeDump(data.path, async (connectionString) => {
     const runInPrevious = async (): Promise<unknown> => {
       await using log = current.postgresLog({ connectionString });
-      await using root = previous.createNode({ path: "shop", transport: previous.memoryTransport(), ...previous.hosting(log) });
+      await using root = previous.createNode({
+        path: "shop",
+        transport: previous.memoryTransport(),
+        ...previous.hosting(log),
+      });
       await root.start();
       await previous.tasks(root).work({ mail: () => "sent" });
       return await previous.tasks(root).result("first");

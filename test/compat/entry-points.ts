@@ -10,7 +10,13 @@ import type * as raft from "../../src/raft.js";
 import type * as services from "../../src/services.js";
 import type * as workflows from "../../src/workflows.js";
 
-export type Release = typeof core & typeof nats & typeof raft & typeof services & typeof workflows & typeof actors & typeof postgres;
+export type Release = typeof core &
+  typeof nats &
+  typeof raft &
+  typeof services &
+  typeof workflows &
+  typeof actors &
+  typeof postgres;
 
 /** The module URLs of a built checkout. */
 export function entryPointsOf(checkout: string): readonly string[] {

@@ -28,7 +28,8 @@ const FORMATS = {
   transactions: TRANSACTION_FORMATS,
 };
 const samples =
-  (["backlog", "history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ?? "actors";
+  (["backlog", "history", "handoffs", "transactions"] as const).find((each) => process.argv.includes(`--${each}`)) ??
+  "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
 Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.

@@ -15,7 +15,11 @@ const SCHEMA = "fractal_tree";
 export async function withQueue(api: Release, connectionString: string, job: (tasks: Tasks) => Promise<unknown>) {
   await using log = api.postgresLog({ connectionString });
   await using backlog = api.postgresBacklog({ connectionString, windowSize: 1, keysMax: 2 });
-  await using root = api.createNode({ path: "shop", transport: api.memoryTransport(), ...api.hosting(log, { backlog }) });
+  await using root = api.createNode({
+    path: "shop",
+    transport: api.memoryTransport(),
+    ...api.hosting(log, { backlog }),
+  });
   await root.start();
   await job(api.tasks(root, { backlog }));
 }

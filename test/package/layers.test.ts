@@ -55,7 +55,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   "services/elections": ["services/client"],
   "services/store": ["services/client"],
   "services/replicas": ["services/client"],
-  "services/tasks": ["services/client"],
+  "services/tasks": ["services/client", "postgres"],
   "services/client": ["services/host"],
   "services/host": ["log", "node", "timetable"],
   timetable: ["ground"],

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { postgresBacklog } from "../../src/postgres.js";
-import { hosting, type RunningTask, tasks } from "../../src/services.js";
+import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
 import { recorder } from "../app/shop.js";
 import { createMany, queueConformance, resultsOf } from "../services/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
@@ -45,9 +45,13 @@ async function count(table: string): Promise<number | null> {
   return (await admin.query(`select from ${table}`)).rowCount;
 }
 
-describe("without a backlog", () =>
-  queueConformance((options) => startApp({ name: "shop", storage: "memory", ...options })));
-describe("with a tiny window", () => queueConformance(start));
+describe("without a backlog", () => {
+  queueConformance((options) => startApp({ name: "shop", storage: "memory", ...options }));
+});
+
+describe("with a tiny window", () => {
+  queueConformance(start);
+});
 
 it("accepts more than tasksMax, keeps few at the root, and hands the rest to the next root", async () => {
   const options = { schema: "many", parts: { services: { tasks: { tasksMax: 8 } } } };
@@ -143,6 +147,24 @@ it("enqueues the backlog's tasks again when the log is lost", async () => {
   await tasks(second).work({ mail: echo });
   expect(await Promise.all(["c", "d", "e"].map((id) => tasks(second).result(id)))).toEqual(["c", "d", "e"]);
   expect(warnings).toMatchObject([{ event: "backlog.rebuilt", rows: 3 }]);
+});
+
+it("warns at a root that lacks the log's backlog, and keeps its tasks for the next one", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "lacking", windowSize: 1 });
+  const [log, { logger, warnings }] = [memoryLog(), recorder()];
+  const lead = async (options: HostingOptions, job: (queue: Tasks) => Promise<unknown>): Promise<void> => {
+    await using root = createNode({ path: "shop", transport: memoryTransport(), logger, ...hosting(log, options) });
+    await root.start();
+    await job(tasks(root));
+  };
+  await lead({ backlog }, (queue) =>
+    Promise.all(["a", "b"].map((id) => queue.create({ type: "mail", id, input: id }))),
+  );
+  await lead({}, () => eventually(() => expect(warnings).toMatchObject([{ event: "backlog.missing", tasks: 1 }])));
+  await lead({ backlog }, async (queue) => {
+    await queue.work({ mail: echo });
+    expect(await queue.result("b")).toBe("b");
+  });
 });
 
 it("rejects wrong options", async () => {

@@ -2,7 +2,6 @@
 import type { Board } from "../board.js";
 import { countTargets, sweep } from "../bulk.js";
 import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
-import { healthOf } from "../health.js";
 import { holdOf } from "../holds.js";
 import { notEnded, refuseValue } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
@@ -10,12 +9,11 @@ import { fullRequest } from "../short-forms.js";
 import { statsOf } from "../stats.js";
 import type { Lookup, StoredRow } from "./contract.js";
 import { pullToEnd, pullToStart } from "./intake.js";
-import { allLanes, countIn, hasLanes, matchingLanes } from "./lanes.js";
-import { isOutboxFull, outboxRows, rowById, rowByKey, untaken } from "./outbox.js";
+import { countIn, hasLanes, matchingLanes } from "./lanes.js";
+import { isOutboxFull, outboxRows, rowById, untaken } from "./outbox.js";
 import {
   describeRow,
   headReadsOf,
-  LIST_PAGE,
   listWithBacklog,
   pageReadOf,
   queuesWithBacklog,
@@ -30,7 +28,7 @@ const SWEEP_ROWS_MAX = 400;
 
 /** Returns null if the request can be decided at once, as nearly all can. */
 export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
-  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), heads: [], needsInbox: false };
+  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), list: null, heads: [], needsInbox: false };
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
@@ -61,10 +59,8 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
 }
 
 function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void {
-  if (request.type === "task.list" || request.type === "task.latest") {
-    const read = pageReadOf(board, request);
-    if (read !== null) lookup.pages.set(LIST_PAGE, read);
-  } else if (request.type === "task.sweep" && isInBacklog(request)) {
+  if (request.type === "task.list" || request.type === "task.latest") lookup.list = pageReadOf(board, request);
+  else if (request.type === "task.sweep" && isInBacklog(request)) {
     const lanes = matchingLanes(board, request.filter).map(({ number }) => number);
     const untilMs = request.rest?.untilMs ?? Number.MAX_SAFE_INTEGER;
     const limit = Math.min(request.limit, SWEEP_ROWS_MAX);
@@ -89,10 +85,6 @@ export function answerWithBacklog(board: Board, request: TaskRequest): TaskOutco
       return queuesWithBacklog(board, request);
     case "task.stats":
       return { type: "task.counted", stats: statsWithBacklog(board, statsOf(board)) };
-    case "task.health":
-      return { type: "task.health", health: { ...healthOf(board), backlog: countIn(allLanes(board)) } };
-    case "task.find":
-      return { type: "task.found", id: idOfKey(board, request.key) ?? rowByKey(board, request.key)?.id ?? null };
     case "task.sweep":
       return isInBacklog(request) ? cancelRows(board, request) : null;
     default: {

@@ -62,8 +62,10 @@ export interface PageRead {
 export interface Lookup {
   readonly ids: string[];
   readonly keys: string[];
-  /** By a name under which the request finds the rows again. */
+  /** The rows of bulk operations, by a name under which each finds them again. */
   readonly pages: Map<string, PageRead>;
+  /** The rows of a list, which are only shown. */
+  list: PageRead | null;
   /** The lanes whose first rows are needed. */
   readonly heads: LaneRead[];
   /** The answer covers all tasks, so the inbox is read first. */
@@ -76,6 +78,8 @@ export interface LoadedRows {
   readonly byKey: ReadonlyMap<string, StoredRow>;
   readonly pages: ReadonlyMap<string, readonly StoredRow[]>;
   readonly heads: readonly StoredRow[];
+  /** Some may have been admitted since. */
+  readonly list: readonly StoredRow[];
 }
 
 export interface BacklogFacts extends Facts {

@@ -15,7 +15,6 @@ import { groupOf } from "./window.js";
 type ListRequest = RequestOf<"task.list" | "task.latest">;
 type Listed<Type> = Extract<TaskAnswer, { readonly type: Type }>;
 
-export const LIST_PAGE = "list";
 const PAGE_ROWS_MAX = 200;
 const HEADS_MAX = 200;
 
@@ -61,7 +60,7 @@ export function pageReadOf(board: Board, request: ListRequest): PageRead | null 
 }
 
 export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer {
-  const rows = (board.loaded?.pages.get(LIST_PAGE) ?? []).map((row) => summaryOfRow(board, row));
+  const rows = (board.loaded?.list ?? []).map((row) => summaryOfRow(board, row));
   const count = countIn(matchingLanes(board, request));
   if (request.type === "task.latest") {
     if (rows.length > 0) return { type: "task.listed", items: rows, hasMore: true };
@@ -69,7 +68,9 @@ export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer 
   }
   const own = listTasks(board, request) as Listed<"task.listed">;
   if (own.hasMore) return own;
-  const items = [...own.items, ...rows].slice(0, request.limit);
+  // A row may have been admitted since it was read.
+  const listed = new Set(own.items.map(({ id }) => id));
+  const items = [...own.items, ...rows.filter(({ id }) => !listed.has(id))].slice(0, request.limit);
   return { type: "task.listed", items, hasMore: count > 0 && items.length > 0 };
 }
 

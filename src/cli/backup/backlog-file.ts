@@ -50,7 +50,9 @@ export async function withBacklog(
     if (flushed === undefined) await outside(() => rm(backlogFileOf(file), { force: true }));
     else {
       await session.query("rollback to savepoint locked");
-      await outside(() => writeLines(backlogFileOf(file), linesOf(session, s, { format: 1, backup: info.checksum, flushed })));
+      await outside(() =>
+        writeLines(backlogFileOf(file), linesOf(session, s, { format: 1, backup: info.checksum, flushed })),
+      );
     }
     return info;
   });

@@ -86,7 +86,8 @@ export async function backup(args: readonly string[]): Promise<number> {
     const tasks = verify || storageIn(flags) !== undefined ? await verifyBacklog(file, info) : null;
     const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
     const lines = [describeFile(file, info, verify)];
-    if (backlog !== undefined) lines.push(`${backlog.file} holds the backlog of ${tasks} tasks; keep the files together`);
+    if (backlog !== undefined)
+      lines.push(`${backlog.file} holds the backlog of ${tasks} tasks; keep the files together`);
     console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, backlog }) : lines.join("\n"));
     return 0;
   });

@@ -5,7 +5,7 @@ import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { PostgresInbox } from "./postgres-inbox.js";
 import { BACKLOG_LEDGER } from "./postgres-schema.js";
 import { PostgresTable } from "./postgres-table.js";
-import { type TaskBacklog, withParts } from "./table.js";
+import { type TaskBacklog, withParts } from "../host/backlog/table.js";
 
 /** How much of the task queue the root keeps in memory. */
 export interface BacklogOptions {

@@ -6,7 +6,7 @@ import type { Database } from "../../postgres/database.js";
 import { joinTransaction } from "../../postgres/joined-transaction.js";
 import { BACKLOG_LEDGER } from "./postgres-schema.js";
 import { encodeRow } from "./row-codec.js";
-import type { BacklogInbox } from "./table.js";
+import type { BacklogInbox } from "../host/backlog/table.js";
 
 const NEEDS = { tables: { task_inbox: "insert" }, ledger: BACKLOG_LEDGER } as const;
 

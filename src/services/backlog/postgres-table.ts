@@ -11,7 +11,7 @@ import { BinaryArray } from "../../postgres/binary-array.js";
 import type { Database } from "../../postgres/database.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { decodeRow, encodeRow } from "./row-codec.js";
-import type { BacklogTable, Position, TableChange, TableStatus } from "./table.js";
+import type { BacklogTable, Position, TableChange, TableStatus } from "../host/backlog/table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
@@ -122,15 +122,21 @@ export class PostgresTable implements BacklogTable {
     );
   }
 
-  /** It sorts only the keys, so that a large offset reads no inputs. */
+  /** Only the lanes whose first rows come first can have rows of the page. The inputs are read last. */
   readPage({ lanes, offset, limit, order, untilMs }: PageRead): Promise<readonly StoredRow[]> {
     const by = order === "newest" ? "number desc" : "number";
+    const sorted = order === "any" ? "" : `order by ${by}`;
+    const end = "$2::bigint + $3::bigint";
     return this.#readFirst(
       `select found.* from (
-         select keys.* from unnest($1::bigint[]) wanted,
-           lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted and created_ms <= $4
-             order by ${by} limit $2::bigint + $3::bigint) keys
-         ${order === "any" ? "" : `order by ${by}`} offset $2 limit $3) page,
+         select keys.lane, keys.number from (
+           select lane from unnest($1::bigint[]) wanted,
+             lateral (select lane, number from ${this.#s}.task_backlog where lane = wanted order by ${by} limit 1) head
+           ${order === "any" ? "" : `${sorted} limit ${end}`}
+         ) heads, lateral (
+           select lane, number from ${this.#s}.task_backlog where lane = heads.lane and created_ms <= $4
+           order by ${by} limit ${end}) keys
+         ${sorted} offset $2 limit $3) page,
        lateral (select ${COLUMNS} from ${this.#s}.task_backlog where lane = page.lane and number = page.number limit 1) found`,
       by,
       [bigints(lanes), offset, limit, untilMs],

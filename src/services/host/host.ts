@@ -20,9 +20,9 @@ import type { Node } from "../../node/node.js";
 import type { ServiceHandlers } from "../../node/options/contract.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { Alarm } from "../../time/alarm.js";
-import { Feeder } from "../backlog/feeder.js";
-import { backlogReports } from "../backlog/reports.js";
-import type { BacklogTable } from "../backlog/table.js";
+import { Feeder } from "./backlog/feeder.js";
+import { backlogReports } from "./backlog/reports.js";
+import type { BacklogTable } from "./backlog/table.js";
 import { clockReports } from "./clock-reports.js";
 import {
   type Gone,

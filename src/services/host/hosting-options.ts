@@ -10,7 +10,7 @@ import type { WorkstreamsOptions } from "../../../machines/workstreams/requests.
 import { WORKSTREAMS_LIMITS } from "../../../machines/workstreams/workstreams.js";
 import { delay, delayOrNone, duration, known, oneOf, positiveInteger, record } from "../../option-checks.js";
 import { InvalidOptionError } from "../../errors.js";
-import type { TaskBacklog } from "../backlog/table.js";
+import type { TaskBacklog } from "./backlog/table.js";
 
 export interface HostingOptions {
   /**

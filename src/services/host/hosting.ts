@@ -18,7 +18,7 @@ import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
 import { onAbort } from "../../shared-listeners.js";
 import { timetable } from "../../timetable/timetable.js";
-import { partsOf } from "../backlog/table.js";
+import { partsOf } from "./backlog/table.js";
 import { Host } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";

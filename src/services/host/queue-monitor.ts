@@ -1,5 +1,5 @@
 /**
- * Logs that the task queue is nearly full, or that old tasks hold back a raised rate limit.
+ * Logs that the task queue is nearly full, that old tasks hold back a raised rate limit, or that the backlog is missing.
  *
  * The monitor reads the queue shortly after a decision, so an idle root reads nothing. Neither does one without a logger.
  */
@@ -22,6 +22,7 @@ export class QueueMonitor {
   readonly #askHealth: () => Promise<Outcome>;
   readonly #full: LogLimiter;
   readonly #rates: LogLimiter;
+  readonly #stranded: LogLimiter;
   /** Undefined without a logger, and after `close`. */
   #core: NodeCore | undefined;
   #timer: Timer | null = null;
@@ -36,6 +37,7 @@ export class QueueMonitor {
     this.#core = core?.options.logger === null ? undefined : core;
     this.#full = new LogLimiter(node.clock);
     this.#rates = new LogLimiter(node.clock);
+    this.#stranded = new LogLimiter(node.clock);
   }
 
   /** Call it after each decision. */
@@ -65,11 +67,15 @@ export class QueueMonitor {
   #report(health: TasksHealth): void {
     if (this.#core === undefined) return;
     const { log, path } = this.#core;
-    const { unfinished, tasksMax, oldRates } = health;
+    const { unfinished, tasksMax, oldRates, stranded } = health;
     this.#delayMs = Math.max(DELAY_MIN_MS, Math.ceil(unfinished * DELAY_PER_TASK_MS));
     if (isNearlyFull(health) && this.#full.admit() !== null) {
       const message = `${unfinished} tasks are unfinished, and new ones are rejected at ${tasksMax}: add workers, or raise tasksMax`;
       log.warn({ event: "tasks.nearlyFull", path, unfinished, tasksMax }, message);
+    }
+    if (stranded !== undefined && this.#stranded.admit() !== null) {
+      const message = `${stranded} tasks wait in a backlog that this root lacks: give the option backlog to every candidate`;
+      log.warn({ event: "backlog.missing", path, tasks: stranded }, message);
     }
     for (const { key, waiting, reason } of oldRates)
       if (this.#rates.admit(key) !== null) log.warn({ event: "tasks.oldRate", path, key, waiting }, reason);

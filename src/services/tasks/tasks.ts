@@ -15,7 +15,7 @@ import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, known, oneOf, record } from "../../option-checks.js";
-import { partsOf, type TaskBacklog } from "../backlog/table.js";
+import { partsOf, type TaskBacklog } from "../host/backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { text } from "../client/request-checks.js";

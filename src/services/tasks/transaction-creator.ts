@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { TaskWish } from "../../../machines/tasks/requests.js";
 import { sleep } from "../../async/sleep.js";
 import { InvalidOptionError } from "../../errors.js";
-import type { BacklogInbox } from "../backlog/table.js";
+import type { BacklogInbox } from "../host/backlog/table.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Task } from "./task-api.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -16,10 +16,12 @@ export class TransactionCreator {
   inbox: BacklogInbox | null = null;
   readonly #board: RemoteBoard;
   readonly #followed: FollowedTasks;
+  readonly #ended = new AbortController();
 
   constructor(board: RemoteBoard, followed: FollowedTasks) {
     this.#board = board;
     this.#followed = followed;
+    void board.node.ended.then(() => this.#ended.abort());
   }
 
   /** @throws InvalidOptionError before anything is written */
@@ -45,14 +47,11 @@ export class TransactionCreator {
 
   /** After a rollback there is no such task, and the result rejects with `UNKNOWN_TASK`. */
   async #result(id: string, type: string, key: string | null, hasEnded: () => Promise<boolean>): Promise<unknown> {
-    const { clock, node } = this.#board;
+    const { signal } = this.#ended;
     // During an outage the transaction's end is unknown, and the wait goes on for as long as the node does.
     const isOver = async (): Promise<boolean> => await hasEnded().catch(() => false);
-    const ended = new AbortController();
-    const forget = node.on("node.ended", () => ended.abort());
-    for (let pauseMs = POLL_MIN_MS; !ended.signal.aborted && !(await isOver()); pauseMs *= 2)
-      await sleep(clock, Math.min(pauseMs, POLL_MAX_MS), ended.signal);
-    forget();
+    for (let pauseMs = POLL_MIN_MS; !signal.aborted && !(await isOver()); pauseMs *= 2)
+      await sleep(this.#board.clock, Math.min(pauseMs, POLL_MAX_MS), signal);
     const found = key === null ? null : await this.#board.ask<"task.found">({ type: "task.find", key });
     return await this.#followed.waitFor(found?.id ?? id, {}, type);
   }

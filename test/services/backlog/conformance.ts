@@ -137,6 +137,16 @@ export function queueConformance(start: StartQueue): void {
     for (const [key, inputs] of starts) expect(inputs).toEqual([0, 10, 20, 30, 40].map((tens) => tens + key));
   });
 
+  it.for([{}, { limits: [{ key: "all", max: 1 }] }])("lets fair keys take turns, with %j", async (options) => {
+    const app = await open({});
+    const large = await createMany(app, { type: "mail", input: "large", fairKey: "large", ...options }, 30);
+    const small = await createMany(app, { type: "mail", input: "small", fairKey: "small", ...options }, 4);
+    const starts: unknown[] = [];
+    await app.tasks.work({ mail: ({ input }) => starts.push(input) });
+    await resultsOf([...large, ...small]);
+    expect(starts.lastIndexOf("small")).toBeLessThan(15);
+  });
+
   it("starts delayed tasks when they are due, and expires those that wait too long", async () => {
     const app = await open({ tasks: { mail: () => Date.now() } });
     const runAt = Date.now() + 150;

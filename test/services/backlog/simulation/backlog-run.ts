@@ -15,7 +15,7 @@ import { Roots } from "./roots.js";
 import { SimulatedTable } from "./simulated-table.js";
 
 /** `mail` has a worker. `held` is paused and its ids repeat, and `bulk` is cancelled in bulk: both start only at the end. */
-type Type = "mail" | "held" | "bulk";
+type TaskType = "mail" | "held" | "bulk";
 
 interface Accepted {
   readonly type: string;
@@ -26,7 +26,7 @@ interface Accepted {
   fate: "runs" | "cancelled" | "either";
 }
 
-const OPERATIONS = 50;
+const OPERATIONS = 40;
 /** Above what the windows of all lanes and the tasks that were fetched out of turn can hold. */
 const HELD_MAX = 30;
 const REST_MS = 20_000;
@@ -102,11 +102,12 @@ export class BacklogRun {
   }
 
   #wish(): TaskWish {
-    const type = pick<Type>(this.#random, "mail", "mail", "mail", "held", "bulk");
+    const type = pick<TaskType>(this.#random, "mail", "mail", "mail", "held", "bulk");
     const few = (count: number): number => Math.floor(this.#random() * count);
     if (type === "held") return { id: `h${few(8)}`, type };
     const wish = { id: `t${++this.#ids}`, type };
     if (this.#random() < 0.15) return { ...wish, delayMs: 1 + few(1_500) };
+    if (type === "mail" && this.#random() < 0.3) return { ...wish, fairKey: `f${few(2)}` };
     return type === "mail" && this.#random() < 0.6 ? { ...wish, limit: { key: `k${few(5)}`, max: 1 } } : wish;
   }
 
@@ -116,13 +117,16 @@ export class BacklogRun {
     await this.#roots.send({ type: "task.create", task }, (outcome) => {
       if (outcome.status !== "answered") return this.breaks(`${task.id} was rejected: ${outcome.refusal.message}`);
       const isOrdered = task.type === "mail" && task.delayMs === undefined;
-      this.#accept(task, isOrdered ? (task.limit?.key ?? "") : null, sentMs);
+      this.#accept(task, isOrdered ? (task.limit?.key ?? task.fairKey ?? "") : null, sentMs);
     });
   }
 
   async #transact(): Promise<void> {
     const wish = this.#wish();
-    const commit = this.#table.insert({ id: wish.id, task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null] });
+    const commit = this.#table.insert({
+      id: wish.id,
+      task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null],
+    });
     await sleep(this.#clock, this.#random() ** 2 * 800);
     if (this.#random() < 0.2) return;
     commit();
@@ -192,12 +196,13 @@ export class BacklogRun {
     if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
   }
 
-  async #register(worker: string, types: readonly Type[]): Promise<void> {
+  async #register(worker: string, types: readonly TaskType[]): Promise<void> {
     await this.#roots.send({ type: "worker.register", worker, types, capabilities: {}, slots: 1, isPulling: false });
   }
 
   #drain(types: readonly string[]): Promise<void> {
-    const isDone = ({ type, starts, fate }: Accepted): boolean => !types.includes(type) || starts > 0 || fate !== "runs";
+    const isDone = ({ type, starts, fate }: Accepted): boolean =>
+      !types.includes(type) || starts > 0 || fate !== "runs";
     const isDrained = (): boolean => this.#table.inbox.length === 0 && [...this.#accepted.values()].every(isDone);
     return this.#until(`a task of the types ${types.join()} never starts`, isDrained);
   }

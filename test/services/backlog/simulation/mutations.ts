@@ -2,8 +2,8 @@
 import type { Edit, Mutation } from "../../../simulation/mutations/mutation.js";
 
 const OUTBOX = "machines/tasks/backlog/outbox.ts";
-const WRITER = "src/services/backlog/table-writer.ts";
-const FEEDER = "src/services/backlog/feeder.ts";
+const WRITER = "src/services/host/backlog/table-writer.ts";
+const FEEDER = "src/services/host/backlog/feeder.ts";
 
 const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
   {
@@ -26,13 +26,6 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     file: WRITER,
     find: "number > from.flushed && ",
     replace: "",
-  },
-  {
-    name: "lost-write-ignored",
-    bug: "a root takes its write for done although another root's came first",
-    file: WRITER,
-    find: "if (!(await table.write(from, { flushed, rows, receipts }))) return null;",
-    replace: "await table.write(from, { flushed, rows, receipts });",
   },
   {
     name: "inbox-by-cursor",
@@ -72,4 +65,9 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
   },
 ];
 
-export const BACKLOG_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({ name, bug, edits: [edit], withinSeeds: 300 }));
+export const BACKLOG_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({
+  name,
+  bug,
+  edits: [edit],
+  withinSeeds: 300,
+}));

@@ -8,7 +8,7 @@ import {
 } from "../../../../machines/tasks/backlog/contract.js";
 import { sleep } from "../../../../src/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
-import type { BacklogTable, Position, TableChange, TableStatus } from "../../../../src/services/backlog/table.js";
+import type { BacklogTable, Position, TableChange, TableStatus } from "../../../../src/services/host/backlog/table.js";
 import type { Clock } from "../../../../src/time/clock.js";
 
 export class SimulatedTable implements BacklogTable {
@@ -41,6 +41,7 @@ export class SimulatedTable implements BacklogTable {
       !receipts.some(([lane, number]) => lane === row.lane && number === row.number);
     return this.#run(() => {
       if (from.flushed !== this.#flushed) return false;
+      if (rows.some(({ number }) => this.rows.some((row) => row.number === number))) throw new Error("duplicate key");
       this.#flushed = flushed;
       this.rows = [...this.rows.filter(stays), ...rows].toSorted(byNumber);
       this.inbox = this.inbox.filter(stays);

@@ -1,10 +1,10 @@
 /** Sends the feeder's requests to the task machine of the root's own process. */
-import type { Facts, Tables } from "../../../machines/state/log-machine.js";
-import type { BacklogFacts, FeederCalls, FeederRequest } from "../../../machines/tasks/backlog/contract.js";
-import type { Decide, Decided } from "../../log/decisions.js";
-import type { Clock } from "../../time/clock.js";
-import type { Outcome } from "../host/host-contract.js";
-import type { HostDecisions, With } from "../host/host-decisions.js";
+import type { Facts, Tables } from "../../../../machines/state/log-machine.js";
+import type { BacklogFacts, FeederCalls, FeederRequest } from "../../../../machines/tasks/backlog/contract.js";
+import type { Decide, Decided } from "../../../log/decisions.js";
+import type { Clock } from "../../../time/clock.js";
+import type { Outcome } from "../host-contract.js";
+import type { HostDecisions, With } from "../host-decisions.js";
 
 export interface MachinePort {
   readonly clock: Clock;

@@ -6,7 +6,7 @@
  *       late a former root's statement arrives.
  * BKW3. The position is read before the log confirms, so a table that does not fit the log is not a successor's work.
  */
-import type { Pending } from "../../../machines/tasks/backlog/contract.js";
+import type { Pending } from "../../../../machines/tasks/backlog/contract.js";
 import type { MachineCalls } from "./machine-calls.js";
 import type { BacklogTable, Position } from "./table.js";
 

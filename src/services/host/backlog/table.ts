@@ -6,9 +6,9 @@ import type {
   PageRead,
   Receipt,
   StoredRow,
-} from "../../../machines/tasks/backlog/contract.js";
-import type { TaskWish } from "../../../machines/tasks/requests.js";
-import { InvalidOptionError } from "../../errors.js";
+} from "../../../../machines/tasks/backlog/contract.js";
+import type { TaskWish } from "../../../../machines/tasks/requests.js";
+import { InvalidOptionError } from "../../../errors.js";
 
 export interface Position {
   /** The number of the last row that a root has written. It is negative while the rows are moved to the inbox. */

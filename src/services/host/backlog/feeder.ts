@@ -13,12 +13,12 @@ import {
   type Lookup,
   type StoredRow,
   type Taken,
-} from "../../../machines/tasks/backlog/contract.js";
-import type { TaskRequest } from "../../../machines/tasks/requests.js";
-import { SerialQueue } from "../../async/serial-queue.js";
-import { sleep } from "../../async/sleep.js";
-import type { Decide } from "../../log/decisions.js";
-import { codeOf } from "../../mishaps.js";
+} from "../../../../machines/tasks/backlog/contract.js";
+import type { TaskRequest } from "../../../../machines/tasks/requests.js";
+import { SerialQueue } from "../../../async/serial-queue.js";
+import { sleep } from "../../../async/sleep.js";
+import type { Decide } from "../../../log/decisions.js";
+import { codeOf } from "../../../mishaps.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import { TableWriter } from "./table-writer.js";
 import type { BacklogTable } from "./table.js";
@@ -33,7 +33,7 @@ export interface FeederPort extends MachinePort {
 }
 
 /** A client's request cannot be decided now, and the client is to send it again. */
-export class BacklogUnavailableError extends Error {
+class BacklogUnavailableError extends Error {
   readonly code = "BACKLOG_UNAVAILABLE";
 }
 
@@ -43,12 +43,12 @@ const POLL_MS = 250;
 const RETRY_MS = 500;
 /** Between two rounds, so that each has a batch to work on. A plan looks at every lane, so many lanes lengthen it. */
 const PAUSE_MS = 5;
-const PAUSE_PER_LANE_MS = 0.01;
+const PAUSE_PER_LANE_MS = 0.02;
 const ROWS_MAX = 500;
 /** How many batches of the inbox a list or a bulk operation reads first. */
 const INBOX_BATCHES_MAX = 20;
 
-const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [] };
+const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [], list: [] };
 
 export class Feeder {
   readonly #port: FeederPort;
@@ -108,12 +108,23 @@ export class Feeder {
     const lookUp = (): Lookup | null => this.#machine.peek({ type: "backlog.lookup", request, lease });
     const first = lookUp();
     if (first === null) return decide((decision) => decision);
+    const decideWith = (loaded: LoadedRows): Promise<Result> =>
+      decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts));
+    const unavailable = (error: unknown): never => this.#unavailable(error);
+    if (request.type === "task.list" || request.type === "task.latest")
+      return this.#loadList(first, lookUp).then(decideWith, unavailable);
     // BKF1: the queue is held until the decision is made, but not until it counts.
-    const loading = this.#serial.run(async () => {
-      const loaded = await this.#load(first, lookUp).catch((error: unknown) => this.#unavailable(error));
-      return [decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts))] as const;
-    });
+    const loading = this.#serial.run(
+      async () => [decideWith(await this.#load(first, lookUp).catch(unavailable))] as const,
+    );
     return loading.then(([deciding]) => deciding);
+  }
+
+  /** A page with a large offset takes long, and holds up no admission. */
+  async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
+    await this.#serial.run(() => this.#load(first, lookUp));
+    const read = lookUp()?.list ?? null;
+    return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
   }
 
   #unavailable(error: unknown): never {
@@ -138,7 +149,7 @@ export class Feeder {
       const pages = new Map<string, readonly StoredRow[]>();
       for (const [name, read] of lookup.pages) pages.set(name, await table.readPage(read));
       const heads = lookup.heads.length === 0 ? [] : await table.readLanes(lookup.heads);
-      return { ...indexed(found), pages, heads };
+      return { ...indexed(found), pages, heads, list: [] };
     }
   }
 

@@ -1,8 +1,8 @@
 /** Tells operators of trouble with the backlog. */
-import { textOf, toError } from "../../mishaps.js";
-import { coreOf } from "../../node/core/endpoint-core.js";
-import type { Node } from "../../node/node.js";
-import { LogLimiter } from "../host/log-limiter.js";
+import { textOf, toError } from "../../../mishaps.js";
+import { coreOf } from "../../../node/core/endpoint-core.js";
+import type { Node } from "../../../node/node.js";
+import { LogLimiter } from "../log-limiter.js";
 import type { FeederPort } from "./feeder.js";
 
 export function backlogReports(node: Node): Pick<FeederPort, "failed" | "rebuilt"> {
