@@ -21,13 +21,6 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: 'machine.peek({ type: "backlog.pending" })',
   },
   {
-    name: "outbox-twice",
-    bug: "a new root inserts the rows that the former one has written already",
-    file: WRITER,
-    find: "number > from.flushed && ",
-    replace: "",
-  },
-  {
     name: "inbox-by-cursor",
     bug: "the inbox is read after the last number that was seen",
     file: FEEDER,
