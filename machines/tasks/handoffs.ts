@@ -98,7 +98,9 @@ export function readHeld(board: Board, { source, after }: RequestOf<"handoff.rea
     if (bytes > PAGE_BYTES_MAX) return { type: "handoff.results", results, last, hasMore: true };
     const result = resultOf(board, id as string);
     results.push(result);
-    bytes += RESULT_BYTES + weigh(result);
+    const resultBytes = RESULT_BYTES + weigh(result);
+    bytes += resultBytes;
+    board.count(resultBytes); // ends a batch of reads
     last = Number(number);
   }
   return { type: "handoff.results", results, last, hasMore: false };

@@ -4,10 +4,12 @@
  */
 import { weigh } from "../../../machines/tasks/board.js";
 import type { HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
+import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
+import { BatchedReads } from "./batched-reads.js";
 import type { BoardLine } from "./board-line.js";
 import { reasonOf, type RemoteBoard } from "./task-board.js";
 import { shortText } from "./task-values.js";
@@ -37,10 +39,12 @@ const RETRY_MS = 1_000;
 
 export class HeldTasks {
   readonly #board: RemoteBoard;
+  readonly #reads: BatchedReads;
   readonly #watches = new Map<string, Watch>();
 
   constructor(board: RemoteBoard) {
     this.#board = board;
+    this.#reads = new BatchedReads(board);
   }
 
   /** @throws NotHostedError; RequestRefusedError if the root is too old */
@@ -126,7 +130,8 @@ export class HeldTasks {
         lease.signal.throwIfAborted();
         watch.isDue = false;
         while (repeats.size > 0) await line.propose({ type: "handoff.offer", tasks: takeSome(repeats) }, signal);
-        const page = await this.#board.ask<"handoff.results">({ type: "handoff.read", source, after }, signal);
+        const read = this.#reads.ask<"handoff.results">({ type: "handoff.read", source, after });
+        const page = await unlessAborted(read, signal);
         await listener.results(page.results);
         after = page.last;
         if (page.hasMore) continue;
