@@ -5,6 +5,7 @@
  * HTK1. A start or an end takes effect once: `handoff sources` has the last number of each that was taken.
  * HTK2. A task is not forgotten before its source has released it.
  * HTK3. A start that was cancelled before it arrived creates no task: `handoff cancels` has its id until then.
+ * HTK4. A log that has lost a confirmed start or end takes no later one, which would make it skip the repeated one.
  */
 import { pullToEnd } from "./backlog/intake.js";
 import { rowById } from "./backlog/outbox.js";
@@ -29,8 +30,9 @@ const CANCELS = "handoff cancels";
 /** What a result takes in a page besides its value, roughly. */
 const RESULT_BYTES = 150;
 
-export function startHeld(board: Board, { source, starts }: RequestOf<"handoff.start">): TaskOutcome {
+export function startHeld(board: Board, { source, starts, confirmed = 0 }: RequestOf<"handoff.start">): TaskOutcome {
   const [started, ended] = sourceOf(board, source);
+  if (started < confirmed) return { type: "handoff.taken", through: started }; // HTK4
   let through = started;
   for (const start of starts) {
     if (start.sequence <= through) continue; // HTK1
@@ -56,8 +58,9 @@ function startOne(board: Board, source: string, { task, refusal: given }: HeldTa
   return null;
 }
 
-export function endHeld(board: Board, { source, ends }: RequestOf<"handoff.end">): TaskOutcome {
+export function endHeld(board: Board, { source, ends, confirmed = 0 }: RequestOf<"handoff.end">): TaskOutcome {
   const [started, ended] = sourceOf(board, source);
+  if (ended < confirmed) return { type: "handoff.taken", through: ended }; // HTK4
   let through = ended;
   for (const end of ends) {
     if (end.sequence <= through) continue; // HTK1
@@ -91,11 +94,12 @@ export function offerAgain(board: Board, { tasks }: RequestOf<"handoff.offer">):
 }
 
 export function readHeld(board: Board, { source, after }: RequestOf<"handoff.read">): TaskOutcome {
+  const [started] = sourceOf(board, source);
   const results: HeldTaskResult[] = [];
   let [last, bytes] = [after, 0];
   for (const [number, id] of board.entries(`held ${source}`)) {
     if (Number(number) <= after) continue;
-    if (bytes > PAGE_BYTES_MAX) return { type: "handoff.results", results, last, hasMore: true };
+    if (bytes > PAGE_BYTES_MAX) return { type: "handoff.results", results, started, last, hasMore: true };
     const result = resultOf(board, id as string);
     results.push(result);
     const resultBytes = RESULT_BYTES + weigh(result);
@@ -103,7 +107,7 @@ export function readHeld(board: Board, { source, after }: RequestOf<"handoff.rea
     board.count(resultBytes); // ends a batch of reads
     last = Number(number);
   }
-  return { type: "handoff.results", results, last, hasMore: false };
+  return { type: "handoff.results", results, started, last, hasMore: false };
 }
 
 function resultOf(board: Board, id: string): HeldTaskResult {

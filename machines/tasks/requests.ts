@@ -262,8 +262,8 @@ export type TaskRequest =
   /** The answer to the notice of this name. */
   | { readonly type: "worker.doubted" }
   /** See `handoffs.ts`. */
-  | { readonly type: "handoff.start"; readonly source: string; readonly starts: readonly HeldTaskStart[] }
-  | { readonly type: "handoff.end"; readonly source: string; readonly ends: readonly HeldTaskEnd[] }
+  | ({ readonly type: "handoff.start"; readonly starts: readonly HeldTaskStart[] } & HeldSender)
+  | ({ readonly type: "handoff.end"; readonly ends: readonly HeldTaskEnd[] } & HeldSender)
   | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
   /** Lists those of the tasks that have ended again, as the latest results. */
   | { readonly type: "handoff.offer"; readonly tasks: readonly string[] }
@@ -280,6 +280,13 @@ export type TaskRequest =
       /** Has the client told when there is more, if there is nothing. */
       readonly isWaiting: boolean;
     };
+
+/** The shard that sends starts or ends. */
+export interface HeldSender {
+  readonly source: string;
+  /** The last sequence number of that sort which a root has confirmed to it. */
+  readonly confirmed?: number;
+}
 
 /** One attempt at a task, as its worker is told. */
 export interface Assignment {
@@ -388,6 +395,8 @@ export type TaskAnswer =
   | {
       readonly type: "handoff.results";
       readonly results: readonly HeldTaskResult[];
+      /** The number of the source's last start that was taken. */
+      readonly started: number;
       readonly last: number;
       readonly hasMore: boolean;
     }

@@ -1,5 +1,5 @@
 /** Connects a shard to the root's task queue, which holds the tasks of the shard's actors. */
-import type { HeldTaskResult, HeldTaskStart, TaskWish } from "../../../machines/tasks/requests.js";
+import type { HeldSender, HeldTaskResult, HeldTaskStart, TaskWish } from "../../../machines/tasks/requests.js";
 import { RequestRefusedError, TaskFailedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf, type Measured } from "../../node/options/instruments.js";
@@ -23,6 +23,8 @@ export class TaskChannel implements HandoffChannel {
   readonly #tasks: HeldTasks;
   /** The spans of the starts that the root has not confirmed, so that a start which is sent again has only one. */
   readonly #spans = new Map<string, Measured>();
+  /** The last sequence numbers that a root has confirmed. */
+  readonly #confirmed = { starts: 0, ends: 0 };
 
   constructor(node: Endpoint, kind: string, holder: HandoffHolder) {
     this.#node = node;
@@ -33,7 +35,7 @@ export class TaskChannel implements HandoffChannel {
 
   async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
     const requests = starts.map((start) => this.#requestOf(start));
-    const through = await this.#tasks.start(this.#holder.source, requests, signal);
+    const through = await this.#send("starts", (sender) => this.#tasks.start(sender, requests, signal));
     for (const { sequence, id } of starts) {
       if (sequence > through) break;
       this.#spans.get(id)?.end({ status: "completed" });
@@ -44,7 +46,7 @@ export class TaskChannel implements HandoffChannel {
 
   end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
     const requests = ends.map(({ sequence, id, isCancel }) => ({ sequence, task: id, isCancel }));
-    return this.#tasks.end(this.#holder.source, requests, signal);
+    return this.#send("ends", (sender) => this.#tasks.end(sender, requests, signal));
   }
 
   watch(signal: AbortSignal): void {
@@ -52,6 +54,8 @@ export class TaskChannel implements HandoffChannel {
     const listener = {
       results: (results: readonly HeldTaskResult[]) => holder.offer(results.map(toResult)),
       caughtUp: () => holder.caughtUp(),
+      lastStarted: () => this.#confirmed.starts,
+      lost: () => holder.lost(),
       failed: (error: unknown) => holder.failed(error),
     };
     this.#tasks.watch(holder.source, listener, signal);
@@ -59,6 +63,14 @@ export class TaskChannel implements HandoffChannel {
 
   repeat(id: string): void {
     this.#tasks.repeat(this.#holder.source, id);
+  }
+
+  async #send(queue: "starts" | "ends", send: (sender: HeldSender) => Promise<number>): Promise<number> {
+    const confirmed = this.#confirmed[queue];
+    const through = await send({ source: this.#holder.source, confirmed });
+    if (through < confirmed) this.#holder.lost();
+    this.#confirmed[queue] = Math.max(this.#confirmed[queue], through);
+    return through;
   }
 
   #requestOf(start: HandoffStart): HeldTaskStart {

@@ -42,6 +42,8 @@ export interface HandoffHolder {
   caughtUp(): void;
   /** Results cannot be read at present. */
   failed(error: unknown): void;
+  /** The service has lost starts or ends that it had confirmed. */
+  lost(): void;
 }
 
 /**

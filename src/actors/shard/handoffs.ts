@@ -192,6 +192,17 @@ class Service implements HandoffHolder {
     observer.incident?.(text);
   }
 
+  /** The shard's next owner delivers again what the stored outbox has: everything, if both went back together. */
+  lost(): void {
+    const { kind, store, logger, observer, hasEnded } = this.#context;
+    if (hasEnded) return;
+    const reason = `the root's log has lost starts or cancels of the ${this.#type}s of ${kind.name}`;
+    const text = `${reason}; those that are still in the outbox are repeated, and an actor whose ${this.#type} stays unknown waits until it leaves its state`;
+    logger.error({ event: "actor.handoffsLost", kind: kind.name, shard: store.shard }, text);
+    observer.incident?.(text);
+    this.#context.end("failed", reason);
+  }
+
   #ask({ id, actor }: HandoffRef, result: HandoffResult | undefined): Promise<boolean | null> {
     return new Promise((answer) =>
       this.#port.post(actor, { type: "handoff", service: this.#type, id, result, answer }),

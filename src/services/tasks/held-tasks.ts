@@ -3,7 +3,7 @@
  * single task: the root notifies it that a source has results, and it reads them a page at a time.
  */
 import { weigh } from "../../../machines/tasks/board.js";
-import type { HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
+import type { HeldSender, HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
@@ -19,6 +19,10 @@ export interface HeldTasksListener {
   results(results: readonly HeldTaskResult[]): Promise<void>;
   /** All results that the root had have been passed on. */
   caughtUp(): void;
+  /** The number of the last start that a root has confirmed. */
+  lastStarted(): number;
+  /** The root no longer has that start. */
+  lost(): void;
   /** The watch goes on after a pause. */
   failed(error: unknown): void;
 }
@@ -59,26 +63,26 @@ export class HeldTasks {
   }
 
   /** Sends the first of the starts, and returns the last sequence number that the root has taken. */
-  async start(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<number> {
+  async start(sender: HeldSender, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<number> {
     let bytes = 0;
     const starts = all.filter(({ task }, place) => (bytes += weigh(task)) <= REQUEST_BYTES || place === 0);
     try {
-      return (await this.#board.insist<"handoff.taken">({ type: "handoff.start", source, starts }, signal)).through;
+      return (await this.#board.insist<"handoff.taken">({ type: "handoff.start", ...sender, starts }, signal)).through;
     } catch (error) {
       const [first] = starts;
       if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
       const rest = starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)];
-      return await this.start(source, rest, signal);
+      return await this.start(sender, rest, signal);
     }
   }
 
   /** Returns the last sequence number that the root has taken. */
-  async end(source: string, ends: readonly HeldTaskEnd[], signal: AbortSignal): Promise<number> {
+  async end(sender: HeldSender, ends: readonly HeldTaskEnd[], signal: AbortSignal): Promise<number> {
     try {
-      return (await this.#board.insist<"handoff.taken">({ type: "handoff.end", source, ends }, signal)).through;
+      return (await this.#board.insist<"handoff.taken">({ type: "handoff.end", ...sender, ends }, signal)).through;
     } catch (error) {
       if (!isTooLarge(error) || ends.length <= 1) throw error;
-      return await this.end(source, ends.slice(0, ends.length / 2), signal);
+      return await this.end(sender, ends.slice(0, ends.length / 2), signal);
     }
   }
 
@@ -130,8 +134,10 @@ export class HeldTasks {
         lease.signal.throwIfAborted();
         watch.isDue = false;
         while (repeats.size > 0) await line.propose({ type: "handoff.offer", tasks: takeSome(repeats) }, signal);
+        const lastStarted = listener.lastStarted();
         const read = this.#reads.ask<"handoff.results">({ type: "handoff.read", source, after });
         const page = await unlessAborted(read, signal);
+        if (page.started < lastStarted) listener.lost();
         await listener.results(page.results);
         after = page.last;
         if (page.hasMore) continue;
