@@ -12,9 +12,9 @@ const RELEASE = [
   "test/examples/**/*.test.ts",
   "test/gateway/page.test.ts",
   "test/{nats,postgres}/app.test.ts",
-  "test/postgres/orms.test.ts",
+  "test/postgres/{backlog,dead-replicas,orms}.test.ts",
   "test/cli/application.test.ts",
-  "test/compat/{previous-examples,rolling-deploy,stored-data,surface}.test.ts",
+  "test/compat/{actor-history,backlog,older-actor-hosts,previous-examples,rolling-deploy,stored-data,surface}.test.ts",
   "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
 ];
 

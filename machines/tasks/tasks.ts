@@ -169,8 +169,6 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
       return { type: "task.found", id: idOfKey(board, request.key) ?? rowByKey(board, request.key)?.id ?? null };
     case "task.block":
       return reportBlocker(board, request);
-    case "worker.block":
-      return reportWorkerBlocker(board, request);
     case "task.list":
     case "task.latest":
       return listTasks(board, request);
@@ -182,6 +180,21 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
       return { type: "task.counted", stats: statsOf(board) };
     case "task.health":
       return { type: "task.health", health: healthOf(board) };
+    case "trail.read":
+      return readTrail(board, request);
+    case "trail.confirm":
+      return confirmTrail(board, request);
+    default:
+      return ofWorkerOrHolder(board, request);
+  }
+}
+
+type OfWorkerOrHolder = Extract<TaskRequest, { readonly type: `worker.${string}` | `handoff.${string}` }>;
+
+function ofWorkerOrHolder(board: Board, request: OfWorkerOrHolder | OfTask): TaskOutcome {
+  switch (request.type) {
+    case "worker.block":
+      return reportWorkerBlocker(board, request);
     case "worker.register":
       return addWorker(board, request);
     case "worker.update":
@@ -205,10 +218,6 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
       return offerAgain(board, request);
     case "handoff.read":
       return readHeld(board, request);
-    case "trail.read":
-      return readTrail(board, request);
-    case "trail.confirm":
-      return confirmTrail(board, request);
     default:
       return ofTask(board, request);
   }
