@@ -3,6 +3,8 @@
  *
  * HWC1. A run begins only if its actor waits for it after the run was stored. So a start that is repeated after the
  *       release, even by a former owner and after the run's deletion, runs nothing. Nor does one that its cancel overtook.
+ * HWC2. A former owner, which cannot ask the actor, deletes the pending run: the cancel may have come before it. An owner
+ *       that finds its pending run deleted repeats the start.
  */
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { withDeadline } from "../../async/deadline.js";
@@ -104,8 +106,12 @@ export class WorkflowChannel implements HandoffChannel {
       variables: () => (declared ? this.#validated(() => variablesOf(declared, input)) : Promise.resolve(input ?? {})),
     });
     if (pending === null) return;
-    if (await this.#holder.isAwaited(start)) await runs.begin(pending); // HWC1
-    else await runs.discard(pending);
+    const isAwaited = await this.#holder.isAwaited(start).catch(async (error: unknown) => {
+      await runs.discard(pending); // HWC2
+      throw error;
+    });
+    if (!isAwaited) return await runs.discard(pending); // HWC1
+    if (!(await runs.begin(pending))) throw new Error(`the run ${start.id} was discarded by a former owner`); // HWC2
   }
 
   async #resultOf(state: WorkflowState): Promise<HandoffResult> {

@@ -85,17 +85,20 @@ export class HeldRuns {
     return await (instrumentsOf(node)?.around(runActivity(node.path, wish), store) ?? store(null));
   }
 
-  /** Lets the steps run. A run that was refused ends instead. */
-  async begin({ id, createdMs }: PendingRun): Promise<void> {
+  /** Lets the steps run. A run that was refused ends instead. Returns false if the run was discarded meanwhile. */
+  async begin({ id, createdMs }: PendingRun): Promise<boolean> {
     const by = this.#orchestrator.node.path;
+    let isStored = false;
     await this.#change(id, (run) => {
-      if (run.status !== "pending" || run.summary.createdMs !== createdMs) return false;
+      isStored = run.summary.createdMs === createdMs;
+      if (run.status !== "pending" || !isStored) return false;
       const refusal = refusalOf({ ...run.summary, context: run.plan.context });
       return refusal === undefined ? begin(run, by) : cancel(run, { by, reason: refusal.message }) === null;
     });
+    return isStored;
   }
 
-  /** Deletes a run that was never wanted, unless it has changed. */
+  /** Deletes a run that is not known to be wanted, unless it has changed. */
   async discard({ id }: PendingRun): Promise<void> {
     await this.#orchestrator.state.delete(id, 1);
   }

@@ -16,8 +16,8 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     "handoff-begun-unasked",
     "a run begins although its actor no longer waits",
     "src/actors/handoffs/workflow-channel.ts",
-    "await this.#holder.isAwaited(start)",
-    "true",
+    "this.#holder.isAwaited(start)",
+    "Promise.resolve(true)",
   ],
   [
     "handoff-cancel-overtakes",
