@@ -6,6 +6,7 @@ import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
 
 /** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples, installations and upgrades. */
 const RELEASE = [
+  "test/compat/without-stacks.test.ts",
   "test/benchmarks/smoke.test.ts",
   "test/**/mutation-runs.test.ts",
   "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",

@@ -9,13 +9,13 @@ import { execFileSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { entryPointsOf, importAll } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { BACKLOG_FORMATS } from "./stored-backlog.js";
 import { ACTOR_FORMATS, dataFolder, type Origin } from "./stored-formats.js";
 import { HANDOFF_FORMATS } from "./stored-handoffs.js";
 import { HISTORY_FORMATS } from "./stored-history.js";
 import { TRANSACTION_FORMATS } from "./stored-transactions.js";
+import { importWithoutStacks } from "./without-stacks.js";
 
 const [name = ""] = process.argv.slice(2);
 if (!/^\w[\w.-]*$/.test(name)) throw new Error("usage: npx tsx test/compat/freeze-actors.ts NAME");
@@ -32,8 +32,7 @@ const samples =
   "actors";
 const frozen = fileURLToPath(new URL(`frozen-${samples}/${name}`, import.meta.url));
 await mkdir(frozen); // It fails if the name is taken: frozen data is never written again.
-Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.
-const api = await importAll(entryPointsOf(fileURLToPath(new URL("../..", import.meta.url))));
+const api = await importWithoutStacks(fileURLToPath(new URL("../..", import.meta.url)));
 await using _ = { [Symbol.asyncDispose]: stopPostgres };
 for (const [engine, format] of Object.entries(FORMATS[samples])) {
   await using data = await dataFolder();

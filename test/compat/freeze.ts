@@ -6,10 +6,10 @@ import { execFileSync } from "node:child_process";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT, temporaryFolder } from "../package/user-shell.js";
-import { entryPointsOf, importAll } from "./entry-points.js";
 import { stopPostgres } from "./postgres-dumps.js";
 import { dataFolder, type Origin, STORED_FORMATS } from "./stored-formats.js";
 import { listSurface } from "./surface.js";
+import { importWithoutStacks } from "./without-stacks.js";
 
 const [revision = ""] = process.argv.slice(2);
 if (!/^\w[\w.-]*$/.test(revision)) throw new Error("usage: npm run compat:freeze -- TAG_OR_COMMIT");
@@ -28,8 +28,7 @@ const frozen = join(ROOT, "test/compat/frozen", revision);
 await mkdir(frozen, { recursive: true });
 await writeFile(join(frozen, "surface.txt"), await listSurface(checkout.folder));
 
-const api = await importAll(entryPointsOf(checkout.folder));
-Error.stackTraceLimit = 0; // Stored errors would name this machine's folders.
+const api = await importWithoutStacks(checkout.folder);
 await using _ = { [Symbol.asyncDispose]: stopPostgres };
 for (const [name, format] of Object.entries(STORED_FORMATS)) {
   await using data = await dataFolder();
