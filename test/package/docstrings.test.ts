@@ -24,7 +24,7 @@ import { HandoffProtocol, parallel, postgresState, sequential, serveSteps, varia
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "fractal-tree/services";
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
-import { actorKind, actorLogNames, actors, logActors, postgresActors } from "fractal-tree/actors";
+import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
 import { startApp } from "fractal-tree/app";
 import { postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { SkippingClock } from "fractal-tree/testing";
