@@ -5,6 +5,7 @@
  */
 import { types } from "node:util";
 import type { AnyEventObject } from "xstate";
+import type { StoredError } from "../../../machines/state/stored-error.js";
 import { propertyOf } from "../../mishaps.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
 import { toStoredError } from "../../protocol/stored-error.js";
@@ -54,9 +55,19 @@ function typeOnly({ type }: AnyEventObject, omitted: Omission): EncodedEvent {
 function asData(event: AnyEventObject): AnyEventObject {
   const { type, error, snapshot } = event;
   if (type.startsWith("xstate.error.") && (error instanceof Error || types.isNativeError(error)))
-    return { ...event, error: toStoredError(error) };
+    return { ...event, error: withoutStacks(toStoredError(error)) };
   if (!type.startsWith("xstate.snapshot.")) return event;
   return { type, snapshot: { status: propertyOf(snapshot, "status"), context: propertyOf(snapshot, "context") } };
+}
+
+/** A stack names the host's folders, and a history is kept for long and shown to users. */
+function withoutStacks(error: StoredError): unknown {
+  // Causes and parts have stacks too, and so do the details if a cause is itself a stored error.
+  return JSON.parse(JSON.stringify(error, (key, value: unknown) => (isStack(key, value) ? undefined : value)));
+}
+
+function isStack(key: string, value: unknown): boolean {
+  return key === "stack" && typeof value === "string";
 }
 
 function redacted(event: AnyEventObject, redact: Redact): AnyEventObject | Omission {
