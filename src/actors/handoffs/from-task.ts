@@ -46,6 +46,7 @@ export function fromTask<Input, Result>(
   return handoffLogic({
     type: "task",
     name: task.name,
+    output: task.output,
     prepare: (input): TaskWish => {
       checkInputNow(`the task ${task.name}`, task.input, input);
       return wishFor(task, input, optionsFor(options, input));

@@ -1,4 +1,5 @@
 /** Actor logic whose work a task or a workflow run does. The runtime recognises it, and never starts it as a promise. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { type AnyActorLogic, type AnyStateNode, fromPromise, type PromiseActorLogic } from "xstate";
 import { WrongStateError } from "../../errors.js";
 import { isMachine } from "../../statechart/describe.js";
@@ -11,6 +12,8 @@ export interface HandoffSpec {
   readonly type: HandoffType;
   /** Of the task type or the workflow. */
   readonly name: string;
+  /** The schema of the result, if the declaration has one. */
+  readonly output: StandardSchemaV1 | null;
   /** Checks the input within the step, and returns the plain data that the start carries. */
   prepare(input: unknown): unknown;
 }

@@ -1,6 +1,7 @@
-/** Makes the stand-in of a task or workflow behave as the real one does: it checks its input, and wraps its errors. */
+/** Makes the stand-in of a task or workflow behave as the real one does: it checks its input and result, and wraps its errors. */
 import { type HandoffSpec, handoffSpecOf } from "../../actors/kind/handoff-logic.js";
 import { ExecutionError, InvalidOptionError, TaskFailedError } from "../../errors.js";
+import { describeIssues } from "../../node/options/schema-issues.js";
 import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
 import type { InvocationOutcome, StandIn } from "../../statechart/model/stand-ins.js";
 
@@ -21,7 +22,23 @@ export function asDelivered(
       outcomes,
       `a list of { output } and { error }, since a ${spec.type} sends no events`,
     );
-  return outcomes.map((outcome) => ("error" in outcome ? { error: wrapped(spec, outcome.error) } : outcome));
+  return outcomes.map((outcome) => {
+    if ("error" in outcome) return { error: wrapped(spec, outcome.error) };
+    return "output" in outcome ? { output: validated(name, spec, outcome.output) } : outcome;
+  });
+}
+
+/** The model cannot wait for an asynchronous schema, and then takes the output as it is. @throws InvalidOptionError */
+function validated(invocation: string, { type, name, output: schema }: HandoffSpec, output: unknown): unknown {
+  const result = schema?.["~standard"].validate(output);
+  if (result === undefined) return output;
+  if ("then" in result) {
+    void result.then(undefined, () => {});
+    return output;
+  }
+  if (result.issues === undefined) return result.value;
+  const rule = `a valid result of the ${type} ${name} (${describeIssues(result.issues)})`;
+  throw new InvalidOptionError(`an output of invocations.${invocation}`, output, rule);
 }
 
 function wrapped({ type, name }: HandoffSpec, thrown: unknown): unknown {

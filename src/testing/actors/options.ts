@@ -37,7 +37,8 @@ export interface ActorTestOptions<Machine extends AnyStateMachine = AnyStateMach
    * retried, and pauses the actor after the last attempt. `attempt` counts from 1, and goes on after `resume`.
    *
    * For `fromTask` and `fromWorkflow`, `error` is what the handler or step throws in its last attempt. The machine gets it
-   * wrapped as in production, so that `taskFailureOf` and `failureOf` read it.
+   * wrapped as in production, so that `taskFailureOf` and `failureOf` read it. `output` is what the handler or workflow
+   * returns. It must pass the output schema, and the machine gets the parsed value.
    */
   readonly invocations?: Readonly<
     Record<string, readonly InvocationOutcome[] | ((input: never, attempt: number) => readonly InvocationOutcome[])>

@@ -189,6 +189,32 @@ describe("bad input", () => {
     await expect(testActor(orderKind(String), options)).rejects.toThrow(/valid for the task checked/);
   });
 
+  const counted = operation({ input: z.void(), output: z.object({ count: z.string().transform(Number) }) });
+  it.each([
+    ["task", fromTask(task("count", counted))],
+    [
+      "workflow",
+      fromWorkflow(
+        workflow("count", counted)
+          .sleep("wait", 1)
+          .returns(() => ({ count: "5" })),
+      ),
+    ],
+  ])("checks and parses the output of a %s in testActor", async (type, src) => {
+    const onDone = {
+      target: "over",
+      guard: ({ event }: { event: { output: { count: unknown } } }) => event.output.count === 5,
+    };
+    const states = { counting: { invoke: { src: "count", onDone } }, over: {} };
+    const kind = actorKind(
+      "counter",
+      createMachine({ initial: "counting", states } as never, { actors: { count: src } }),
+    );
+    const withOutput = (output: unknown) => testActor(kind, { invocations: { count: [{ output }] }, faults: [] });
+    await expect(withOutput("wrong")).rejects.toThrow(`invocations.count must be a valid result of the ${type} count`);
+    expect((await withOutput({ count: "5" })).unreached).toEqual([]);
+  });
+
   it("takes onError for an input that the root refuses", async () => {
     const { context } = await (await startShop()).send("task", "x".repeat(100_000));
     expect(context["outcome"]).toMatch(/RequestRefusedError.*bytes/);
