@@ -125,3 +125,18 @@ const DEMOS: Commands = {
 
 /** By the heading under which the help lists them. */
 export const SECTIONS: Readonly<Record<string, Commands>> = { See: SEEING, Operate: OPERATING, Demos: DEMOS };
+
+/** The command that operates on each thing, by words that users try for it. Some of these words name demos. */
+const OPERATED_BY: ReadonlyMap<string, string> = new Map([
+  ...["actor", "task", "run", "schedule", "machine"].map((name) => [`${name}s`, name] as const),
+  ["workflow", "run"],
+  ["workflows", "run"],
+]);
+
+/** Returns what to append to a usage error of the command `word`; empty if no other command is likely to be meant. */
+export function suggestionFor(word: string): string {
+  const meant = OPERATED_BY.get(word);
+  if (meant === undefined) return "";
+  const demo = word in DEMOS ? `'${word}' is a demo. ` : "";
+  return `. ${demo}Did you mean 'fractal-tree ${meant}'?`;
+}

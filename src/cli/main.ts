@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { codeOf, textOf } from "../mishaps.js";
 import { redactSecrets } from "../text-input.js";
-import { SECTIONS } from "./commands.js";
+import { SECTIONS, suggestionFor } from "./commands.js";
 import { parseOptions, UsageError } from "./usage.js";
 
 const USAGE = "usage: fractal-tree COMMAND [options] | --help | --version";
@@ -40,7 +40,8 @@ function ownVersion(): string {
 }
 
 function failed(error: unknown): number {
-  const message = redactSecrets(textOf(error));
+  const isUnknown = error instanceof UsageError && /^(?:Unknown|Unexpected) /.test(error.message);
+  const message = redactSecrets(textOf(error)) + (isUnknown ? suggestionFor(process.argv[2] ?? "") : "");
   // The arguments may be the very ones that could not be parsed.
   if (process.argv.includes("--json")) console.log(JSON.stringify({ error: { code: codeOf(error), message } }));
   if (error instanceof UsageError) {

@@ -1,5 +1,5 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
-import { StateManagerError } from "../errors.js";
+import { StateManagerError, WaitTimeoutError } from "../errors.js";
 import { Connections } from "../postgres/connections.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../postgres/session.js";
@@ -117,6 +117,12 @@ export async function usesNats(storage: Storage, hasAddress: boolean, timeoutMs:
   );
   if (hasAddress || !isOnNats) return isOnNats;
   throw new StateManagerError("the replicas have the option nats", "give that address by --servers or NATS_URL");
+}
+
+/** Replaces the client's message for a root that has never answered, which is about trees and NATS permissions. */
+export function rewordSilence(error: unknown, timeoutMs: number): void {
+  if (error instanceof WaitTimeoutError && error.message.includes("has never answered"))
+    error.message = `no replica has answered within ${timeoutMs} ms`;
 }
 
 /** What to check if the root does not answer. */

@@ -43,3 +43,8 @@ function explained<Parsed>(usage: string, parse: () => Parsed): Parsed {
     throw new UsageError(message, usage);
   }
 }
+
+/** Returns the flag for a parameter: `--waits-for` for `waitsFor`. */
+export function flagOf(parameter: string): string {
+  return `--${parameter.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}

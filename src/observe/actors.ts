@@ -124,6 +124,18 @@ export const ACTOR_ACTIONS = {
     },
   ),
 
+  "actor.delete": serviceAction(
+    { ...ACTOR, reason: param.optional(param.text) },
+    {
+      // Not `existing`: an actor whose snapshot cannot be read must be deletable.
+      check: (source, { kind }) => ifHosted(source, kind, (handle) => handle.list({ ...source.within, limit: 1 })),
+      async run(source, { kind, id }) {
+        if (await handleOf(source, kind).delete(id, source.within)) return { effect: `${kind} ${id} is deleted` };
+        throw new WrongStateError(`there is no ${kind} ${id}`);
+      },
+    },
+  ),
+
   "actor.resume": serviceAction(
     { ...ACTOR, discard: param.optional(param.flag, false), reason: param.optional(param.text) },
     {

@@ -1,6 +1,6 @@
 /** `fractal-tree actor` and `machine` against a tree on a real server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { assign, createMachine, fromPromise } from "xstate";
+import { assign, createMachine, fromCallback, fromPromise } from "xstate";
 import { actorKind, actors, sendToActor } from "../../src/actors.js";
 import { checkActors } from "../../src/cli/doctor/actors.js";
 import { createNode, type Node, type Transport } from "../../src/index.js";
@@ -43,21 +43,25 @@ const fail = assign(() => {
 });
 const parcel = actorKind(
   "parcel",
-  createMachine({
-    initial: "open",
-    output: "delivered",
-    on: {
-      poison: { actions: sendToActor("parcel", "receiver", { type: "bad" }) },
-      bad: { actions: fail },
-      stray: { actions: sendToActor("parcel", "nobody", { type: "hello" }) },
-      deliver: ".delivered",
+  createMachine(
+    {
+      initial: "open",
+      output: "delivered",
+      on: {
+        poison: { actions: sendToActor("parcel", "receiver", { type: "bad" }) },
+        bad: { actions: fail },
+        stray: { actions: sendToActor("parcel", "nobody", { type: "hello" }) },
+        deliver: ".delivered",
+      },
+      states: {
+        open: { on: { seal: "sealing", weigh: "weighing" } },
+        weighing: { invoke: { id: "scale", src: "scale" } },
+        sealing: { after: { 1: { actions: fail } } },
+        delivered: { type: "final" },
+      },
     },
-    states: {
-      open: { on: { seal: "sealing" } },
-      sealing: { after: { 1: { actions: fail } } },
-      delivered: { type: "final" },
-    },
-  }),
+    { actors: { scale: fromCallback(() => {}) } },
+  ),
   { retry: { maxAttempts: 1 } },
 );
 const WAIT = { timeoutMs: PATIENCE_MS };
@@ -109,7 +113,7 @@ test("a paused actor is found by doctor, explained and resumed", async () => {
   await orders.send("stuck", { type: "debit" });
   await orders.until("stuck", ({ status }) => status === "paused", WAIT);
   expect(await checkActors(shop, PATIENCE_MS)).toMatchObject([
-    { status: "warn", found: "order: 1 hosts; 1 paused", cure: expect.stringMatching(/: stuck$/) },
+    { status: "warn", found: "order: 1 host; 1 paused", cure: expect.stringMatching(/: stuck$/) },
     { status: "ok" },
   ]);
   expect(await cli("actor explain order stuck")).toMatch(/is paused in the state bank[^]*the bank is down[^]*debit/);
@@ -160,11 +164,26 @@ test("actor resumes and deletes all that match a filter, and rejects an empty on
   isBankDown = false;
   expect(await cli("actor resume order --all --state bank")).toBe("2 order actors resumed (state bank)\n");
   expect(await cli("actor list order --index cents=5 --updated-since 2020-01-01")).toMatch(/^ACTOR .*\no-100 .*\n$/);
-  expect(await cli("actor delete order --all", 2)).toContain("at least one of state, status, index");
+  expect(await cli("actor delete order --all", 2)).toContain("one of --state, --status, --index, --updated-since,");
+  expect(await cli("actor delete order --all --updated-since then", 2)).toContain("--updated-since must be a date");
   expect(await cli("actor delete order --all --status active --updated-before=", 2)).toContain("must not be empty");
   expect(await cli("actor delete order --all --index cents=5")).toBe("1 order actor deleted (index cents)\n");
   expect(await cli("actor migrate order")).toBe("0 order actors migrated\n");
   expect((await orders.count()).total).toBe(203);
+});
+
+test("actor deletes one actor, and rejects an unknown id in delete and history", async () => {
+  await actors(shop).of(order).create("brief");
+  expect(await cli("actor history order brief --after 9")).toMatch(/^REVISION .*\n$/);
+  expect(await cli("actor delete order brief")).toBe("order brief is deleted\n");
+  expect(await cli("actor delete order brief", 1)).toContain("there is no order brief");
+  expect(await cli("actor history order brief", 1)).toContain("it does not exist");
+});
+
+test("actor explain names an invocation once if its id is its source", async () => {
+  await actors(shop).of(parcel).create("heavy");
+  await actors(shop).of(parcel).send("heavy", { type: "weigh" });
+  expect(await cli("actor explain parcel heavy")).toContain("\ninvokes: scale\n");
 });
 
 // These waited for their whole timeout, and then blamed the root.

@@ -225,7 +225,7 @@ test("backup and restore bring the tasks and keys of a folder into PostgreSQL, a
   }
   await expect
     .poll(() => cli("doctor --schema depot --timeout-ms 500"))
-    .toMatch(/^exit 1.*FAIL +tree.*start a replica/s);
+    .toMatch(/^exit 1.*FAIL +tree +no replica has answered within 500 ms\s+→ start a replica/s);
   expect(await cli(`restore ${second} --schema copy --log copy`)).toMatch(/^exit 0/);
   await using copy = await start({ name: "copy", schema: "copy" });
   expect(await copy.store.get("greeting")).toMatchObject({ value: "hello" });

@@ -211,6 +211,9 @@ describe("fractal-tree", () => {
   it.each([
     [[], "a command is missing"],
     [["dance"], "Unknown command 'dance'"],
+    [["schedules"], "Unknown command 'schedules'. Did you mean 'fractal-tree schedule'?"],
+    [["actors", "--storage", "x"], "'actors' is a demo. Did you mean 'fractal-tree actor'?"],
+    [["tasks", "list"], "'tasks' is a demo. Did you mean 'fractal-tree task'?"],
     [["--dance"], "Unknown option '--dance'"],
     [["demo", "--dance"], "Unknown option '--dance'"],
     [["agreement", "--dance"], "Unknown option '--dance'"],

@@ -124,7 +124,9 @@ test("dead tasks and runs without their executor are named", async () => {
   await expect
     .poll(() => examined({ NATS_URL: url }))
     .toMatch(
-      new RegExp(`\ntasks warn 1 dead .*bill-7 \\(bill\\)\nruns warn .*${id} \\(it waits for the executor ship`),
+      new RegExp(
+        `\ntasks warn 1 dead task .*task retry ID.*bill-7 \\(bill\\)\nruns warn .*${id} \\(it waits for the executor ship`,
+      ),
     );
 });
 
@@ -136,7 +138,7 @@ test("a nearly full queue and the schedules are checked", async () => {
   await tasks(root).create({ type: "bill" });
   await schedules(root).declare("bill", { cron: "@yearly", task: { type: "bill" }, isPaused: true });
   expect(await examined({ NATS_URL: url })).toMatch(
-    /\ntasks warn 1 of at most 1 .*\nschedules ok 1 schedules; 1 paused/,
+    /\ntasks warn 1 of at most 1 .*\nschedules ok 1 schedule; 1 paused/,
   );
 });
 

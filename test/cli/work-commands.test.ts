@@ -130,7 +130,7 @@ test.each([
   ["task cancel --all --type= --state waiting", "--type must not be empty"],
   ["task cancel scan-1 --all", "not both"],
   ["task retry --all --limit 5", "--limit does not apply to retry"],
-  ["run cancel --all", "at least one"],
+  ["run cancel --all", "at least one of --status, --name, --tag, --waits-for"],
   ["run retry --all --status running", "status must be"],
   ["run signal us go {", "must be JSON"],
 ])("%s is rejected, and changes nothing", async (line, message) => {

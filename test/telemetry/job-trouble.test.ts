@@ -35,7 +35,7 @@ test("ticks that overlap are all counted, and logged once a minute", async () =>
   const overlapped = 'schedule_ticks_total{node="shop",name="dump",outcome="overlapped"}';
   await world.settle(schedules(shop).declare("dump", { everyMs: 10_000, overlap: "skip", task }));
   await world.run(15_000);
-  expect([await metric(overlapped), await doctor()]).toEqual([0, ["ok 1 schedules; 0 paused"]]);
+  expect([await metric(overlapped), await doctor()]).toEqual([0, ["ok 1 schedule; 0 paused"]]);
   await world.run(80_000);
   expect(await metric(overlapped)).toBe(8);
   expect(logged("schedule.dropped")).toMatchObject([
@@ -45,7 +45,7 @@ test("ticks that overlap are all counted, and logged once a minute", async () =>
   expect(await doctor()).toEqual([expect.stringMatching(/^warn 1 of 1 .*dropped.* dump: .*has not ended/)]);
   await world.settle(tasks(shop).work({ dump: () => {} }));
   await world.run(60_000);
-  expect(await doctor()).toEqual(["ok 1 schedules; 0 paused"]);
+  expect(await doctor()).toEqual(["ok 1 schedule; 0 paused"]);
 });
 
 test("many schedules that drop ticks cause a bounded number of lines", async () => {
@@ -79,7 +79,7 @@ test("a full queue is reported, and so are the schedule that it blocks and the t
   expect(await metric('schedules{node="shop",state="blocked"}')).toBe(1);
   expect(await doctor()).toEqual([
     expect.stringMatching(/^warn 5 of at most 5 tasks.*tasksMax/),
-    expect.stringMatching(/^warn 1 of 1 schedules are blocked dump: .*tasksMax/),
+    expect.stringMatching(/^warn 1 of 1 schedule is blocked dump: .*tasksMax/),
     expect.stringMatching(/^warn .* dump: .*graceMs/),
   ]);
 });
@@ -97,7 +97,7 @@ test("a workflow schedule that no process can start is reported until it is paus
   expect(await doctor()).toEqual([expect.stringContaining("bill: no running process")]);
   await world.settle(schedules(shop).pause("bill"));
   expect(await metric('schedules{node="shop",state="paused"}')).toBe(1);
-  expect(await doctor()).toEqual(["ok 1 schedules; 1 paused"]);
+  expect(await doctor()).toEqual(["ok 1 schedule; 1 paused"]);
 });
 
 test("doctor names a stored schedule that is easily misread", async () => {

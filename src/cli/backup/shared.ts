@@ -6,7 +6,7 @@ import type { BackupProgress, ProgressOptions } from "../../log/backup/progress.
 import type { RaftClusterSettings } from "../../raft.js";
 import { splitList } from "../../text-input.js";
 import { environment, present } from "../environment.js";
-import { formatBytes, formatCount } from "../format.js";
+import { formatBytes, formatCount, formatCounted } from "../format.js";
 import { interruptible } from "../interruption.js";
 import { UsageError } from "../usage.js";
 
@@ -84,7 +84,7 @@ export function clusterOptionsOf({
 }
 
 export function describeBackup({ log, createdAtMs, position, rows, bytes }: BackupInfo): string {
-  const content = `${formatCount(rows)} rows, ${formatBytes(bytes)}`;
+  const content = `${formatCounted(rows, "row")}, ${formatBytes(bytes)}`;
   return `the log ${log} as of ${new Date(createdAtMs).toISOString()} (${content}; ${describePosition(position)})`;
 }
 

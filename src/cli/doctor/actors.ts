@@ -2,7 +2,7 @@
 import { actors, type KindInfo } from "../../actors.js";
 import type { Endpoint } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
-import { formatCount } from "../format.js";
+import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
 const NAMED_MAX = 5;
@@ -26,7 +26,11 @@ async function checkKind(client: Endpoint, { kind, hosts }: KindInfo, timeoutMs:
   const paused = total === 0 ? [] : await handle.list({ status: "paused", limit: NAMED_MAX, timeoutMs });
   const named = paused.map(({ id }) => id).join(", ");
   const cure = `see why with "fractal-tree actor explain ${kind} ID", fix the cause, then resume them: ${named}`;
-  return judged("actors", `${kind}: ${hosts.length} hosts; ${formatCount(total)} paused`, [total > 0, "warn", cure]);
+  return judged("actors", `${kind}: ${formatCounted(hosts.length, "host")}; ${formatCount(total)} paused`, [
+    total > 0,
+    "warn",
+    cure,
+  ]);
 }
 
 function unanswered(kind: string, error: unknown): Finding {

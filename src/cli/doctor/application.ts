@@ -68,7 +68,8 @@ async function* examineNotifications(plan: AppExamination, name: string): AsyncI
   }
   await using transport = opened;
   yield judged("notify", "notifications arrive, so PostgreSQL can carry the replicas' messages");
-  const check = () => checkTree({ ...clientOf(name), transport }, { timeoutMs, deniedSubjects: async () => [] });
+  const options = { timeoutMs, deniedSubjects: async () => [], isApplication: true };
+  const check = () => checkTree({ ...clientOf(name), transport }, options);
   yield* await attempt("tree", check, silentRootAdvice(false));
 }
 

@@ -3,6 +3,7 @@ import { missingMigrations } from "../../postgres/migrations.js";
 import { quotedSchema } from "../../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../postgres/session.js";
 import { LEDGERS } from "../ledgers.js";
+import { formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
 interface Server {
@@ -66,7 +67,7 @@ async function checkPrivileges(session: SqlSession, schema: string): Promise<Fin
   const ledgers = Object.values(LEDGERS).map(({ table }) => table);
   const denied = await queryJson<string>(session, DENIED_TABLES, [schema, ledgers]);
   if (denied.length === 0) return judged("privileges", "this role may read and write the tables");
-  const found = `this role lacks privileges on ${denied.length} tables: ${denied.slice(0, NAMED_MAX).join(", ")}`;
+  const found = `this role lacks privileges on ${formatCounted(denied.length, "table")}: ${denied.slice(0, NAMED_MAX).join(", ")}`;
   const cure = `if replicas use it, grant select, insert, update, delete on all tables in schema ${schema} to it`;
   return { check: "privileges", status: "warn", found, cure };
 }

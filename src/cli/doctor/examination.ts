@@ -92,7 +92,8 @@ async function* examineTree(plan: Examination, varz: Varz | undefined): AsyncIte
     const { tree, namespace } = transport;
     return refusedOf(nats, clientPermissions({ tree, namespace, root, name: client.name, directTo: [pool] }));
   };
-  const check = () => checkTree({ root, ...client, transport }, { timeoutMs, deniedSubjects });
+  const check = () =>
+    checkTree({ root, ...client, transport }, { timeoutMs, deniedSubjects, isApplication: apiPrefix === null });
   yield* await attempt("tree", check, apiPrefix === null ? silentRootAdvice(true) : undefined);
 }
 

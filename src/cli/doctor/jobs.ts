@@ -3,7 +3,7 @@ import type { ScheduleTrouble } from "../../../machines/schedules/requests.js";
 import { isNearlyFull } from "../../../machines/tasks/health.js";
 import type { Endpoint } from "../../index.js";
 import { schedulesHealth, tasksHealth } from "../../services/client/job-health.js";
-import { formatCount } from "../format.js";
+import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
 /** Returns only warnings, so nothing for a healthy queue or an older root. */
@@ -17,11 +17,11 @@ export async function checkTaskLimits(client: Endpoint): Promise<readonly Findin
       "warn",
       "new tasks are rejected at the limit: add workers, cancel tasks, or raise the root's tasks.tasksMax",
     ]),
-    judged("tasks", `${formatCount(behindOldRate)} tasks wait behind an old rate limit`, [
-      behindOldRate > 0,
-      "warn",
-      oldRates.map(({ reason }) => reason).join("; "),
-    ]),
+    judged(
+      "tasks",
+      `${formatCounted(behindOldRate, "task")} ${behindOldRate === 1 ? "waits" : "wait"} behind an old rate limit`,
+      [behindOldRate > 0, "warn", oldRates.map(({ reason }) => reason).join("; ")],
+    ),
   ].filter(({ status }) => status !== "ok");
 }
 
@@ -29,14 +29,15 @@ export async function checkTaskLimits(client: Endpoint): Promise<readonly Findin
 export async function checkSchedules(client: Endpoint): Promise<readonly Finding[]> {
   const health = await schedulesHealth(client);
   if (health === null || health.total === 0) return [];
-  const total = `${formatCount(health.total)} schedules`;
+  const total = formatCounted(health.total, "schedule");
+  const [are, have] = health.total === 1 ? ["is", "has"] : ["are", "have"];
   const warning = ({ count, examples }: ScheduleTrouble, what: string): Finding => {
     const cure = examples.map(({ name, reason }) => `${name}: ${reason}`).join("; ");
     return judged("schedules", `${formatCount(count)} of ${total} ${what}`, [count > 0, "warn", cure]);
   };
   const warnings = [
-    warning(health.blocked, "are blocked"),
-    warning(health.dropping, "have dropped ticks lately"),
+    warning(health.blocked, `${are} blocked`),
+    warning(health.dropping, `${have} dropped ticks lately`),
     warning(health.ambiguous, "may fire at other times than intended"),
   ].filter(({ status }) => status !== "ok");
   return warnings.length > 0 ? warnings : [judged("schedules", `${total}; ${formatCount(health.paused)} paused`)];

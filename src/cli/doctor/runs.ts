@@ -1,7 +1,7 @@
 /** Finds workflow runs that cannot continue until an operator acts. */
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import type { Peer, StateManager } from "../../workflows/state/state-manager.js";
-import { formatCount } from "../format.js";
+import { formatCount, formatCounted } from "../format.js";
 import { type Finding, judged } from "./finding.js";
 
 const RUNS_MAX = 10_000;
@@ -18,8 +18,8 @@ export async function checkRuns(state: Pick<StateManager, "list" | "peers">, whe
     const why = whyStuck(run, peers, nowMs);
     return why === null ? [] : [`${run.id} (${why})`];
   });
-  const open = `${runs.length === RUNS_MAX ? "the newest " : ""}${formatCount(runs.length)} open runs`;
-  const found = `${where}: ${formatCount(stuck.length)} of ${open} are stuck; ${peers.length} orchestrators`;
+  const open = `${runs.length === RUNS_MAX ? "the newest " : ""}${formatCounted(runs.length, "open run")}`;
+  const found = `${where}: ${formatCount(stuck.length)} of ${open} ${runs.length === 1 ? "is" : "are"} stuck; ${formatCounted(peers.length, "orchestrator")}`;
   const cure = `start an orchestrator that can run them, or cancel them: ${stuck.slice(-NAMED_MAX).join("; ")}`;
   return judged("runs", found, [stuck.length > 0, "warn", cure]);
 }

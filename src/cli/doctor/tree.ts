@@ -1,10 +1,12 @@
 /** Checks of the tree that runs, as a client sees it. */
 import { withDeadline } from "../../async/deadline.js";
-import { type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
+import { type Client, type ClientOptions, createClient, type Endpoint, type TreeRow } from "../../index.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { realClock } from "../../time/real-clock.js";
 import { storeState } from "../../workflows/state/store-state.js";
+import { formatCounted } from "../format.js";
+import { rewordSilence } from "../storage.js";
 import { checkActors } from "./actors.js";
 import { type Finding, judged } from "./finding.js";
 import { checkSchedules, checkTaskLimits } from "./jobs.js";
@@ -14,12 +16,16 @@ import { checkRuns } from "./runs.js";
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
 
+interface TreeCheck extends Pick<RoutesCheck, "timeoutMs" | "deniedSubjects"> {
+  readonly isApplication?: boolean;
+}
+
 export async function checkTree(
   options: ClientOptions,
-  { timeoutMs, deniedSubjects }: Pick<RoutesCheck, "timeoutMs" | "deniedSubjects">,
+  { timeoutMs, deniedSubjects, isApplication = false }: TreeCheck,
 ): Promise<readonly Finding[]> {
   await using client = createClient({ ...options, shutdownTimeoutMs: 1_000 });
-  await client.ready({ timeoutMs });
+  await untilAnswered(client, timeoutMs, isApplication);
   const rows = await client.tree(options.root, { timeoutMs });
   const unwell = rows.filter(({ state }) => state !== "SYNCHRONIZED");
   const found = `${rows.length - unwell.length} of ${rows.length} nodes are SYNCHRONIZED`;
@@ -31,6 +37,15 @@ export async function checkTree(
     ...(await checkServices(client, timeoutMs)),
     ...(await checkActors(client, timeoutMs)),
   ];
+}
+
+async function untilAnswered(client: Client, timeoutMs: number, isApplication: boolean): Promise<void> {
+  try {
+    await client.ready({ timeoutMs });
+  } catch (error) {
+    if (isApplication) rewordSilence(error, timeoutMs);
+    throw error;
+  }
 }
 
 function troubleOf({ path, state, problem, reasons }: TreeRow): string {
@@ -62,15 +77,18 @@ async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
   const stored = backlog === 0 ? "" : `, ${backlog} in the backlog`;
   const services = judged(
     "services",
-    `the host answers; ${workers} workers; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
+    `the host answers; ${formatCounted(workers, "worker")}; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
     [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
     [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
   );
   if (counts.dead === 0) return [services];
   const dead = await tasks(client).list({ state: "dead", limit: NAMED_MAX });
   const named = dead.map(({ id, type }) => `${id} (${type})`).join(", ");
-  const cure = `see why with "fractal-tree explain task ID", fix the cause, then redrive them: ${named}`;
-  return [services, { check: "tasks", status: "warn", found: `${counts.dead} dead tasks will not run again`, cure }];
+  const cure = `see why with "fractal-tree explain task ID", fix the cause, then run "fractal-tree task retry ID": ${named}`;
+  return [
+    services,
+    { check: "tasks", status: "warn", found: `${formatCounted(counts.dead, "dead task")} will not run again`, cure },
+  ];
 }
 
 function unanswered(check: string, error: unknown): Finding {

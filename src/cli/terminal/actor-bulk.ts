@@ -1,7 +1,7 @@
 /** The filter of `fractal-tree actor`, and its subcommands that act on many actors. */
 import type { Done } from "../../observe/model.js";
 import { UsageError } from "../usage.js";
-import { printAction } from "./subcommands.js";
+import { checkHasFilter, printAction } from "./subcommands.js";
 import { printable } from "./text.js";
 import { type Flags as VisitFlags, visit, wholeNumber } from "./visit.js";
 
@@ -39,6 +39,7 @@ export async function actOnMany(
   // An unset shell variable would otherwise drop its condition, and so widen the filter.
   const empty = Object.entries(flags).find(([name, value]) => name in FILTER_OPTIONS && value === "");
   if (empty !== undefined) throw new UsageError(`--${empty[0]} must not be empty`, usage);
+  if (verb !== "migrate") checkHasFilter(flags, FILTER_OPTIONS, usage);
   const { reason, discard, "per-second-max": rate } = flags;
   const perSecondMax = rate === undefined ? undefined : wholeNumber("per-second-max", rate, usage);
   const common = { kind, reason, perSecondMax };

@@ -1,4 +1,5 @@
 /** `fractal-tree actor history` */
+import { WrongStateError } from "../../errors.js";
 import type { Read } from "../../observe/model.js";
 import { read } from "./list-page.js";
 import { type Columns, printList } from "./subcommands.js";
@@ -37,10 +38,22 @@ export function printHistory(
   let { after } = query;
   const nextPage = async (range: { readonly offset: number; readonly limit: number }) => {
     const { items, next } = await read(here, "actorHistory", { ...query, after, limit: range.limit });
+    if (items.length === 0 && range.offset === 0) await assertExists(here, query);
     after = next ?? after;
     return { ...range, items, hasMore: next !== null, total: null };
   };
   return printList(output, nextPage, COLUMNS);
+}
+
+/** An empty table must not hide a mistyped id. A deleted actor counts if its history is kept. */
+async function assertExists(
+  here: Visit,
+  { kind, id, previous }: { readonly kind: string; readonly id: string; readonly previous: number },
+): Promise<void> {
+  const { items } = await read(here, "actorHistory", { kind, id, previous, limit: 1 });
+  if (items.length > 0) return;
+  if (previous > 0) throw new WrongStateError(`${kind} ${id} has no history for --previous ${previous}`);
+  await read(here, "actor", { kind, id }); // rejects an unknown id
 }
 
 function dataText({ data, omitted }: Entry): string {

@@ -1,7 +1,7 @@
 /** `fractal-tree actor` */
 import type { Read, ReadingParams } from "../../observe/model.js";
 import { counted } from "../../observe/words.js";
-import { parseArguments, UsageError } from "../usage.js";
+import { parseArguments } from "../usage.js";
 import { actOnMany, BULK_OPTIONS, FILTER_OPTIONS, filterOf } from "./actor-bulk.js";
 import { historyRange, printHistory } from "./actor-history.js";
 import { read, timeOf } from "./list-page.js";
@@ -11,7 +11,7 @@ import { printLines, toJson } from "./text.js";
 import { printHelp, type Visit, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE =
-  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | history KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND --all | migrate KIND | dead-letters KIND";
+  "usage: fractal-tree actor kinds | list KIND | explain KIND ID | history KIND ID | send KIND ID TYPE [INPUT] | resume KIND ID|--all | delete KIND ID|--all | migrate KIND | dead-letters KIND";
 const HELP = `Lists and controls durable actors.
 
   kinds                the kinds, with their hosts and the number of actors in each state
@@ -20,7 +20,7 @@ const HELP = `Lists and controls durable actors.
   history KIND ID      the actor's steps, oldest first, if its kind has the option history
   send KIND ID TYPE    sends an event. INPUT has its other fields as a JSON object, or is - to read them from stdin
   resume KIND ID|--all continues a paused actor, or all paused actors that match the filter
-  delete KIND --all    deletes all actors that match the filter, for good
+  delete KIND ID|--all deletes an actor, or all actors that match the filter, for good
   migrate KIND         migrates all unfinished actors of older versions now, so that added timers fire
   dead-letters KIND    the messages between actors that were given up, newest first; at most 200
 
@@ -56,7 +56,7 @@ const VERBS = {
   history: { words: ["KIND", "ID"], flags: ["after", "previous", "limit"] },
   send: { words: ["KIND", "ID", "TYPE", "[INPUT]"], flags: [] },
   resume: { words: ["KIND", "[ID]"], flags: [...OF_MANY, "discard"] },
-  delete: { words: ["KIND"], flags: OF_MANY },
+  delete: { words: ["KIND", "[ID]"], flags: OF_MANY },
   migrate: { words: ["KIND"], flags: ["per-second-max", "reason"] },
   "dead-letters": { words: ["KIND"], flags: ["limit"] },
 };
@@ -93,9 +93,8 @@ export async function actor(args: readonly string[]): Promise<number> {
   const [, kind = "", id = "", type = "", input] = words;
   const { all, discard, reason } = flags;
   const filter = filterOf(flags);
-  if (verb === "delete" && all !== true) throw new UsageError("give --all with a filter", USAGE);
-  if (verb === "resume") checkSelection(words[2], all, filter, USAGE);
-  if (verb === "migrate" || verb === "delete" || (verb === "resume" && all === true))
+  if (verb === "resume" || verb === "delete") checkSelection(words[2], all, filter, USAGE);
+  if (verb === "migrate" || ((verb === "resume" || verb === "delete") && all === true))
     return actOnMany(verb, kind, flags, USAGE);
   const limit = limitOf(flags, USAGE);
   const steps = historyRange(flags, USAGE);
@@ -106,6 +105,7 @@ export async function actor(args: readonly string[]): Promise<number> {
     if (verb === "history") return printHistory(here, { ...flags, limit }, { kind, id, ...steps });
     if (verb === "send") return printAction(here, flags, "actor.send", { kind, id, type, data });
     if (verb === "resume") return printAction(here, flags, "actor.resume", { kind, id, discard, reason });
+    if (verb === "delete") return printAction(here, flags, "actor.delete", { kind, id, reason });
     if (verb === "dead-letters")
       return printRows(flags, await read(here, "actorDeadLetters", { kind, limit }), DEAD_LETTER_COLUMNS);
     const { chart: _, ...found } = await read(here, "actor", { kind, id });
@@ -132,7 +132,8 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
     ...payloadLines("output", found.output),
     ...found.invocations.map(({ src, path, handoff, retry }) => {
       const work = handoff === undefined ? "" : `, in the ${handoff.type === "task" ? "task" : "run"} ${handoff.id}`;
-      return `invokes: ${src} as ${path.join("/")}${work}${retryText(retry)}`;
+      const name = path.join("/");
+      return `invokes: ${src}${name === src ? "" : ` as ${name}`}${work}${retryText(retry)}`;
     }),
     ...(found.parkedMessages === 0 ? [] : [`parked: ${counted(found.parkedMessages, "message")} from other actors`]),
     ...found.undelivered.map(

@@ -4,7 +4,7 @@ import { parseJsonInput } from "../json-input.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
+import { checkHasFilter, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE =
@@ -53,6 +53,7 @@ export async function run(args: readonly string[]): Promise<number> {
   const filter = { status: flags.status, name: flags.name, tag: flags.tag, waitsFor: flags["waits-for"] };
   const output = { ...flags, limit: limitOf(flags, USAGE) };
   if (verb === "retry" || verb === "cancel") checkSelection(words[1], all, filter, USAGE);
+  if (verb === "cancel" && all === true) checkHasFilter(flags, FILTER, USAGE);
   if (all === true && step !== undefined) throw new UsageError("--step needs the ID of one run", USAGE);
   const value = parseJsonInput(input === "-" ? await buffer(process.stdin) : input, USAGE);
   return visit({ flags, usage: USAGE }, (here) => {

@@ -59,6 +59,13 @@ export function checkSelection(
     throw new UsageError(hasFilter ? "add --all to act on everything that matches" : "ID is missing", usage);
 }
 
+/** `options` are the flags of the filter. @throws UsageError if none of them is given */
+export function checkHasFilter(flags: object, options: object, usage: string): void {
+  const names = Object.keys(options);
+  if (names.some((name) => name in flags)) return;
+  throw new UsageError(`--all needs at least one of ${names.map((name) => `--${name}`).join(", ")}`, usage);
+}
+
 export async function printAction<Name extends ActionName>(
   { observer, who }: Visit,
   { json }: Output,

@@ -31,6 +31,7 @@ import {
   applicationName,
   hasNatsAddress,
   openNotifications,
+  rewordSilence,
   silentRootAdvice,
   STORAGE_HELP,
   STORAGE_OPTIONS,
@@ -38,7 +39,7 @@ import {
   storageOf,
   usesNats,
 } from "../storage.js";
-import { UsageError } from "../usage.js";
+import { flagOf, UsageError } from "../usage.js";
 import { printable, toJson } from "./text.js";
 
 export const VISIT_OPTIONS = {
@@ -89,7 +90,7 @@ interface Target {
   /** Where the runs are; undefined for the tree's store. */
   readonly database: PostgresStateOptions | undefined;
   /** Of an application: its root, and what to check if that root is silent. */
-  readonly application?: { readonly root: string; readonly advice: string };
+  readonly application?: { readonly root: string; readonly advice: string; readonly isOnNats: boolean };
 }
 
 /** Returns the exit code. */
@@ -140,6 +141,8 @@ async function asClient({ flags, usage, path }: Plan, signal: AbortSignal, act: 
   await client.ready({ timeoutMs, signal }).catch((error: unknown) => {
     const advice =
       path === undefined ? "give it by --root or FRACTAL_TREE_ROOT" : "begin the path with it, as in shop.orders";
+    // On NATS, the client's advice about permissions applies.
+    if (root === application?.root && !application.isOnNats) rewordSilence(error, timeoutMs);
     if (error instanceof WaitTimeoutError)
       error.message +=
         root === application?.root
@@ -174,7 +177,7 @@ async function openTarget(flags: Flags, usage: string, timeoutMs: number): Promi
   return {
     transport: await (isOnNats ? openTransport({ ...flags, tree }, usage) : openNotifications(storage, tree)),
     database: { ...storage, autoMigrate: false },
-    application: { root: tree, advice: silentRootAdvice(isOnNats) },
+    application: { root: tree, advice: silentRootAdvice(isOnNats), isOnNats },
   };
 }
 
@@ -199,7 +202,7 @@ function failed(error: unknown, plan: Plan): number {
   const { flags, usage } = plan;
   if (error instanceof UsageError) throw error;
   if (error instanceof InvalidOptionError || error instanceof InvalidPathError)
-    throw new UsageError(error.message, usage);
+    throw new UsageError(withFlagName(error, flags), usage);
   const { status, handlerCode, retryable, details } =
     error instanceof CommandError ? error : ({} as Partial<CommandError>);
   const message = redactSecrets(textOf(error)) + adviceFor(codeOf(error), plan);
@@ -208,6 +211,13 @@ function failed(error: unknown, plan: Plan): number {
     console.log(toJson({ error: { code: codeOf(error), message, status, handlerCode, retryable, details } }));
   else console.error(`fractal-tree: ${printable(message + told)}`);
   return 1;
+}
+
+/** Names the flag that the user has typed, such as `--updated-since`, in place of the parameter `updatedSince`. */
+function withFlagName(error: InvalidOptionError | InvalidPathError, flags: Flags): string {
+  if (!(error instanceof InvalidOptionError)) return error.message;
+  const flag = flagOf(error.option);
+  return flag.slice(2) in flags ? error.message.replace(error.option, flag) : error.message;
 }
 
 function adviceFor(code: string, { flags, usage }: Plan): string {
