@@ -97,10 +97,10 @@ http.post<ById>("/orders/:id/scans", async ({ params, body }, reply) => {
 const STATUS: Record<string, number> = { WORKFLOW_NOT_FOUND: 404, WORKFLOW_REFUSED: 409, ACTOR_DONE: 409 };
 http.setErrorHandler((e: FastifyError, _, reply) => reply.code(STATUS[e.code] ?? e.statusCode ?? 500).send(e));
 const board = dashboard(app.node, { allowActions: true, payloads: true });
-http.all("/ops", board.fastify).addHook("preClose", async () => board.close());
+http.all("/ops", board.fastify);
 
 const url = await http.listen({ host: "127.0.0.1", port: Number(PORT) });
-stopOnSignals(app, { before: () => http.close() });
+stopOnSignals(app, { server: http.server, exitOnFailure: true });
 console.log(`the shop listens on ${url}\ndashboard: ${board.link(`${url}/ops`)}`);
 await app.ended;
-await Promise.all([http.close(), pool?.end()]);
+await pool?.end();

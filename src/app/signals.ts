@@ -1,18 +1,59 @@
+import { InvalidOptionError } from "../errors.js";
 import type { Node } from "../node/node.js";
 import { stopOnSignals as stopNodeOnSignals, type StopOnSignalsOptions } from "../node/signals.js";
-import { record } from "../option-checks.js";
+import { callable, record } from "../option-checks.js";
 import type { App } from "./api.js";
+import { type HttpServer, ServerCloser } from "./server-closer.js";
+
+export interface AppStopOnSignalsOptions extends StopOnSignalsOptions {
+  /**
+   * An HTTP server that closes before the application stops, alongside `before`. Requests in flight are answered; idle
+   * connections and the streams of the dashboard and the gateway end. It also closes if the application ends otherwise.
+   * @default none
+   */
+  readonly server?: HttpServer;
+  /** Exits the process with code 1 if the application fails, so that your platform restarts it. @default false */
+  readonly exitOnFailure?: boolean;
+}
 
 /** With the default `shutdownTimeoutMs`, a stop then fits into the 30 seconds that Kubernetes gives a pod. */
 const BEFORE_TIMEOUT_MS = 10_000;
 
 /**
- * Stops the application at SIGTERM or SIGINT. `before` runs first, for at most `beforeTimeoutMs` (10 seconds by
- * default): close your HTTP server there. Returns a function that stops listening.
+ * Stops the application at SIGTERM or SIGINT. First `server` closes and `before` runs, for at most `beforeTimeoutMs`
+ * (10 seconds by default). Returns a function that undoes this call.
  *
  * @throws InvalidOptionError
  */
-export function stopOnSignals(app: App | Pick<Node, "stop" | "ended">, options: StopOnSignalsOptions = {}): () => void {
-  const { beforeTimeoutMs = BEFORE_TIMEOUT_MS } = record("options", options);
-  return stopNodeOnSignals(app, { ...options, beforeTimeoutMs });
+export function stopOnSignals(
+  app: App | Pick<Node, "stop" | "ended">,
+  options: AppStopOnSignalsOptions = {},
+): () => void {
+  const { server, exitOnFailure = false, before = () => {}, ...rest } = record("options", options);
+  const { beforeTimeoutMs = BEFORE_TIMEOUT_MS } = rest;
+  callable("before", before);
+  if (typeof exitOnFailure !== "boolean") throw new InvalidOptionError("exitOnFailure", exitOnFailure, "a boolean");
+  const closer = server === undefined ? undefined : new ServerCloser(server);
+  const prepare = async (): Promise<void> => {
+    const closed = closer?.close();
+    try {
+      await before();
+    } finally {
+      await closed;
+    }
+  };
+  const stopListening = stopNodeOnSignals(app, { ...rest, before: prepare, beforeTimeoutMs });
+  const stopTracking = closer?.track();
+  let isUndone = false;
+  const finish = (reason: string): void => {
+    if (isUndone) return;
+    closer?.destroy();
+    if (exitOnFailure && reason === "failed") process.exit(1);
+  };
+  void app.ended.then(finish);
+  return () => {
+    isUndone = true;
+    stopListening();
+    stopTracking?.();
+  };
 }

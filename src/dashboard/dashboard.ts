@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { setInterval as every } from "node:timers/promises";
 import { coordinationMachine } from "../../machines/node/coordination.js";
 import { statechartOf } from "../../machines/state/statechart.js";
+import { serverOf } from "../http-requests.js";
 import { textOf } from "../mishaps.js";
 import type { Endpoint } from "../node/node.js";
 import type { ActionName, ReadingName } from "../observe/model.js";
@@ -30,11 +31,13 @@ export interface Dashboard extends Disposable {
     request: { readonly raw: IncomingMessage; readonly body: unknown },
     reply: { readonly raw: ServerResponse; hijack(): unknown },
   ) => void;
+  /** Answers a request for `path` (`/ops` by default). Returns false for any other request, which it leaves alone. */
+  readonly serve: (request: IncomingMessage, response: ServerResponse, path?: string) => boolean;
   /** The link to open, with the token, for the URL at which you have mounted the handler. */
   link(url: string): string;
   /** Starts a server of its own, on 127.0.0.1 unless told otherwise. @throws Error when the port is taken */
   listen(options?: ListenOptions): Promise<Listening>;
-  /** Ends the streams of open browsers, which would keep your server from closing. Later requests get 503. Idempotent. */
+  /** Ends the streams of open browsers, as closing your server also does. Later requests get 503. Idempotent. */
   close(): void;
 }
 
@@ -57,6 +60,11 @@ export function dashboard(endpoint: Endpoint, options: DashboardOptions = {}): D
     reply.hijack();
     handler(Object.assign(raw, { body }), reply.raw);
   };
+  const serve: Dashboard["serve"] = (request, response, path = "/ops") => {
+    if (request.url?.split("?")[0] !== path) return false;
+    handler(request, response);
+    return true;
+  };
   const link = (url: string): string => routes.admission.link(url);
   const close = (): void => routes.closing.abort(new Refusal(503, "the dashboard is closed"));
   const listenAt = async (address: ListenOptions = {}): Promise<Listening> => {
@@ -64,11 +72,12 @@ export function dashboard(endpoint: Endpoint, options: DashboardOptions = {}): D
     const server = await listen(handler, address);
     return { ...server, url: link(`${server.url}/`) };
   };
-  return Object.assign(handler, { fastify, link, listen: listenAt, close, [Symbol.dispose]: close });
+  return Object.assign(handler, { fastify, serve, link, listen: listenAt, close, [Symbol.dispose]: close });
 }
 
 /** Each has a compressor and its own copy of what it was told. */
 const STREAMS_MAX = 100;
+const SERVER_CHECK_MS = 250;
 
 class Routes {
   readonly closing = new AbortController();
@@ -119,6 +128,7 @@ class Routes {
     const cut = (): void => void (sink.closed.aborted || response.destroy());
     using _ = { [Symbol.dispose]: onAbort(this.closing.signal, cut) };
     this.#keepAdmitting(response.req, sink.closed).catch(cut);
+    untilServerCloses(response.req, sink.closed).then(cut, cut);
     const session = { root: this.#observer.source.root, who, actions, chart: statechartOf(coordinationMachine) };
     try {
       await send({ kind: "session", session });
@@ -133,6 +143,12 @@ class Routes {
   async #keepAdmitting(request: IncomingMessage, signal: AbortSignal): Promise<void> {
     for await (const _ of every(PULSE_MS, null, { signal })) await this.admission.admit(request);
   }
+}
+
+/** Polls, because a server emits no event when its `close` is called. Rejects when the signal aborts. */
+async function untilServerCloses(request: IncomingMessage, signal: AbortSignal): Promise<void> {
+  const server = await serverOf(request);
+  for await (const _ of every(SERVER_CHECK_MS, null, { signal, ref: false })) if (server?.listening === false) return;
 }
 
 function checkMethod(response: ServerResponse, allowed: readonly string[]): void {

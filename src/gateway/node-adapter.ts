@@ -1,8 +1,9 @@
 /** Serves a gateway on `node:http`, and so on Express and Fastify. It writes streams straight to the socket. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { Server } from "node:net";
+import type { Server } from "node:net";
 import { finished } from "node:stream";
 import { whenAborted } from "../async/abort.js";
+import { serverOf } from "../http-requests.js";
 import { propertyOf } from "../mishaps.js";
 import { BodyBuffer } from "./body.js";
 import type { Answer, ResponseStream, Sink } from "./exchange.js";
@@ -29,14 +30,6 @@ export function serveNode(routes: Routes, incoming: NodeRequest, response: Serve
     }
     return undefined;
   });
-}
-
-/** Returns the server that has accepted the connection, even if it is closing. Null if a server is only handed its connections. */
-async function serverOf({ socket }: NodeRequest): Promise<Server | null> {
-  const server = propertyOf(socket, "server");
-  if (!(server instanceof Server)) return null;
-  if (server.listening) return server;
-  return await new Promise((resolve) => server.getConnections((_, count) => resolve(count > 0 ? server : null)));
 }
 
 async function answerTo(routes: Routes, incoming: NodeRequest, url: string): Promise<Answer> {

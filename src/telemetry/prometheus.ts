@@ -15,6 +15,8 @@ export interface PrometheusMetrics extends Telemetry {
   text(): Promise<string>;
   /** Answers any HTTP request with `text()`. */
   readonly handler: (request: unknown, response: MetricsResponse) => void;
+  /** Answers a request for `path` (`/metrics` by default). Returns false for any other request, which it leaves alone. */
+  readonly serve: (request: { readonly url?: string | undefined }, response: MetricsResponse, path?: string) => boolean;
 }
 
 /**
@@ -41,7 +43,12 @@ export function prometheusMetrics(options: MetricsOptions = {}): PrometheusMetri
     return toText([...tallies, ...gauges]);
   };
   const { begin, sample, attach } = recorder;
-  return { begin, sample, attach, text, handler: (_, response) => answer(response, text()) };
+  const serve: PrometheusMetrics["serve"] = ({ url }, response, path = "/metrics") => {
+    if (url?.split("?")[0] !== path) return false;
+    answer(response, text());
+    return true;
+  };
+  return { begin, sample, attach, text, serve, handler: (_, response) => answer(response, text()) };
 }
 
 function answer(response: MetricsResponse, text: Promise<string>): void {

@@ -1,5 +1,11 @@
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import { type AddressInfo, connect } from "node:net";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startApp, stopOnSignals } from "../../src/app.js";
+import { dashboard } from "../../src/dashboard.js";
+import { prometheusMetrics } from "../../src/prometheus.js";
+import { PATIENCE_MS } from "../support/patience.js";
 
 const signals = ["SIGUSR2"] as const;
 
@@ -23,4 +29,60 @@ it("stops after beforeTimeoutMs if before hangs, and warns", async () => {
   process.emit("SIGUSR2");
   expect(await app.ended).toBe("stopped");
   expect(warn.mock.calls).toMatchObject([[{ code: "WAIT_TIMED_OUT" }]]);
+});
+
+/** A server that never closes a connection by itself. */
+async function listening(listener: RequestListener) {
+  const server = createServer({ keepAliveTimeout: 0 }, listener).listen(0, "127.0.0.1");
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  return { server, port, url: `http://127.0.0.1:${port}` };
+}
+
+it("answers a request in flight, and waits for no kept-alive or unused connection", async () => {
+  await using app = await startApp({ name: "shop", storage: "memory" });
+  const { server, port } = await listening(() => {});
+  stopOnSignals(app, { signals, server, beforeTimeoutMs: 10 * PATIENCE_MS });
+  const unused = connect(port, "127.0.0.1").resume();
+  await once(server, "connection");
+  const busy = connect(port, "127.0.0.1");
+  busy.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  const [, response] = (await once(server, "request")) as Parameters<RequestListener>;
+  process.emit("SIGUSR2");
+  await once(unused, "close");
+  response.end(`ready: ${app.health.ready}`);
+  expect((await busy.toArray()).join("")).toMatch(/ready: true$/);
+  expect(await app.ended).toBe("stopped");
+});
+
+it("mounts metrics and the dashboard by path, and ends the dashboard's streams", async () => {
+  await using app = await startApp({ name: "shop", storage: "memory" });
+  const [metrics, board] = [prometheusMetrics(), dashboard(app.node, { authorize: () => ({ who: "ada" }) })];
+  const { server, url } = await listening((request, response) => {
+    if (!metrics.serve(request, response) && !board.serve(request, response)) response.writeHead(404).end();
+  });
+  stopOnSignals(app, { signals, server, beforeTimeoutMs: 10 * PATIENCE_MS });
+  const answers = await Promise.all(["/metrics?a", "/ops?follow", "/opsx"].map((path) => fetch(url + path)));
+  expect(answers.map(({ status }) => status)).toEqual([200, 200, 404]);
+  process.emit("SIGUSR2");
+  expect(await app.ended).toBe("stopped");
+});
+
+it.each([
+  { reason: "failed", exitOnFailure: true, exits: [[1]] },
+  { reason: "failed", exitOnFailure: false, exits: [] },
+  { reason: "stopped", exitOnFailure: true, exits: [] },
+])("closes the server after the end $reason, with exitOnFailure $exitOnFailure", async ({ reason, exits, ...more }) => {
+  const exit = vi.spyOn(process, "exit").mockImplementation(() => undefined as never);
+  onTestFinished(() => exit.mockRestore());
+  const { server } = await listening(() => {});
+  stopOnSignals({ stop: async () => {}, ended: Promise.resolve(reason) } as never, { signals, server, ...more });
+  await once(server, "close");
+  expect(exit.mock.calls).toEqual(exits);
+});
+
+it("rejects a server that it cannot close", async () => {
+  await using app = await startApp({ name: "shop", storage: "memory" });
+  expect(() => stopOnSignals(app, { server: { close() {} } as never })).toThrow(/^server must be/);
 });

@@ -110,6 +110,7 @@ const GROUND: ReadonlySet<string> = new Set([
   "guarded-signal.ts",
   "option-checks.ts",
   "event-stream.ts",
+  "http-requests.ts",
   "realms.ts",
   "text-input.ts",
   "yaml-input.ts",
