@@ -24,12 +24,23 @@ export function callUser<Argument>(
   }
 }
 
-/** Tells of an error as a warning of the process, whose `cause` it is. */
+/** Tells of an error as a warning of the process, whose `cause` it is, and whose `code` it has. */
 export function surface(thrown: unknown, where = "an uncaught error"): void {
   const cause = toError(thrown);
-  const warning = new Error(`${where}: ${cause.message}`, { cause });
+  const warning = warningOf(cause, `${where}: ${cause.message}`);
   // Node prints the detail below the message, and a stack only where it is asked to.
   process.emitWarning(Object.assign(warning, { name: WARNING_NAME, detail: cause.stack ?? "" })); // MH2
+}
+
+/** Creates a warning with the code of its cause, or with `BACKGROUND_ERROR` if the cause has none. */
+export function warningOf(cause: unknown, message: string): Error {
+  const code = propertyOf(cause, "code");
+  return withCode(new Error(message, { cause }), typeof code === "string" && code !== "" ? code : "BACKGROUND_ERROR");
+}
+
+/** Adds a code to one of the library's own errors, unless the error has a code already. */
+export function withCode(error: Error, code: string): Error {
+  return codeOf(error) === "" ? Object.assign(error, { code }) : error;
 }
 
 /** Tells of what fails once: it may do so each time. */

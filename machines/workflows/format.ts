@@ -39,9 +39,8 @@ export function unseal<Definition extends WorkflowDefinition>(stored: Definition
   if (!id.startsWith(MARKER_PREFIX)) return stored;
   if ([FORMAT, CHILD_UNDO_FORMAT, HELD_FORMAT].some((format) => id === markerId(format)))
     return { ...stored, steps: stored.steps.slice(1) };
-  throw new Error(
-    `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${HELD_FORMAT}; upgrade it`,
-  );
+  const message = `the workflow is stored in ${id.slice(1, -1)}, but this process reads up to ${HELD_FORMAT}; upgrade it`;
+  throw Object.assign(new Error(message), { code: "WORKFLOW_TOO_NEW" });
 }
 
 export function sealPlan(plan: Plan): Plan {

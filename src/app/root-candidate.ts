@@ -1,5 +1,6 @@
 /** A candidate for the root: it stands by, leads, and stands by again when another process has taken over. */
 import { sleep } from "../async/sleep.js";
+import { withCode } from "../mishaps.js";
 import type { Node } from "../node/node.js";
 import { onAbort } from "../shared-listeners.js";
 
@@ -54,6 +55,7 @@ export class RootCandidate {
     this.#port.leading(node);
     const reason = await node.ended;
     this.#root = null;
-    if (reason === "transportClosed") throw new Error("the connection to NATS was closed and will not reconnect");
+    if (reason === "transportClosed")
+      throw withCode(new Error("the connection to NATS was closed and will not reconnect"), "TRANSPORT_CLOSED");
   }
 }

@@ -41,11 +41,15 @@ const OPTION_TYPES: Readonly<Record<keyof ActorClientOptions, string>> = {
   fetch: "function",
 };
 
+function invalidOption(message: string): TypeError {
+  return Object.assign(new TypeError(message), { code: "INVALID_OPTION" });
+}
+
 function checkOptions(options: ActorClientOptions): void {
   for (const [name, value] of Object.entries(options)) {
     const type = OPTION_TYPES[name as keyof ActorClientOptions] as string | undefined;
-    if (type === undefined) throw new TypeError(`${name} is not an option of connectActors`);
+    if (type === undefined) throw invalidOption(`${name} is not an option of connectActors`);
     if (value === undefined || (typeof value === type && (type !== "number" || value > 0))) continue;
-    throw new TypeError(`${name} must be a ${type}${type === "number" ? " above 0" : ""}`);
+    throw invalidOption(`${name} must be a ${type}${type === "number" ? " above 0" : ""}`);
   }
 }

@@ -6,7 +6,7 @@
  * JS3. What is written while there is no connection is dropped: the client would send it late.
  */
 import { LogDamagedError, LogUnavailableError, TransportClosedError } from "../errors.js";
-import { propertyOf, surface, textOf, toError } from "../mishaps.js";
+import { propertyOf, surface, textOf, toError, withCode } from "../mishaps.js";
 import { logSubject } from "../protocol/subjects.js";
 import { randomId, type Timer } from "../time/clock.js";
 import type { Subscription, Transport } from "../transport/transport.js";
@@ -258,7 +258,7 @@ export class OpenJetStreamLog implements OpenLog {
   #tellLoss(): void {
     const what = `its stream ${this.#api.stream} was recreated, restored from a backup, or not on disk when power failed`;
     const lost = new Error(`${what}; the log continues from what is left, so check what was decided last`);
-    surface(lost, `the log ${this.#options.name} has lost records`);
+    surface(withCode(lost, "LOG_RECORDS_LOST"), `the log ${this.#options.name} has lost records`);
   }
 
   #findStrange(): void {
@@ -332,7 +332,7 @@ export class OpenJetStreamLog implements OpenLog {
       const error = new Error(
         `records are missing ${where}; start the other servers that store it, and delete nothing`,
       );
-      surface(error, `the log ${name} waits for a complete copy`);
+      surface(withCode(error, "LOG_COPY_DAMAGED"), `the log ${name} waits for a complete copy`);
     }
     if (failures <= PROMPT_RETRIES) this.#follow();
     else this.#wakeIn(Math.min(PAUSE_MAX_MS, 50 * (failures - PROMPT_RETRIES)), () => this.#follow());
@@ -352,7 +352,7 @@ export class OpenJetStreamLog implements OpenLog {
     if (damaged.length === 0) return;
     const what = `records are missing from ${this.#describe(damaged)}, but another copy or a snapshot has their content`;
     const error = new Error(`${what}; see "A damaged replica" in docs/operations/nats.md`);
-    surface(error, `the log ${this.#options.name} has a damaged replica`);
+    surface(withCode(error, "LOG_COPY_DAMAGED"), `the log ${this.#options.name} has a damaged replica`);
   }
 
   #describe(servers: readonly string[]): string {

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { union } from "../../machines/raft/configuration.js";
 import { RAFT_PRESETS, type RaftSettings } from "../../machines/raft/settings.js";
 import { InvalidOptionError } from "../errors.js";
-import { callUser, surface } from "../mishaps.js";
+import { callUser, surface, withCode } from "../mishaps.js";
 import {
   atLeast,
   callable,
@@ -100,7 +100,10 @@ export function resolveRaftOptions(options: RaftLogOptions): ResolvedRaftOptions
     silenceMs,
     leaseMs: delay("leaseMs", leaseMs),
     checkpointBytes: positiveInteger("checkpointBytes", checkpointBytes),
-    onWarning: (warning) => callUser(onWarning, warning, (thrown) => surface(thrown, "onWarning of raftLog failed")),
+    onWarning: (warning) =>
+      callUser(onWarning, withCode(warning, "RAFT_WARNING"), (thrown) =>
+        surface(thrown, "onWarning of raftLog failed"),
+      ),
     clock: steadyClock(withMethods("clock", clock, ["now", "setTimeout", "clearTimeout", "defer"])),
     random: callable("random", random),
   };

@@ -5,7 +5,7 @@
  * I2. What is asked for while the start is under way is done once it is over; the start is aborted meanwhile.
  */
 import { InvalidOptionError } from "../errors.js";
-import { callUser, type Complain } from "../mishaps.js";
+import { callUser, type Complain, withCode } from "../mishaps.js";
 import { exitOfStartError, exitOfTold } from "./exit.js";
 import type { ChildExit, StartContext, StartedChild, Starter } from "./starter.js";
 
@@ -79,7 +79,8 @@ export class Incarnation {
   #fulfil(): void {
     const wish = this.#wish;
     if (wish === null) return;
-    if (this.#started === null) this.#abort.abort(new Error("the start is no longer wanted")); // I2
+    if (this.#started === null)
+      this.#abort.abort(withCode(new Error("the start is no longer wanted"), "START_ABORTED")); // I2
     else if (wish === "kill") callUser((started) => started.kill(), this.#started, this.#complain);
     else callUser((started) => started.stop(wish.timeoutMs), this.#started, this.#complain);
   }

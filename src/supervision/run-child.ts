@@ -12,7 +12,7 @@ import { type MessagePort, PortTransport } from "../transport/port-transport.js"
 import type { Clock, Random } from "../time/clock.js";
 import type { Transport } from "../transport/transport.js";
 import { InvalidOptionError, WrongStateError } from "../errors.js";
-import { codeOf, propertyOf, textOf, toError } from "../mishaps.js";
+import { codeOf, propertyOf, textOf, toError, withCode } from "../mishaps.js";
 import { encodePayload } from "../protocol/payload.js";
 import { known, optionsOf } from "./program-options.js";
 import { tellBootsTo } from "./boots.js";
@@ -129,12 +129,12 @@ class Life {
   }
 
   shutDown(timeoutMs: number, reason: string): void {
-    if (this.#node === null) this.#abort.abort(new Error(reason));
+    if (this.#node === null) this.#abort.abort(withCode(new Error(reason), "START_ABORTED"));
     else void this.#node.shutdownTree({ timeoutMs: Math.max(1, timeoutMs), reason });
   }
 
   stop(timeoutMs: number, reason: string): void {
-    if (this.#node === null) this.#abort.abort(new Error(reason));
+    if (this.#node === null) this.#abort.abort(withCode(new Error(reason), "START_ABORTED"));
     else void this.#node.stop({ timeoutMs, reason });
   }
 }

@@ -19,7 +19,7 @@ import {
 } from "../errors.js";
 import type { Timer } from "../time/clock.js";
 import { realClock } from "../time/real-clock.js";
-import { callUser, surface, toError } from "../mishaps.js";
+import { callUser, surface, toError, withCode } from "../mishaps.js";
 import { assertToken } from "../protocol/path.js";
 import { ConnectionListeners } from "./connection-listeners.js";
 import {
@@ -327,7 +327,7 @@ export class NatsTransport implements Transport {
   }
 
   #onServerError(status: NatsStatusLike): void {
-    const error = status.error ?? new Error(`NATS server: ${JSON.stringify(status)}`);
+    const error = status.error ?? withCode(new Error(`NATS server: ${JSON.stringify(status)}`), "NATS_SERVER_ERROR");
     this.#serverErrors.received(status.error ?? lastErrorOf(this.#connection) ?? error); // NA6
     this.#report(error);
   }

@@ -31,7 +31,7 @@ it.each([
 ])("warns of %j", async (template, warning) => {
   const warned = vi.spyOn(process, "emitWarning").mockReturnValue();
   await parseTemplate(template);
-  expect(warned).toHaveBeenCalledWith(expect.stringContaining(warning), "FractalTreeWarning");
+  expect(warned).toHaveBeenCalledWith(expect.stringContaining(warning), "FractalTreeWarning", "TEMPLATE_WARNING");
 });
 
 it("names the encoding of UTF-16 that was read as UTF-8", async () => {

@@ -7,7 +7,7 @@
  * PL4. Truncated records are deleted in batches that take turns with appends, so a large log delays no heartbeat.
  */
 import { sleep } from "../../async/sleep.js";
-import { toError } from "../../mishaps.js";
+import { toError, withCode } from "../../mishaps.js";
 import { isOutage } from "../../postgres/errors.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -172,7 +172,7 @@ export class OpenPostgresLog implements OpenLog {
     this.#doubtMs = silenceMs;
     const what = "the database was restored, or failed over to a standby that lacked commits";
     const error = new Error(`${what}; the log continues from what is left, so check what was decided last`);
-    this.#options.warn(error, `the log ${name} has lost records`);
+    this.#options.warn(withCode(error, "LOG_RECORDS_LOST"), `the log ${name} has lost records`);
     this.reread("the database has lost records");
   }
 

@@ -1,5 +1,5 @@
 /** Logs in PostgreSQL. */
-import { callUser, surface, textOf } from "../../mishaps.js";
+import { callUser, surface, textOf, warningOf } from "../../mishaps.js";
 import { atLeast, callable, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { assertPath } from "../../protocol/path.js";
@@ -74,7 +74,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
 
 function warnerOf(onWarning: (warning: Error) => void): OpenPostgresLogOptions["warn"] {
   return (cause, what) => {
-    const warning = new Error(`${what}: ${textOf(cause)}`, { cause });
+    const warning = warningOf(cause, `${what}: ${textOf(cause)}`);
     callUser(onWarning, warning, (thrown) => surface(thrown, "onWarning of postgresLog failed"));
   };
 }

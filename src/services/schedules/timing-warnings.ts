@@ -41,7 +41,7 @@ export class TimingWarnings {
       this.#given.add(warning);
       const message = `schedule ${schedule}: ${warning}`;
       core?.log.warn({ event: "schedule.ambiguous", path: this.#node.path, schedule }, message);
-      if ((core?.options.logger ?? null) === null) process.emitWarning(message, WARNING_NAME);
+      if ((core?.options.logger ?? null) === null) process.emitWarning(message, WARNING_NAME, "schedule.ambiguous");
     }
   }
 }

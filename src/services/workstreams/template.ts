@@ -69,7 +69,8 @@ export async function parseTemplate(template: string | Uint8Array): Promise<Part
   try {
     yaml = parseYaml(source);
     const options = section(FIELDS)("coordination", coordinationOf(yaml, source) as never);
-    for (const warning of warningsOf(yaml)) process.emitWarning(`workstream template: ${warning}`, WARNING_NAME);
+    for (const warning of warningsOf(yaml))
+      process.emitWarning(`workstream template: ${warning}`, WARNING_NAME, "TEMPLATE_WARNING");
     return options;
   } catch (error) {
     if (error instanceof InvalidOptionError) throw new InvalidTemplateError(lineOf(yaml?.fields, error.option), error);

@@ -86,7 +86,9 @@ test("an AWS expression keeps its meaning, and is logged once", async () => {
 test("without a logger, the warning is a process warning", async () => {
   const emitted = vi.spyOn(process, "emitWarning").mockReturnValue();
   await (await startRoot({ hasLogger: false })).declare("a", "0 12 * * ? *");
-  expect(emitted.mock.calls).toEqual([[expect.stringMatching(/^schedule a: .*AWS/), "FractalTreeWarning"]]);
+  expect(emitted.mock.calls).toEqual([
+    [expect.stringMatching(/^schedule a: .*AWS/), "FractalTreeWarning", "schedule.ambiguous"],
+  ]);
 });
 
 test("a new schedule with an ambiguous abbreviation is rejected with the zone that it would get", async () => {
