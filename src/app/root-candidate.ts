@@ -56,6 +56,9 @@ export class RootCandidate {
     const reason = await node.ended;
     this.#root = null;
     if (reason === "transportClosed")
-      throw withCode(new Error("the connection to NATS was closed and will not reconnect"), "TRANSPORT_CLOSED");
+      throw withCode(
+        new Error("the connection to NATS was closed and will not reconnect; restart this process"),
+        "TRANSPORT_CLOSED",
+      );
   }
 }

@@ -149,7 +149,10 @@ export const ACTOR_ACTIONS = {
       },
       async run(source, { kind, id, discard }) {
         const { status } = await handleOf(source, kind).resume(id, { ...source.within, discard });
-        if (status === "paused") throw new WrongStateError(`${kind} ${id} is still paused: its cause is not fixed`);
+        if (status === "paused")
+          throw new WrongStateError(
+            `${kind} ${id} is still paused; fix the cause that "actor explain" shows, then resume it again`,
+          );
         return { effect: `${kind} ${id} is resumed${discard ? ", and what paused it is discarded" : ""}` };
       },
     },

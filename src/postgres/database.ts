@@ -286,5 +286,5 @@ export function checkAddress({ connectionString, pool }: DatabaseOptions): void 
   if (connectionString !== undefined && typeof connectionString !== "string")
     throw new InvalidOptionError("connectionString", typeof connectionString, "a string");
   if (pool !== undefined && connectionString !== undefined)
-    throw new InvalidOptionError("pool", "both", "left out beside connectionString");
+    throw new InvalidOptionError("pool", "both", "left out when connectionString is set");
 }

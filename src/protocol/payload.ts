@@ -98,7 +98,10 @@ function decodeRarely(bytes: Uint8Array, field: string): unknown {
 }
 
 function malformed(field: string): UnsupportedPayloadError {
-  return new UnsupportedPayloadError(field, "is not a well-formed MessagePack payload");
+  return new UnsupportedPayloadError(
+    field,
+    "is not a well-formed MessagePack payload; check the process that wrote it",
+  );
 }
 
 /** Replaces Node's Buffers, which are views into the received message, by copies. */

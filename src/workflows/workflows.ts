@@ -71,7 +71,9 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
   const present = services.get(withMethods("node", node, ["onStop", "call"]));
   if (present !== undefined && options === undefined) return present;
   if (present?.isOpen === true)
-    throw new WrongStateError(`${node.path} has its workflows already: give the options at the first call`);
+    throw new WrongStateError(
+      `${node.path} has its workflows already: give the options at the first call`,
+    );
   const service = new WorkflowsOfNode(node, options ?? {}, (present?.number ?? 0) + 1);
   services.set(node, service);
   return service;
@@ -234,7 +236,7 @@ class WorkflowsOfNode implements Workflows {
     if (transaction === undefined)
       return this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
     if (expectedVersion !== undefined)
-      throw new InvalidOptionError("expectedVersion", expectedVersion, "left out beside transaction");
+      throw new InvalidOptionError("expectedVersion", expectedVersion, "left out when transaction is set");
     const sent = { id: checkName("id", id), name, value: copied, by, ...(step && { step }), ...(reason && { reason }) };
     await this.#writing(options, "the signal", () => queueSignal(this.#orchestrator, transaction, sent, writes));
   }
@@ -423,7 +425,7 @@ class WorkflowsOfNode implements Workflows {
 function checkPause<Options extends PauseOptions>(options: Options): Options {
   CHECKS.pause("options", options);
   if (options.step !== undefined && options.branch !== undefined)
-    throw new InvalidOptionError("branch", options.branch, "left out beside step");
+    throw new InvalidOptionError("branch", options.branch, "left out when step is set");
   return options;
 }
 

@@ -158,7 +158,7 @@ describe("signal", () => {
     await expect(app.workflows.signal("none", "approved", 1, { transaction })).rejects.toThrow("there is no run");
     await expect(app.workflows.signal(id, "typo", 1, { transaction })).rejects.toThrow("it has no step");
     const pinned = { transaction, expectedVersion: 1 };
-    await expect(app.workflows.signal(id, "approved", 1, pinned)).rejects.toThrow("left out beside transaction");
+    await expect(app.workflows.signal(id, "approved", 1, pinned)).rejects.toThrow("left out when transaction is set");
     await app.workflows.signal(id, "approved", 1, { transaction });
     await app.workflows.cancel(id);
     await transaction.query("commit");

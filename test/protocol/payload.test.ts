@@ -511,7 +511,7 @@ describe("decodePayload", () => {
   ])("refuses %s", (_, bytes) => {
     expect(() => decodePayload(Uint8Array.from(bytes), "output")).toThrow(UnsupportedPayloadError);
     expect(() => decodePayload(Uint8Array.from(bytes), "output")).toThrow(
-      "output is not a well-formed MessagePack payload",
+      "output is not a well-formed MessagePack payload; check the process that wrote it",
     );
   });
 });

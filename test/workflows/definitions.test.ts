@@ -38,7 +38,7 @@ it("refuses bad definitions with step, field and rule", async () => {
     [[{ id: "a", retry: { maxAttempts: 0 } }], "steps[a].retry.maxAttempts must be an integer >= 1, got 0"],
     [[{ id: "a", retry: { initialDelayMs: 9, maxDelayMs: 1 } }], "maxDelayMs must be >= initialDelayMs"],
     [[{ id: "a", trigger: "any" }], "steps[a].trigger must be one of all_success"],
-    [[{ id: "a", node: "shop", needs: [] }], "steps[a].needs must be left out beside node"],
+    [[{ id: "a", node: "shop", needs: [] }], "steps[a].needs must be left out when node is set"],
     [[{ id: "a", node: "a..b" }], "steps[a].node must be"],
     [[{ id: "a", needs: [1] }], "steps[a].needs[0] must be"],
     [[{ id: "a", input: () => 1 }], "steps[0].input must be JSON, got function"],

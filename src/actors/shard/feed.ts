@@ -40,7 +40,7 @@ export class Feed {
       const fields = { kind: this.#context.kind.name, id, action: "emit", err: toError(thrown) };
       this.#context.logger.error(
         { event: "actor.actionFailed", ...fields },
-        "an emitted event cannot be sent to watchers",
+        "an emitted event cannot be sent to watchers and was dropped; emit only plain data",
       );
       return [];
     }

@@ -266,7 +266,12 @@ class OwnedShard implements Shard {
       const resident = this.#residents.get(id);
       if (resident.pending < this.#maxPending / 2) return resident;
     }
-    throw new ActorError({ code: "ACTOR_OVERLOADED", kind, id, reason: "too many calls wait for a commit" });
+    throw new ActorError({
+      code: "ACTOR_OVERLOADED",
+      kind,
+      id,
+      reason: "too many calls wait for a commit; try again later",
+    });
   }
 
   #validate(call: Call, resident: Resident): void {

@@ -105,13 +105,14 @@ export class Hooks {
     if (this.#deadlineAtMs === Infinity) this.limit(this.#core.options.shutdownTimeoutMs);
     // What was opened may be in use by the hook that opens more.
     if (this.#opening !== null) this.#stops.push(this.#opening);
-    this.#unwanted.abort(new WrongStateError(`node ${this.#core.path} is to end`));
+    this.#unwanted.abort(new WrongStateError(`node ${this.#core.path} is stopping`));
     for (let next = this.#stops.pop(); next !== undefined; next = this.#stops.pop()) await this.#close(next); // HK1
   }
 
   async #close({ name, hook }: NamedHook): Promise<void> {
     const abort = new AbortController();
-    const forget = this.#giveUpAfterShare((shareMs) => abort.abort(new WaitTimeoutError("its end", shareMs)));
+    const remedy = "if the hook needs more time, raise the timeout of the stop";
+    const forget = this.#giveUpAfterShare((shareMs) => abort.abort(new WaitTimeoutError("its end", shareMs, remedy)));
     try {
       await unlessAborted(call(hook, abort.signal), abort.signal);
     } catch (thrown) {

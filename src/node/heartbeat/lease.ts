@@ -84,7 +84,10 @@ export class Lease {
     core.troubled();
     // The silence was ours: the parent gets its time to answer.
     uplink.forgive(core.now());
-    core.log.warn({ event: "node.stalled", path: core.path }, "stalled: waiting for the parent's word");
+    core.log.warn(
+      { event: "node.stalled", path: core.path },
+      `node ${core.path} stalled, and starts no calls until its parent confirms that it was not replaced; look for a blocked event loop or a paused process`,
+    );
     this.#ask();
   }
 

@@ -136,7 +136,7 @@ export class ChildOperations {
     // It may have become ready, or failed, at once.
     const decision = child?.state === "running" ? null : await supervision.started(id);
     if (supervision.machine.get(id)?.state === "running") return this.info(id);
-    if (decision === null) throw new NodeEndedError(this.#port.core.path, "its children end with it");
+    if (decision === null) throw new NodeEndedError(this.#port.core.path, `child ${id} cannot start without it`);
     throw new ChildNotStartedError(this.#path(id), decision.reason);
   }
 

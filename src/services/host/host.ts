@@ -359,7 +359,7 @@ export class Host {
 
 /** The next host goes on with it. */
 function unlessOver(error: unknown): void {
-  if (codeOf(error) !== "TERM_OVER") surface(error, "a host of services failed");
+  if (codeOf(error) !== "TERM_OVER") surface(error, "the root's coordination services failed");
 }
 
 function alarmsOf({ consequences }: { readonly consequences: Consequences }): readonly ServiceAlarm[] {

@@ -101,7 +101,9 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
     node.serve(hostContractAt(node.path), host.handlers);
     // Supervisors tell the nearest that serves it, and the root must hear them.
     if (!node.path.includes(".")) node.serve(exits, host.exits);
-    void endRequested(term).then(() => node.stop({ reason: "another process may hold the log" }));
+    void endRequested(term).then(() =>
+      node.stop({ reason: "this process stops being the root; another one can take over" }),
+    );
     // A node whose term ends while it starts ends as any other: its start does not fail.
     await host.begin().catch((error: unknown) => unlessOver(error));
   };
@@ -145,7 +147,7 @@ async function firstTerm(election: Election, signal: AbortSignal): Promise<Term>
   const forget = onAbort(signal, () => void election.close());
   const { value } = await election.next();
   forget();
-  if (value === undefined) throw new WrongStateError("the node was to end before it led");
+  if (value === undefined) throw new WrongStateError("the node was stopped before it became the leader");
   return value;
 }
 
@@ -155,5 +157,7 @@ function epochOf(term: Term | null, path: string, atLeast: number): number {
   if (number >= atLeast) return number;
   term?.outranked(atLeast);
   term?.resign();
-  throw new WrongStateError(`${path} was outranked by a root with epoch ${atLeast} that no log has elected: it ends`);
+  throw new WrongStateError(
+    `${path} stops, because a root with epoch ${atLeast} was not elected through its log; check that all roots of the tree use the same log`,
+  );
 }

@@ -268,7 +268,7 @@ export class Claim implements ClaimedTask {
     const reason: unknown = this.signal.reason;
     throw reason instanceof TaskRevokedError
       ? reason
-      : new TaskRevokedError(this.id, "it was cancelled, or took too long");
+      : new TaskRevokedError(this.id, "it was cancelled, or took too long, so this result was not stored");
   }
 
   async fail(thrown: unknown, options: FailTaskOptions = {}, wait?: HostWaitOptions): Promise<void> {

@@ -128,7 +128,10 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
 
   async next(options: NextTaskOptions = {}): Promise<ClaimedTask> {
     known("options", record("options", options), ["timeoutMs", "signal"]);
-    if (!this.#wish.isPulling) throw new WrongStateError(`worker ${this.id} has handlers: next() is for one without`);
+    if (!this.#wish.isPulling)
+      throw new WrongStateError(
+        `worker ${this.id} has handlers, so next() cannot be used; create a worker without handlers`,
+      );
     const deadline = this.#deadline(options, `a task for ${this.id}`, "none is waiting");
     const waiter: Waiter = { resolve: () => {}, reject: () => {} };
     const claimed = new Promise<Claim>((resolve, reject) =>

@@ -190,7 +190,7 @@ function checkCombination(option: string, step: Partial<StepDefinition>): void {
   const has = (field: keyof StepDefinition): boolean => step[field] !== undefined && step[field] !== false;
   const reject = (field: keyof StepDefinition | undefined, beside: string | undefined): void => {
     if (field !== undefined)
-      throw new InvalidOptionError(`${option}.${field}`, step[field], `left out beside ${beside}`);
+      throw new InvalidOptionError(`${option}.${field}`, step[field], `left out when ${beside} is set`);
   };
   const [place, other] = PLACES.filter(has);
   reject(other, place);
@@ -238,8 +238,9 @@ function checkWhen(option: string, { when }: StepDefinition, { byId }: Siblings)
 function checkLateReferences(option: string, value: unknown, more: readonly string[], { byId }: Siblings): void {
   for (const reference of referencesIn(value)) checkReference(option, reference, more);
   const unknown = namesIn({ input: value }, "result").find((id) => !byId.has(id));
-  if (unknown !== undefined)
-    throw new InvalidOptionError(option, unknown, "with resultOf() only for steps of this workflow");
+  if (unknown === undefined) return;
+  const problem = `but it uses resultOf(${JSON.stringify(unknown)}), and the workflow has no such step`;
+  throw new InvalidOptionError(option, unknown, "free of references to unknown steps", problem);
 }
 
 function checkReference(option: string, reference: Reference, more: readonly string[]): void {

@@ -91,7 +91,9 @@ export class Attempt implements Surroundings {
   write(write: UserWrite): void {
     this.#port.state.checkWrite(write);
     if (this.isOver)
-      throw new WrongStateError(`this attempt at step ${this.assignment.stepId} is over: it writes nothing more`);
+      throw new WrongStateError(
+        `this attempt at step ${this.assignment.stepId} is over and can no longer write; stop when its signal aborts`,
+      );
     this.writes.push(write);
   }
 

@@ -75,7 +75,12 @@ export async function createInTransaction(creator: Creator, wish: NewRun, writer
   const { transaction } = wish;
   const { state } = creator.options;
   if (state.inTransaction === undefined)
-    throw new InvalidOptionError("transaction", {}, "left out unless the state is in PostgreSQL; use writes");
+    throw new InvalidOptionError(
+      "transaction",
+      {},
+      "left out unless the state is in PostgreSQL",
+      "so use writes instead",
+    );
   const scoped = await state.inTransaction(transaction as SqlSession);
   const { create, apply, writes } = await creation(creator, wish, scoped);
   const run = create();

@@ -40,7 +40,12 @@ export async function queueSignal(
   writes: readonly UserWrite[],
 ): Promise<void> {
   if (state.signals === undefined)
-    throw new InvalidOptionError("transaction", {}, "left out unless the state is in PostgreSQL; use writes");
+    throw new InvalidOptionError(
+      "transaction",
+      {},
+      "left out unless the state is in PostgreSQL",
+      "so use writes instead",
+    );
   for (const write of writes) state.checkWrite(write);
   const scoped = await state.signals.inTransaction(transaction);
   const stored = await scoped.load(sent.id);

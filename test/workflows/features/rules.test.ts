@@ -220,7 +220,7 @@ describe("errors and values", () => {
       [one({ sleep: "2030-01-01T00:00:00" }), "a time with its offset"],
       [one({ sleep: new Date(NaN) }), 'got "Invalid Date"'],
       [one({ sleep: variable("when") }), "variables.when must be a duration"],
-      [one({ sleep: 1, timeoutMs: 1 }), "steps[a].timeoutMs must be left out beside sleep"],
+      [one({ sleep: 1, timeoutMs: 1 }), "steps[a].timeoutMs must be left out when sleep is set"],
       [one({ input: { sleep: new Date(0) } }), "input.sleep must be JSON"],
       [one({ firstOf: [] }), "steps[a].firstOf.length must be at least 1"],
       [one({ firstOf: ["timeout"] }), 'other than "timeout"'],
@@ -229,10 +229,10 @@ describe("errors and values", () => {
       [one({ when: { a: "yes" } }), "the id of a firstOf step"],
       [one({ undo: true }), "steps[a].undo must be the type of an executor"],
       [one({ undo: { retry: {} } }), "steps[a].undo.type must be"],
-      [one({ undo: { type: "u", node: "shop", needs: [] } }), "steps[a].undo.needs must be left out beside node"],
-      [one({ undo: { type: "u", input: resultOf("b") } }), 'only for steps of this workflow, got "b"'],
+      [one({ undo: { type: "u", node: "shop", needs: [] } }), "steps[a].undo.needs must be left out when node is set"],
+      [one({ undo: { type: "u", input: resultOf("b") } }), 'uses resultOf("b"), and the workflow has no such step'],
       [one({ undo: { type: "u", input: variable("x") } }), "the undo of step a needs it"],
-      [one({ undo: "u", signal: "s" }), "steps[a].undo must be left out beside signal"],
+      [one({ undo: "u", signal: "s" }), "steps[a].undo must be left out when signal is set"],
       [{ steps: [wait], output: { a: resultOf("b") } }, "workflow.output must be"],
     ];
     for (const [workflow, message] of cases)
