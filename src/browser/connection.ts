@@ -94,26 +94,19 @@ export class Connection implements RefPort {
   #read(refs: readonly ActorRef[], once: boolean, signal: AbortSignal): Promise<undefined> {
     const request: WatchRequest = { actors: refs.map((ref) => ref.target()), once };
     return post(this.endpoint, "watch", JSON.stringify(request), signal, async ({ body }, heard) => {
-      const reader = (body as ReadableStream<Uint8Array>).getReader();
-      signal.addEventListener("abort", cancel);
-      function cancel(): void {
-        reader.cancel().catch(() => {});
-      }
-      try {
-        const parse = eventParser();
-        for (let read = await reader.read(); !read.done && !signal.aborted; read = await reader.read()) {
-          heard();
-          this.#failures = 0;
-          this.#report("connected");
-          for (const data of parse(read.value)) {
-            const frame = revive(JSON.parse(data)) as Frame;
-            if (!signal.aborted) refs[frame.actor]?.receive(frame);
-          }
+      const parse = eventParser();
+      const write = (bytes: Uint8Array): void => {
+        if (signal.aborted) return;
+        heard();
+        this.#failures = 0;
+        this.#report("connected");
+        for (const data of parse(bytes)) {
+          const frame = revive(JSON.parse(data)) as Frame;
+          if (!signal.aborted) refs[frame.actor]?.receive(frame);
         }
-      } finally {
-        signal.removeEventListener("abort", cancel);
-        cancel();
-      }
+      };
+      // The pipe cancels the body when the signal aborts or `write` throws.
+      await (body as ReadableStream<Uint8Array>).pipeTo(new WritableStream({ write }), { signal });
       return undefined;
     });
   }
