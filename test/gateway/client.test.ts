@@ -95,16 +95,21 @@ describe("snapshots", () => {
     expect(client.ref("chat", "ann/match")).toBe(ref);
   });
 
-  it("ignores an answer that arrives after a later view", async () => {
+  it.each([0, 2_000])("ignores an answer that arrives after a later view, with a clock set back %i ms", async (ms) => {
+    const id = `ann/overtaken-${ms}`;
     const gateway = chatGateway(app);
     const fetch = async (url: string, init: RequestInit): Promise<Response> => {
       const response = await gateway.fetch(new Request(url, init));
       if (url.endsWith("/watch")) return response;
-      await note("ann/overtaken", 2);
+      {
+        const { now } = Date;
+        using _ = vi.spyOn(Date, "now").mockImplementation(() => now() - ms);
+        await note(id, 2);
+      }
       await eventually(() => expect(ref.getSnapshot().revision).toBe(3));
       return response;
     };
-    const ref = connect(gateway, "ann", { fetch }).ref("chat", "ann/overtaken", CREATE);
+    const ref = connect(gateway, "ann", { fetch }).ref("chat", id, CREATE);
     const answer: { revision: number } = await ref.request({ type: "note", value: 1 });
     expect([answer.revision, ref.getSnapshot().revision]).toEqual([2, 3]);
   });

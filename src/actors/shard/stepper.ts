@@ -359,7 +359,8 @@ export class Stepper {
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
   ): ActorRecord {
-    const updatedAtMs = wholeNowMs(this.#context);
+    // Watchers take an earlier revision with a later time for a sign of lost commits, so the time never goes back.
+    const updatedAtMs = Math.max(wholeNowMs(this.#context), base.updatedAtMs);
     const { recentEvents } = this.#context.kind.settings;
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);
