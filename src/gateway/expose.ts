@@ -28,6 +28,17 @@ type EventsOf<Rules, Side extends "input" | "output"> = {
     : { readonly type: Type };
 }[keyof Rules & string];
 
+/** Makes the option `event` required. `Incomplete` names the listed events that the machine cannot take as they are. */
+interface NeedsEventOption<Incomplete> {
+  readonly event: unknown;
+  /** Exists only in the types. */
+  readonly "~incomplete"?: Incomplete;
+}
+
+type EventCheck<Listed extends { readonly type: string }, Accepted> = [Listed] extends [Accepted]
+  ? unknown
+  : NeedsEventOption<Exclude<Listed, Accepted>["type"]>;
+
 /** What the logic in the machine's `setup({ actors })` emits. */
 type EmittedByActors<Machine> =
   // prettier-ignore
@@ -53,7 +64,10 @@ export interface ExposeOptions<Machine extends AnyStateMachine, User, Rules, Con
   }) => ActorInput<Machine> | Promise<ActorInput<Machine>>;
   /** The events that a browser may send: a Standard Schema for the whole event, or `true` for the type alone. @default none */
   readonly events?: Rules & { readonly [Type in Exclude<keyof Rules, ActorEvent<Machine>["type"]>]: never };
-  /** Returns the event that the machine gets, such as one with the user's id. It runs after the schema. */
+  /**
+   * Returns the event that the machine gets, such as one with the user's id. It runs after the schema, and is required
+   * if a listed event lacks a field that the machine needs.
+   */
   readonly event?: (sent: {
     readonly event: EventsOf<NoInfer<Rules>, "output">;
     readonly user: User;
@@ -114,7 +128,8 @@ export function expose<
   const Emits extends string = never,
 >(
   kind: ActorKind<Machine, Name>,
-  options: ExposeOptions<Machine, User, Rules, Context, Output, Emits>,
+  options: ExposeOptions<Machine, User, Rules, Context, Output, Emits> &
+    NoInfer<EventCheck<EventsOf<Rules, "output">, ActorEvent<Machine>>>,
 ): ExposedKind<NoInfer<User>, Name, NoInfer<ExposedTypes<Machine, Rules, Context, Output, Emits>>> {
   checkKind("kind", kind);
   known("options", record("options", options), ["allow", "events", "emits", ...HOOKS]);

@@ -68,6 +68,19 @@ function useGateway(app: App): void {
   closed.on("token", () => {});
   // @ts-expect-error -- the machine has no such event
   expose(chat, { allow: () => true, events: { ask: true, fly: true } });
+  // @ts-expect-error -- the machine's event has required fields
+  expose(chat, { allow: () => true, events: { ask: true, note: true } });
+  // @ts-expect-error -- the schema lacks a field, and no `event` adds it
+  expose(chat, { allow: () => true, events: { note: z.object({ value: z.string() }) } });
+  // @ts-expect-error -- the schema gives a field another type
+  expose(chat, { allow: () => true, events: { note: z.object({ value: z.string(), by: z.number() }) } });
+  // @ts-expect-error -- `event` does not add the field
+  expose(chat, { allow: () => true, events: { note: true }, event: ({ event }) => event });
+  expose(chat, { allow: () => true, events: { note: true }, event: ({ event }) => ({ ...event, value: 1, by: "" }) });
+  expose(chat, {
+    allow: () => true,
+    events: { ask: true, end: z.object({}), note: z.object({ value: z.string(), by: z.string().default("") }) },
+  });
   // @ts-expect-error -- the machine needs another input
   expose(chat, { allow: () => true, input: () => ({ id: 1 }) });
 }
