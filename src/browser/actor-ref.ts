@@ -22,6 +22,8 @@ export interface RefPort {
   /** Gives the place of a released actor to one that has none. */
   release(): void;
   reconnect(): void;
+  /** The gateway has accepted an event, so a stream is likely to succeed too. */
+  endBackoff(): void;
   /** The user acts in this tab. */
   activate(): void;
 }
@@ -165,6 +167,7 @@ export class ActorRef implements RemoteActor {
     this.use();
     this.#port.activate();
     const answer = await this.#queue.add({ kind: this.kind, id: this.id, create: this.#create, event, view });
+    this.#port.endBackoff();
     // The actor exists now, and a new stream makes the gateway look for it at once.
     if (this.#store.value.error?.code === "ACTOR_NOT_FOUND") this.#port.reconnect();
     return answer;

@@ -21,6 +21,7 @@ export class Connection implements RefPort {
   readonly #tabs: Tabs;
   #current: AbortController | undefined;
   #failures = 0;
+  #isBackingOff = false;
   /** The gateway's limit, once the current stream has met it. */
   #actorsMax = Infinity;
 
@@ -51,6 +52,12 @@ export class Connection implements RefPort {
 
   activate(): void {
     this.#tabs.activate();
+  }
+
+  /** An attempt in flight goes on, or frequent events would keep the stream from ever opening. */
+  endBackoff(): void {
+    this.#failures = 0;
+    if (this.#isBackingOff) this.reconnect();
   }
 
   /** No frame of the old stream is handled after this call. */
@@ -86,7 +93,9 @@ export class Connection implements RefPort {
       else {
         this.#report("reconnecting", error);
         if (error !== undefined && !isTransient(error)) failPending(refs, error);
+        this.#isBackingOff = true;
         await pause(backoffMs(this.#failures++), signal);
+        this.#isBackingOff = false;
       }
     }
   }

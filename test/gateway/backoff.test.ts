@@ -17,3 +17,20 @@ it("backs off, and gives up a connection that is silent", async () => {
   await vi.advanceTimersByTimeAsync(0);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+it("ends the backoff when an event is accepted, and leaves an attempt in flight alone", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const watch = vi.fn((): Promise<Response> => Promise.resolve(new Response(null, { status: 401 })));
+  const fetch = (url: string) => (url.endsWith("/watch") ? watch() : Promise.resolve(Response.json({})));
+  const client = connectActors("/actors", { fetch });
+  onTestFinished(client.close);
+  const ref = client.ref("chat", "ann/1");
+  while (watch.mock.calls.length < 8) await vi.advanceTimersToNextTimerAsync();
+  watch.mockClear().mockReturnValue(new Promise(() => {}));
+  for (let count = 0; count < 2; count++) {
+    await ref.request({ type: "ask" });
+    await vi.advanceTimersByTimeAsync(1);
+    expect(watch).toHaveBeenCalledTimes(1);
+  }
+});
