@@ -5,6 +5,7 @@ export const BENCHES: ReadonlyMap<string, () => Promise<Bench>> = new Map([
   ["actors", async () => (await import("./actors/actors.js")).actors],
   ["agreement", async () => (await import("./agreement/agreement.js")).agreement],
   ["app", async () => (await import("./app/app.js")).app],
+  ["backlog", async () => (await import("./backlog/backlog.js")).backlog],
   ["codec", async () => (await import("./codec.js")).codec],
   ["commands", async () => (await import("./commands.js")).commands],
   ["consensus", async () => (await import("./consensus/consensus.js")).consensus],

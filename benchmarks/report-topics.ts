@@ -91,6 +91,29 @@ export const TOPICS: readonly Topic[] = [
           ],
         ],
       },
+      {
+        name: "backlog",
+        method:
+          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. It takes up to four minutes, and `--part NAME` runs one part.",
+        figures: [
+          [
+            "CPU time to enqueue and run a task",
+            "startApp, CPU per task",
+            {
+              "Graphile Worker with batching": "Graphile Worker with batching, CPU per task",
+              without: "Graphile Worker without batching, CPU per task",
+            },
+          ],
+          ...Object.entries({
+            "Tasks in the large backlog": "waiting",
+            "CPU time for a task of that backlog": "CPU per task",
+            "The root's heap with that backlog": "heap of the root",
+            "From `kill -9` of the root until that backlog is run again": "failover",
+          }).map(([label, row]): Figure => [label, `large backlog, ${row}`, { small: `small backlog, ${row}` }]),
+          ["Longest wait of a second tenant's task behind that backlog", "second tenant, wait, worst"],
+          ["From a commit to the task's handler, p50", "commit to handler, p50"],
+        ],
+      },
     ],
   },
   {

@@ -20,8 +20,8 @@ flight" is the number of concurrent operations.
 
 A figure describes the commit at which it was measured, which can be older than your release. A \`+\` after a commit marks
 uncommitted changes. "Goals" are the targets that a benchmark sets for itself. Each is a ratio to an alternative or to a
-lower bound measured in the same run, or a count of faults that must be zero. Only \`app\` also has absolute limits, for
-pauses and for the cost of an idle replica.
+lower bound measured in the same run, or a count of faults that must be zero. Only \`app\` and \`backlog\` also have
+absolute limits, for waits and for the cost of an idle replica.
 
 Node ${REFERENCE_NODE} is the reference for benchmarks and profiles. Each saved figure comes from the Node version of its
 [set-up](#hardware), which can be older. \`.ci/on-node ${REFERENCE_NODE} npm run bench -- NAME\` runs a benchmark on the reference.

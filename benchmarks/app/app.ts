@@ -109,7 +109,7 @@ async function stageParts(options: BenchOptions, measure: Measure): Promise<void
 }
 
 /** Statements are counted only for the roles of the idle replicas. */
-async function configure(postgres: Postgres): Promise<void> {
+export async function configure(postgres: Postgres): Promise<void> {
   await queryOnce(postgres, "alter system set max_connections = 300");
   await queryOnce(postgres, "alter system set shared_preload_libraries = 'pg_stat_statements'");
   await queryOnce(postgres, "alter role test set pg_stat_statements.track = 'none'");

@@ -40,13 +40,16 @@ interface Graphile {
   makeWorkerUtils(options: object): Promise<{ addJobs(jobs: readonly object[]): Promise<unknown> }>;
 }
 
-/** Jobs are fetched into a local queue and completed in batches. Nothing is logged. */
-export async function openGraphileQueue(connectionString: string): Promise<JobQueue> {
+/** With `batches`, jobs are fetched into a local queue and completed in batches. Nothing is logged. */
+export async function openGraphileQueue(
+  connectionString: string,
+  { batches = true, job = async (): Promise<void> => {} } = {},
+): Promise<JobQueue> {
   const graphile = requirePeer("graphile-worker") as Graphile;
   const shared = { connectionString, logger: new graphile.Logger(() => () => {}) };
   const batching = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
-  const preset = { worker: { concurrentJobs: 24, maxPoolSize: 25, ...batching } };
-  await graphile.run({ ...shared, preset, noHandleSignals: true, taskList: { job: async () => {} } });
+  const preset = { worker: { concurrentJobs: 24, maxPoolSize: 25, ...(batches && batching) } };
+  await graphile.run({ ...shared, preset, noHandleSignals: true, taskList: { job } });
   const utils = await graphile.makeWorkerUtils(shared);
   return {
     enqueue: (count) => utils.addJobs(Array.from({ length: count }, (_, n) => ({ identifier: "job", payload: { n } }))),

@@ -14,7 +14,7 @@ const WITH_OTHER_ROWS: ReadonlySet<string> = new Set(["app", "fanout", "nodes"])
 const RATIO_UNITS: ReadonlySet<string> = new Set(["×", "%", "shares"]);
 
 /** These limit in absolute terms what no machine's speed changes, such as a pause, a size or the cost of an idle process. */
-const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "gateway"]);
+const WITH_ABSOLUTE_GOALS: ReadonlySet<string> = new Set(["app", "backlog", "gateway"]);
 
 function dependsOnMachine({ bench, goal, unit }: Row): boolean {
   if (WITH_ABSOLUTE_GOALS.has(bench)) return false;

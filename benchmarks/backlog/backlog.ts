@@ -1,0 +1,90 @@
+/** The task backlog in PostgreSQL: what a task costs, and what changes when millions wait. */
+import { findPostgres, startPostgres } from "../../test/support/postgres.js";
+import { configure } from "../app/app.js";
+import { measureIdle } from "../app/idle.js";
+import type { Bench, BenchOptions, Goal, Measure } from "../bench.js";
+import { median } from "../rows.js";
+import { BATCHED, measureCost, UNBATCHED } from "./cost.js";
+import { LARGE, measureDepth, measureFairness, SMALL } from "./depth.js";
+import { Stage } from "./stage.js";
+
+const COMMITS = { smoke: 1, short: 31, long: 201 };
+
+/** The parts that fill a backlog come last, so that its vacuum and checkpoints disturb no other. */
+const PARTS: Readonly<Record<string, (stage: Stage, measure: Measure) => Promise<void>>> = {
+  cost: measureCost,
+  commit: measureCommit,
+  depth: measureDepth,
+  fairness: measureFairness,
+};
+
+const atMost = (limit: number): Goal => ({ of: "value", is: "<=", limit });
+const times = (limit: number, against: string): Goal => ({ of: "ratio", is: "<=", limit, against });
+
+export const backlog: Bench = {
+  name: "backlog",
+  question: "What does a task cost that waits in PostgreSQL, and does the length of the queue matter?",
+  runs: 3,
+  warmUps: 1,
+  long: { runs: 5 },
+  smokeOperations: 20,
+  baseline: null,
+  comparedWith: { startApp: BATCHED, [LARGE]: SMALL },
+  parts: Object.keys(PARTS),
+  goals: {
+    "startApp, CPU per task": [times(1.5, BATCHED), times(0.25, UNBATCHED)],
+    [`${LARGE}, CPU per task`]: times(1.3, SMALL),
+    [`${LARGE}, heap of the root`]: times(1.3, SMALL),
+    [`${LARGE}, failover`]: times(1.3, SMALL),
+    "second tenant, tasks that start first, worst": atMost(100),
+    "second tenant, wait, worst": atMost(1_000),
+    "commit to handler, p50": atMost(250),
+    "idle, statements": atMost(30),
+    "idle, CPU": atMost(1),
+    "idle, connections": atMost(8),
+  },
+  chart: ["CPU per task"],
+  notes: [
+    "CPU per task is that of one Node process and of all PostgreSQL's processes, to enqueue 20,000 empty tasks in batches of 1,000 and then run them. No task completes before all are enqueued, so all but a window pass through the backlog. PostgreSQL has its default settings, fsync included, except for max_connections.",
+    "The replica has 100 slots and a prefetch of 400. Graphile Worker has a concurrency of 24. With batching it has a local queue of 500 and batched completions; without, which is its default, it runs a quarter as many tasks.",
+    "The small backlog has 100,000 tasks. The large one has a million, or ten million in a long run; the rows named waiting give the counts. SQL writes these tasks into the inbox, and the root moves them to the backlog.",
+    "A failover lasts from kill -9 of the root until a standby has run three windows of tasks, which it can only do by reading the backlog.",
+    "The second tenant's task is created while a worker with the default settings runs the large backlog. Both of its rows count from the call of create, and each sample has a new fair key.",
+    "Commits come at random times, and the wait counts from sending COMMIT. The idle rows are measured as in the benchmark app.",
+  ],
+  stage: stageParts,
+};
+
+async function stageParts(options: BenchOptions, measure: Measure): Promise<void> {
+  await using postgres = await startPostgres(await findPostgres());
+  await configure(postgres);
+  await using stage = new Stage(options, postgres);
+  for (const [name, part] of Object.entries(PARTS)) {
+    if (options.part !== undefined && options.part !== name) continue;
+    const startedMs = performance.now();
+    await part(stage, measure).catch((error: unknown) => {
+      console.error(`backlog: ${name} failed:`, error);
+      process.exitCode = 1;
+    });
+    console.error(`backlog: the part ${name} took ${Math.round((performance.now() - startedMs) / 1_000)} s`);
+  }
+}
+
+async function measureCommit(stage: Stage, measure: Measure): Promise<void> {
+  const { options, isSmoke, postgres } = stage;
+  const commits = async () => {
+    await using replica = await stage.startReplica("commits");
+    const waits: number[] = [];
+    while (waits.length < COMMITS[options.length]) waits.push(await replica.timeCommit());
+    return [
+      { case: "commit to handler, p50", unit: "ms", value: median(waits) },
+      { case: "commit to handler, worst", unit: "ms", value: Math.max(...waits) },
+    ];
+  };
+  const idle = () => measureIdle({ ...options, isSmoke, connectionString: postgres.connectionString, natsUrl: "" });
+  const subjects = [
+    { variant: "", measure: commits },
+    { variant: "idle", measure: idle },
+  ];
+  await measure(subjects, { isSlow: true });
+}
