@@ -8,6 +8,8 @@ import { type AppEvent, STEPS } from "./records.js";
 
 export const ACTORS = Array.from({ length: 16 }, (_, place) => `a${place}`);
 export const EFFECTS_TABLE = "create table effects (run text, step text, execution text)";
+/** Each transaction of the load adds its id, so this table tells which have committed. */
+export const COMMITS_TABLE = "create table commits (id text)";
 /** Long enough that most faults interrupt a handler. */
 const WORK_MAX_MS = 600;
 

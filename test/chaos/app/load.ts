@@ -2,13 +2,20 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { FractalTreeError } from "fractal-tree";
 import type { App } from "fractal-tree/app";
+import { Client } from "pg";
 import type { ProcessJournal } from "../process-journal.js";
 import { sharedNowMs } from "../records.js";
 import { account, ACTORS, job, order } from "./application.js";
 import type { AppEvent, Work } from "./records.js";
 
 /** The mean time between two calls of one replica, in milliseconds. */
-const PAUSES_MS = { event: 200, task: 500, run: 1_000 };
+const PAUSES_MS = { event: 200, task: 500, run: 1_000, burst: 5_000, transaction: 700 };
+/** A burst exceeds its tenant's limit by more than the window, so its other tasks wait in the backlog. */
+const BURST = { tasks: 12, tenants: 3, runningMax: 4 };
+/** The share of transactions that are rolled back. */
+const ROLLBACKS = 0.3;
+/** Transactions stay open for up to this long, so they commit out of order and faults interrupt them. */
+const OPEN_MAX_MS = 1_000;
 /** The share of acknowledged calls that are made again, and must change nothing. */
 const DUPLICATES = 0.1;
 const HOLD_MAX_MS = 1_000;
@@ -22,26 +29,39 @@ const TRANSIENT: ReadonlySet<string> = new Set([
   "WAIT_TIMED_OUT",
 ]);
 
+function anyActor(): string {
+  return ACTORS[Math.floor(Math.random() * ACTORS.length)] as string;
+}
+
+function anyTenant() {
+  const key = `tenant-${Math.floor(Math.random() * BURST.tenants)}`;
+  return { fairKey: key, limit: { key, max: BURST.runningMax } };
+}
+
 export class Load {
   readonly #app: App;
   readonly #replica: string;
   readonly #journal: ProcessJournal<AppEvent>;
+  readonly #storage: string;
   readonly #inFlight = new Set<Promise<void>>();
   #count = 0;
   #isRunning = false;
   #isAbandoned = false;
 
-  constructor(app: App, replica: string, journal: ProcessJournal<AppEvent>) {
+  constructor(app: App, replica: string, journal: ProcessJournal<AppEvent>, storage: string) {
     this.#app = app;
     this.#replica = replica;
     this.#journal = journal;
+    this.#storage = storage;
   }
 
   start(): void {
     this.#isRunning = true;
-    void this.#every(PAUSES_MS.event, () => this.#send(ACTORS[Math.floor(Math.random() * ACTORS.length)] as string));
+    void this.#every(PAUSES_MS.event, () => this.#send(anyActor()));
     void this.#every(PAUSES_MS.task, () => this.#createTask());
     void this.#every(PAUSES_MS.run, () => this.#startRun());
+    void this.#every(PAUSES_MS.burst, () => this.#createBurst());
+    void this.#every(PAUSES_MS.transaction, () => this.#transact());
     void this.#track(this.#compete());
   }
 
@@ -68,9 +88,52 @@ export class Load {
   }
 
   async #createTask(): Promise<void> {
+    await this.#awaitTask(await this.#submit("task", (id) => this.#app.tasks.create(job, null, { id })));
+  }
+
+  async #awaitTask(id: string): Promise<void> {
+    this.#journal.write({ type: "result", id, value: await this.#repeat(() => this.#app.tasks.result(job, id)) });
+  }
+
+  /** Only the last task's result is awaited, so the others reach a worker without a request that names them. */
+  async #createBurst(): Promise<void> {
     const { tasks } = this.#app;
-    const id = await this.#submit("task", (each) => tasks.create(job, null, { id: each }));
-    this.#journal.write({ type: "result", id, value: await this.#repeat(() => tasks.result(job, id)) });
+    const tenant = anyTenant();
+    const create = (): Promise<string> => this.#submit("task", (id) => tasks.create(job, null, { id, ...tenant }));
+    const ids = await Promise.all(Array.from({ length: BURST.tasks }, create));
+    this.#journal.write({ type: "backlog", count: (await this.#repeat(() => tasks.stats())).backlog ?? 0 });
+    await this.#awaitTask(ids.at(-1) as string);
+  }
+
+  /** A transaction that a fault interrupts is not repeated. The table of commits tells whether it counts. */
+  async #transact(): Promise<void> {
+    const id = `${this.#replica}-transaction-${++this.#count}`;
+    const commits = Math.random() >= ROLLBACKS;
+    const transaction = new Client({ connectionString: this.#storage });
+    transaction.on("error", () => {});
+    try {
+      await transaction.connect();
+      await transaction.query("begin");
+      await this.#writeIn(transaction, id);
+      await sleep(Math.random() * OPEN_MAX_MS);
+      await transaction.query(commits ? "commit" : "rollback");
+      if (commits) this.#journal.write({ type: "acknowledged", work: "task", id });
+    } catch (error) {
+      if (error instanceof TypeError || (error instanceof FractalTreeError && !TRANSIENT.has(error.code))) throw error;
+      this.#journal.write({ type: "logged", event: "transaction.interrupted", message: String(error) });
+    } finally {
+      await transaction.end();
+    }
+  }
+
+  async #writeIn(transaction: Client, id: string): Promise<void> {
+    this.#journal.write({ type: "submitted", work: "task", id });
+    this.#journal.write({ type: "begun", id });
+    await transaction.query("insert into commits values ($1)", [id]);
+    await this.#app.tasks.create(job, null, { id, transaction, ...anyTenant() });
+    const actor = anyActor();
+    // Without an idempotency key, which would hide a post that is delivered twice.
+    await this.#app.actors.of(account).post(actor, { type: "add", actor, id }, { transaction });
   }
 
   async #startRun(): Promise<void> {

@@ -9,6 +9,10 @@ export const STEPS = ["reserve", "charge", "ship"] as const;
 export type AppEvent =
   /** Written before the call, which may take effect from then on. */
   | { readonly type: "submitted" | "acknowledged"; readonly work: Work; readonly id: string }
+  /** A transaction is about to write a task, an event and a row of the table of commits, all with this id. */
+  | { readonly type: "begun"; readonly id: string }
+  /** After a burst of tasks, the backlog had this many. */
+  | { readonly type: "backlog"; readonly count: number }
   /** A task's handler has started. It returns its fencing token. */
   | { readonly type: "handled"; readonly id: string; readonly token: number }
   /** A step's executor has started. It returns `execution`, which is unique, and writes it into the table of effects. */
@@ -37,6 +41,10 @@ export interface Stored {
   readonly notes: readonly string[];
   readonly tasks: Readonly<Record<string, Outcome>>;
   readonly runs: Readonly<Record<string, Outcome>>;
+  /** The ids in the table of commits. */
+  readonly committed: readonly string[];
+  /** The tasks that the root counts in the backlog, and the rows of the backlog and its inbox. */
+  readonly backlog: { readonly counted: number; readonly rows: number };
 }
 
 /** A row that a step has written in the transaction that completed it. The table has no unique key. */

@@ -22,6 +22,8 @@ export type Command = keyof typeof COMMANDS;
 const DRAIN_MS = 200;
 /** Every task must still be there for the final count. */
 const RETENTION = { endedMax: 1_000_000, endedMs: 86_400_000 };
+/** So small that a burst of tasks reaches the backlog. */
+const WINDOW_SIZE = 2;
 
 process.on("disconnect", () => process.exit());
 
@@ -38,9 +40,9 @@ const app = await startApp({
   failoverMs,
   ...hostedBy(id, journal),
   logger: { debug: () => {}, info: log, warn: log, error: log },
-  parts: { services: { tasks: RETENTION } },
+  parts: { services: { tasks: RETENTION }, backlog: { windowSize: WINDOW_SIZE } },
 });
-const load = new Load(app, id, journal);
+const load = new Load(app, id, journal, storage);
 
 const COMMANDS = {
   createActors: async () => {
@@ -50,7 +52,7 @@ const COMMANDS = {
   startLoad: () => load.start(),
   stopLoad: () => load.stop(),
   probe: () => load.probe(),
-  readStored: () => readStored(app, readJournals<AppEvent>(folder)),
+  readStored: () => readStored(app, storage, readJournals<AppEvent>(folder)),
 };
 
 process.on("message", async (command: Command) => process.send?.({ value: await COMMANDS[command]() }));

@@ -1,5 +1,6 @@
 /**
  * Three replicas of `startApp` on PostgreSQL alone, under a light load of events, tasks, workflow runs and a lock.
+ * Some tasks pass through the backlog, and some work is part of a transaction that commits or rolls back.
  * Replicas are killed, frozen and replaced, and the database crashes. `check.ts` has the rules that must hold at the end.
  *
  * Every wait has a limit, so a run always ends with a verdict. A wait that reaches its limit fails the run.
@@ -13,7 +14,7 @@ import { findPostgres, type Postgres, startPostgres } from "../../support/postgr
 import { queryOnce } from "../../support/postgres-replica.js";
 import type { Pace } from "../plan.js";
 import { ProcessJournal, readJournals } from "../process-journal.js";
-import { EFFECTS_TABLE } from "./application.js";
+import { COMMITS_TABLE, EFFECTS_TABLE } from "./application.js";
 import { checkApp, groupBy, repeated } from "./check.js";
 import { Fleet } from "./fleet.js";
 import { type AppEvent, type AppRecord, type Effect, idsOf, recordsOf, type Stored } from "./records.js";
@@ -73,6 +74,7 @@ export async function runAppChaos(options: AppChaosOptions): Promise<AppChaosRes
   const random = seededRandom(seed);
   await using postgres = await startPostgres(await findPostgres());
   await queryOnce(postgres, EFFECTS_TABLE);
+  await queryOnce(postgres, COMMITS_TABLE);
   const storage = postgres.connectionString;
   using fleet = new Fleet({ programs, storage, failoverMs: FAILOVER_MS[pace], folder, random });
   const world = { ...options, fleet, postgres, folder, random };
@@ -116,11 +118,16 @@ async function audit({ fleet, postgres, folder }: World): Promise<string[]> {
 }
 
 function countsOf(records: readonly AppRecord[]) {
+  const acknowledged = new Set(idsOf(records, "acknowledged", "task"));
+  const begun = recordsOf(records, "begun");
   return {
     faults: tally(recordsOf(records, "fault").map(({ what }) => what)),
     events: idsOf(records, "acknowledged", "event").length,
     tasks: idsOf(records, "acknowledged", "task").length,
     runs: idsOf(records, "acknowledged", "run").length,
+    transactions: begun.length,
+    commits: begun.filter(({ id }) => acknowledged.has(id)).length,
+    longestBacklog: Math.max(0, ...recordsOf(records, "backlog").map(({ count }) => count)),
     grants: recordsOf(records, "granted").length,
     roots: recordsOf(records, "logged").filter(({ event }) => event === "app.leading").length,
     tasksRunAgain: repeated(recordsOf(records, "handled").map(({ id }) => id)).length,

@@ -1,9 +1,12 @@
-/** Reads what the application has stored after the faults, through the API of one replica. */
+/** Reads what the application has stored after the faults, through the API of one replica and with SQL. */
 import type { App } from "fractal-tree/app";
+import { queryOnce } from "../../support/postgres-replica.js";
 import { account, ACTORS, job, ledger } from "./application.js";
 import { type AppRecord, idsOf, type Outcome, type Stored } from "./records.js";
 
-export async function readStored(app: App, records: readonly AppRecord[]): Promise<Stored> {
+const BACKLOG_ROWS = "select from fractal_tree.task_backlog union all select from fractal_tree.task_inbox";
+
+export async function readStored(app: App, connectionString: string, records: readonly AppRecord[]): Promise<Stored> {
   const idsIn = async (kind: typeof account | typeof ledger): Promise<string[]> => {
     const views = await Promise.all(ACTORS.map((id) => app.actors.of(kind).get(id)));
     return views.flatMap((view) => view?.context.ids ?? []);
@@ -21,7 +24,11 @@ export async function readStored(app: App, records: readonly AppRecord[]): Promi
       throw error;
     }
   };
+  const commits = await queryOnce<{ id: string }>({ connectionString }, "select id from commits");
+  const rows = await queryOnce({ connectionString }, BACKLOG_ROWS);
   return {
+    committed: commits.map(({ id }) => id),
+    backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: rows.length },
     events: await idsIn(account),
     notes: await idsIn(ledger),
     tasks: await outcomesOf(idsOf(records, "submitted", "task"), readTask),
