@@ -210,19 +210,19 @@ export interface StoreWatch {
 export const STORE_HOST = "$host";
 
 export interface StoreOptions {
-  /** @default 100_000 */
+  /** How many keys the store holds. @default 100_000 */
   readonly keysMax?: number;
-  /** Of one value. @default 65_536 */
+  /** The size limit of one value. @default 65_536 */
   readonly valueBytesMax?: number;
-  /** Of the latest versions of all keys. @default 67_108_864 */
+  /** The size limit of all current values together. @default 67_108_864 */
   readonly bytesMax?: number;
   /** Changes that are remembered, for watchers and histories. @default 10_000 */
   readonly historyMax?: number;
-  /** Of versions that are remembered and not the latest. @default 67_108_864 */
+  /** The size limit of the overwritten values that the history keeps. @default 67_108_864 */
   readonly pastBytesMax?: number;
-  /** Of one client. @default 1_000 */
+  /** How many watches one client may have. @default 1_000 */
   readonly watchesMax?: number;
-  /** Of one transaction. @default 128 */
+  /** How many operations one transaction may have. @default 128 */
   readonly operationsMax?: number;
   /** Entries, versions or changes in one answer. @default 1_000 */
   readonly pageMax?: number;
