@@ -14,8 +14,10 @@ const GROUPS: readonly { readonly folder: string; readonly title: string; readon
   { folder: "operations", title: "Operations", first: "production deploying operating credentials nats" },
   { folder: "concepts", title: "Concepts", first: "overview guarantees" },
   { folder: "reference", title: "Reference", first: "glossary errors" },
-  { folder: "internals", title: "Internals", first: "architecture" },
 ];
+
+/** Pages for contributors. They are built and can be linked, but the navigation and the search leave them out. */
+const INTERNAL = /^docs\/(?:internals\/|reference\/(?:protocol|machines)\.md$)/;
 
 const NOT_PACKED = /^(?:src|machines|benchmarks|\.ci|\.github|docs\/site|test(?!\/scenarios))(?:\/|$)/;
 const PICTURE = /\.(?:svg|png|jpe?g|gif|webp)$/;
@@ -59,8 +61,10 @@ export class Guides {
   #add(file: string, group: string | null): void {
     if (this.pages.has(file) || file.startsWith("..") || !existsSync(join(this.#root, file))) return;
     if (PICTURE.test(file)) this.pictures.add(file);
-    else
-      this.pages.set(file, new Page(file === "README.md" ? "index.html" : `${file.replace(/\.md$/, "")}.html`, group));
+    else {
+      const path = file === "README.md" ? "index.html" : `${file.replace(/\.md$/, "")}.html`;
+      this.pages.set(file, new Page(path, INTERNAL.test(file) ? null : group));
+    }
   }
 
   #write(file: string, page: Page): void {

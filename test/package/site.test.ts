@@ -42,6 +42,20 @@ test("the search works in a browser, from files and without a network", async ()
   expect(await page.locator(":target").innerText()).toContain("outboxMax");
 });
 
+test.each(["reference/protocol", "reference/machines", "internals/architecture", "internals/decisions"])(
+  "%s is linked from the index, but is in neither the navigation nor the search",
+  (name) => {
+    const [content, navigation] = read("docs/README.html").split('<nav id="site-pages"');
+    const sections = read("assets/sections.js");
+    expect(content).toContain(`href="${name}.html"`);
+    expect(read(`docs/${name}.html`)).toContain("<h1");
+    expect(navigation).toContain('href="reference/options.html"');
+    expect(navigation).not.toContain(`${name}.html`);
+    expect(sections).toContain('"id":"docs/reference/options.html#');
+    expect(sections).not.toContain(`"id":"docs/${name}.html#`);
+  },
+);
+
 test("an option that is inherited is listed, with its default", () => {
   expect(read("api/nats.html")).toMatch(/id="NatsOptions.outboxMax">.*\n.*\n.*Default:<\/strong> 1_024/);
 });
