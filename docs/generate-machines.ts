@@ -3,13 +3,11 @@
  *
  * `npm run docs:machines` writes it; with `-- --check` it only compares and exits 1 when the file is stale.
  */
-import { readFileSync, writeFileSync } from "node:fs";
 import type { AnyStateMachine } from "xstate";
 import { type Statechart, statechartOf } from "../machines/state/statechart.js";
 import { MACHINES } from "../src/cli/machines/catalogue.js";
 import { toMermaid } from "../src/cli/machines/mermaid.js";
-
-const FILE = new URL("reference/machines.md", import.meta.url);
+import { writeOrCheck } from "./generated-page.js";
 
 // The tables
 
@@ -119,20 +117,4 @@ function render(): string {
   return `${[INTRODUCTION, ...MACHINES.map(([file, machine]) => section(file, machine))].join("\n\n")}\n`;
 }
 
-function readExisting(): string {
-  try {
-    return readFileSync(FILE, "utf8");
-  } catch {
-    return "";
-  }
-}
-
-const text = render();
-if (!process.argv.includes("--check")) {
-  writeFileSync(FILE, text);
-} else if (readExisting() !== text) {
-  console.error(
-    "docs/reference/machines.md is stale: the machines have changed. Run `npm run docs:machines` and commit the file.",
-  );
-  process.exitCode = 1;
-}
+writeOrCheck("docs/reference/machines.md", render(), "npm run docs:machines");

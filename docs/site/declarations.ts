@@ -15,6 +15,8 @@ export interface Declaration extends Documented {
   readonly file: TypesFile;
   /** Of an interface or a class; its signature ends before them. */
   readonly members: readonly Documented[];
+  /** The members of the object types that a type alias is made of. Its signature contains them. */
+  readonly inlineMembers: readonly Documented[];
 }
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -27,14 +29,24 @@ const KINDS: Readonly<Record<string, string>> = {
 
 const files = new Map<string, TypesFile>();
 
-export function typesFile(path: string): TypesFile {
+function typesFile(path: string): TypesFile {
   if (!files.has(path)) files.set(path, new TypesFile(path));
   return files.get(path) as TypesFile;
 }
 
+/** The package's entry points by the name that users import, such as `fractal-tree/app`. */
+export function entryPoints(root: string): ReadonlyMap<string, TypesFile> {
+  const manifest = readFileSync(join(root, "package.json"), "utf8");
+  const { name, exports } = JSON.parse(manifest) as { name: string; exports: Record<string, { types?: string }> };
+  const entries = new Map<string, TypesFile>();
+  for (const [subpath, { types }] of Object.entries(exports))
+    if (types !== undefined) entries.set(name + subpath.slice(1), typesFile(join(root, types)));
+  return entries;
+}
+
 export class TypesFile {
   readonly exported = new Set<string>();
-  readonly #path: string;
+  readonly path: string;
   readonly #text: string;
   readonly #comments: readonly Comment[];
   readonly #own = new Map<string, Declaration>();
@@ -42,7 +54,7 @@ export class TypesFile {
   readonly #foreign = new Map<string, { readonly path: string; readonly name: string }>();
 
   constructor(path: string) {
-    this.#path = path;
+    this.path = path;
     this.#text = readFileSync(path, "utf8");
     const { program, comments, errors } = parseSync(path, this.#text);
     if (errors.length > 0) throw new Error(`${path}: ${errors[0]?.message}`);
@@ -64,7 +76,7 @@ export class TypesFile {
       return this.#declare(statement.declaration, statement);
     }
     const from = statement.source?.value ?? "";
-    const path = join(dirname(this.#path), from.replace(/\.js$/, ".d.ts"));
+    const path = join(dirname(this.path), from.replace(/\.js$/, ".d.ts"));
     for (const specifier of statement.specifiers) {
       const here = nameOf("exported" in specifier ? specifier.exported : specifier.local);
       const name = nameOf("imported" in specifier ? specifier.imported : specifier.local);
@@ -81,11 +93,20 @@ export class TypesFile {
     const head = this.#text.slice(node.start, body?.start ?? node.end).replace(/^declare /, "");
     const before = this.#own.get(name);
     const members = (body?.body ?? []).map((member) => this.#member(member)).filter((each) => each.name !== "#private");
+    const inlineMembers = inlineMembersOf(node).map((member) => this.#member(member));
     const [signature, doc] = [
       `${before?.signature ?? ""}\n${head}`,
       `${before?.doc ?? ""}\n\n${this.#docOf(statement)}`,
     ];
-    this.#own.set(name, { name, kind, file: this, members, signature: signature.trim(), doc: doc.trim() });
+    this.#own.set(name, {
+      name,
+      kind,
+      file: this,
+      members,
+      inlineMembers,
+      signature: signature.trim(),
+      doc: doc.trim(),
+    });
   }
 
   #member(member: Node): Documented {
@@ -99,6 +120,13 @@ export class TypesFile {
     if (comment === undefined || this.#text.slice(comment.end, start).trim() !== "") return "";
     return comment.value.replaceAll(/^ *\* ?/gm, "").trim();
   }
+}
+
+function inlineMembersOf(node: Node): readonly Node[] {
+  if (node.type === "TSTypeAliasDeclaration" || node.type === "TSParenthesizedType")
+    return inlineMembersOf(node.typeAnnotation);
+  if (node.type === "TSUnionType" || node.type === "TSIntersectionType") return node.types.flatMap(inlineMembersOf);
+  return node.type === "TSTypeLiteral" ? node.members : [];
 }
 
 function declaredName(node: Node): string {

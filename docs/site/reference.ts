@@ -1,7 +1,5 @@
 /** The API reference: a page for each entry of the package, with all that it exports and every type that these mention. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { type Declaration, type Documented, type TypesFile, typesFile } from "./declarations.js";
+import { type Declaration, type Documented, entryPoints, type TypesFile } from "./declarations.js";
 import { toHtml } from "./markdown.js";
 import { escaped, Page } from "./page.js";
 
@@ -34,10 +32,7 @@ export class Reference {
   readonly #homes = new Map<Declaration, Item>();
 
   constructor(root: string) {
-    const manifest = readFileSync(join(root, "package.json"), "utf8");
-    const { name, exports } = JSON.parse(manifest) as { name: string; exports: Record<string, { types?: string }> };
-    for (const [subpath, { types }] of Object.entries(exports))
-      if (types !== undefined) this.#addEntry(name + subpath.slice(1), typesFile(join(root, types)));
+    for (const [specifier, file] of entryPoints(root)) this.#addEntry(specifier, file);
     // The list grows by what is mentioned meanwhile.
     for (const item of this.#items) this.#addMentioned(item);
     for (const page of this.pages) for (const kind of KINDS) this.#writeKind(page, kind);
