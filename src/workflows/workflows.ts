@@ -71,9 +71,7 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
   const present = services.get(withMethods("node", node, ["onStop", "call"]));
   if (present !== undefined && options === undefined) return present;
   if (present?.isOpen === true)
-    throw new WrongStateError(
-      `${node.path} has its workflows already: give the options at the first call`,
-    );
+    throw new WrongStateError(`${node.path} has its workflows already: give the options at the first call`);
   const service = new WorkflowsOfNode(node, options ?? {}, (present?.number ?? 0) + 1);
   services.set(node, service);
   return service;

@@ -268,7 +268,7 @@ describe("bad input", () => {
 it.each([
   [() => expose(chat, {} as never), "allow must be a function"],
   [() => expose(chat, { allow: () => true, emit: [] } as never), "did you mean emits"],
-  [() => expose(chat, { allow: () => true, events: { ask: false } }), "events.ask must be true or"],
+  [() => expose(chat, { allow: () => true, events: { ask: false as never } }), "events.ask must be true or"],
   [() => expose(chat, { allow: () => true, emits: ["*"] }), "emits[0] must be"],
   [
     () => actorGateway(app, { authenticate: () => null, kinds: [chat as never] }),
