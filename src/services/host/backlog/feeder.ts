@@ -45,7 +45,7 @@ const RETRY_MS = 500;
 const PAUSE_MS = 5;
 const PAUSE_PER_LANE_MS = 0.02;
 const ROWS_MAX = 500;
-/** How many batches of the inbox a list or a bulk operation reads first. */
+/** How many batches of the inbox a request has read in their order first. */
 const INBOX_BATCHES_MAX = 20;
 
 const NO_ROWS: LoadedRows = { byId: new Map(), byKey: new Map(), pages: new Map(), heads: [], list: [] };
@@ -135,7 +135,8 @@ export class Feeder {
   async #load({ needsInbox }: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
     const { table } = this.#port;
     this.#closed.signal.throwIfAborted();
-    for (let rest = needsInbox ? INBOX_BATCHES_MAX : 0; rest > 0 && (await this.#ingest()) === ROWS_MAX;) rest -= 1;
+    let batches = INBOX_BATCHES_MAX;
+    if (needsInbox) while (batches > 0 && (await this.#ingest()) === ROWS_MAX) batches -= 1;
     for (;;) {
       await this.#writer.flush();
       const lookup = lookUp();
@@ -143,7 +144,8 @@ export class Feeder {
       const found = await this.#find(lookup.ids, lookup.keys);
       const committed = found.filter(({ lane }) => lane === INBOX);
       if (committed.length > 0) {
-        await this.#create(committed);
+        // A named row overtakes earlier ones only if they are very many.
+        await (batches-- > 0 ? this.#ingest() : this.#create(committed));
         continue;
       }
       const pages = new Map<string, readonly StoredRow[]>();
