@@ -111,8 +111,10 @@ export interface FeederCalls {
     readonly request: { readonly flushed: number; readonly receipts: readonly Receipt[] };
     readonly answer: void;
   };
-  /** The table has no rows of these lanes, or of any if none are named. */
-  readonly "backlog.recount": { readonly request: { readonly lanes?: readonly number[] }; readonly answer: void };
+  /** The table has no rows of these lanes. */
+  readonly "backlog.recount": { readonly request: { readonly lanes: readonly number[] }; readonly answer: void };
+  /** The table has no rows at all. The answer is its new position. */
+  readonly "backlog.reset": { readonly request: object; readonly answer: number };
   readonly "backlog.count": { readonly request: object; readonly answer: number };
   readonly "backlog.plan": { readonly request: object; readonly answer: Plan };
   readonly "backlog.lookup": {

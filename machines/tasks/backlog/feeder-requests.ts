@@ -4,7 +4,7 @@ import { lookupOf } from "./client-requests.js";
 import type { FeederRequest } from "./contract.js";
 import { admitRows, ingestRows, wakeRows } from "./intake.js";
 import { allLanes, countIn } from "./lanes.js";
-import { isPending, markWritten, pendingOf, recount } from "./outbox.js";
+import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { windowOf } from "./room.js";
 
@@ -30,6 +30,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return markWritten(board, request.flushed, request.receipts);
     case "backlog.recount":
       return recount(board, request.lanes);
+    case "backlog.reset":
+      return reset(board);
     default:
       return recountWindow(board);
   }

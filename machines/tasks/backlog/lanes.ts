@@ -2,7 +2,7 @@
  * The lanes that have tasks in the backlog. The root knows how many each has, but not the tasks.
  *
  * `backlog lanes` has each lane by its number, `backlog names` leads from a name to the number, and `backlog due <type>`
- * lists a type's lanes of the sort `due`.
+ * lists a type's lanes of the sort `due`. `backlog group <group>` lists those of a group that have keys.
  */
 import { isKeyed } from "../admission.js";
 import type { Board } from "../board.js";
@@ -59,8 +59,19 @@ export function allLanes(board: Board): readonly Lane[] {
   return Array.from(board.entries(LANES), ([, lane]) => lane as Lane);
 }
 
-export function mayOpenLane(board: Board, type: string): boolean {
-  return board.size(`backlog due ${type}`) < windowOf(board).limits.keysMax;
+/** Each group gets one lane with keys even beyond `keysMax`, because those of other groups may never empty (BKL4). */
+export function mayOpenLane(board: Board, type: string, terms: TaskRow[1]): boolean {
+  const { keysMax } = windowOf(board).limits;
+  return board.size(`backlog due ${type}`) < keysMax || board.size(groupTable(type, terms)) === 0;
+}
+
+/** A group's tasks without keys share one lane, so they need no overflow. */
+export function hasKeys(task: Task): boolean {
+  return task.fairKey !== null || isKeyed(task);
+}
+
+function groupTable(type: string, terms: TaskRow[1]): string {
+  return `backlog group ${groupOf(type, terms)}`;
 }
 
 /** The caller stores it with `setLane`. */
@@ -69,6 +80,7 @@ export function openLane(board: Board, sort: LaneSort, row: TaskRow, sinceMs: nu
   const number = board.token();
   board.set(NAMES, nameOf(sort, type, terms), number);
   if (sort === "due") board.set(`backlog due ${type}`, String(number), true);
+  if (sort === "due" && hasKeys(toTask("", row))) board.set(groupTable(type, terms), String(number), true);
   const shared = { sort, type, terms: sharedTerms(terms, sort === "due") };
   return { number, ...shared, count: 0, weight: windowOf(board).weightOf(row), after: 0, turn: 0, sinceMs };
 }
@@ -80,6 +92,7 @@ export function setLane(board: Board, lane: Lane): void {
   if (count > 0) return;
   board.delete(NAMES, nameOf(sort, type, terms));
   board.drop(`backlog due ${type}`, String(number));
+  board.drop(groupTable(type, terms), String(number));
 }
 
 /** Returns a task that stands for all of the lane. */

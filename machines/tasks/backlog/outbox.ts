@@ -8,7 +8,17 @@ import { type Board, weigh } from "../board.js";
 import { hasRoomFor } from "../reserve.js";
 import type { Task, TaskRow } from "../rows.js";
 import { INBOX, type NewRow, type Pending, type Receipt, type StoredRow } from "./contract.js";
-import { allLanes, findLane, type Lane, laneAt, type LaneSort, mayOpenLane, openLane, setLane } from "./lanes.js";
+import {
+  allLanes,
+  findLane,
+  hasKeys,
+  type Lane,
+  laneAt,
+  type LaneSort,
+  mayOpenLane,
+  openLane,
+  setLane,
+} from "./lanes.js";
 import { fitsAtOnce, roomOf, windowOf } from "./room.js";
 
 type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
@@ -33,14 +43,15 @@ export function laneFor(board: Board, task: Task, row: TaskRow): LaneSort | null
     return window.load("delayed", task.type) < window.limits.windowSize && hasRoomFor(board, task.type)
       ? null
       : "delayed";
-  return findLane(board, "overflow", row) === undefined ? dueLaneFor(board, task, row) : "overflow"; // BKL3
+  if (hasKeys(task) && findLane(board, "overflow", row) !== undefined) return "overflow"; // BKL3
+  return dueLaneFor(board, task, row);
 }
 
 /** As `laneFor`, for a due task that is not behind any in an overflow. */
 export function dueLaneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
   if (findLane(board, "due", row) !== undefined) return "due"; // BKL3
   if (fitsAtOnce(roomOf(board, task, row[1]))) return null;
-  return mayOpenLane(board, task.type) ? "due" : "overflow";
+  return !hasKeys(task) || mayOpenLane(board, task.type, row[1]) ? "due" : "overflow";
 }
 
 /** Appends a task to its lane. */
@@ -118,6 +129,17 @@ export function recount(board: Board, numbers?: readonly number[]): void {
     if (untaken(board, row) !== undefined) counts.set(row.lane, (counts.get(row.lane) ?? 0) + 1);
   const lanes = numbers?.flatMap((number) => laneAt(board, number) ?? []) ?? allLanes(board);
   for (const lane of lanes) setLane(board, { ...lane, count: counts.get(lane.number) ?? 0 });
+}
+
+/**
+ * The table has no rows. Returns its new position, which no table has had: one that the log used before may come back
+ * with its rows, and must not fit then. The position is negative, so that all rows of the outbox are above it.
+ */
+export function reset(board: Board): number {
+  const flushed = -board.token();
+  recount(board);
+  board.set(STATE, "flushed", flushed);
+  return flushed;
 }
 
 export function outboxRows(board: Board): readonly NewRow[] {

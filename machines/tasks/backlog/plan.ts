@@ -17,7 +17,7 @@ export function planReads(board: Board): Plan {
   const limits = new Map<Lane, number>();
   const groups = new Map<string, Candidate[]>();
   for (const lane of lanes) {
-    if (lane.sort === "overflow" && mayOpenLane(board, lane.type)) limits.set(lane, OVERFLOW_ROWS);
+    if (lane.sort === "overflow" && mayOpenLane(board, lane.type, lane.terms)) limits.set(lane, OVERFLOW_ROWS);
     const room = lane.sort === "due" ? roomOf(board, sampleOf(lane), lane.terms) : null;
     if (room === null) continue;
     // Lanes that wait for a limit share a window of their own, so that they do not shrink the others' shares (BKL4).

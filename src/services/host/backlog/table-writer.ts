@@ -59,13 +59,13 @@ export class TableWriter {
   }
 
   /** The log or the table was restored or lost without the other. The rows are created again, from the inbox. */
-  async #rebuild(from: Position, { flushed, receipts }: Pending): Promise<void> {
+  async #rebuild(from: Position, { receipts }: Pending): Promise<void> {
     const { term, table, machine } = this.#port;
     const moving = { ...from, flushed: -term };
     if (!(await table.write(from, { flushed: moving.flushed, rows: [], receipts }))) return;
     let total = 0;
     for (let count = 1; count > 0; total += count) count = await table.moveToInbox(moving);
-    await machine.decide({ type: "backlog.recount" });
+    const flushed = await machine.decide({ type: "backlog.reset" });
     if (await table.write(moving, { flushed, rows: [], receipts: [] })) this.#port.rebuilt(total);
   }
 }

@@ -11,7 +11,7 @@ import type { TaskWish } from "../../../../machines/tasks/requests.js";
 import { InvalidOptionError } from "../../../errors.js";
 
 export interface Position {
-  /** The number of the last row that a root has written. It is negative while the rows are moved to the inbox. */
+  /** The number of the last row that a root has written. It is negative from a rebuild until the next row. */
   readonly flushed: number;
   /** Names this run of the server. After another one has begun, commits may be missing. */
   readonly generation: string;
