@@ -1,10 +1,14 @@
 /** The task queue with a backlog in PostgreSQL, and the same tests without one. */
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
+import type { MachineCalls } from "../../src/services/host/backlog/machine-calls.js";
+import { TableWriter } from "../../src/services/host/backlog/table-writer.js";
+import { partsOf } from "../../src/services/host/backlog/table.js";
 import { recorder } from "../app/shop.js";
 import { createMany, queueConformance, resultsOf } from "../services/backlog/conformance.js";
 import { eventually } from "../support/eventually.js";
@@ -92,6 +96,28 @@ it("creates a task exactly if its transaction commits, also out of order and wit
   expect(await app.tasks.list()).toHaveLength(2);
 });
 
+it("keeps the order of a transaction's tasks when a call names a later one", async () => {
+  const starts: unknown[] = [];
+  await using app = await start({ tasks: { mail: ({ input }) => starts.push(input) } });
+  const transaction = await begin();
+  const created = await createMany(app, { type: "mail", limit: { key: "k", max: 1 }, transaction }, 4);
+  await transaction.query("commit");
+  await app.tasks.get(created[3]?.id ?? "");
+  await resultsOf(created);
+  expect(starts).toEqual([0, 1, 2, 3]);
+});
+
+it("runs a type's tasks while tasks that cannot start have all of its keysMax", async () => {
+  await using app = await start();
+  const rateLimit = (index: number) => ({ key: `k${index % 8}`, max: 1, perMs: 3_600_000 });
+  await createMany(app, (index) => ({ type: "print", rateLimit: rateLimit(index) }), 48);
+  await createMany(app, (index) => ({ type: "mail", needs: ["gpu"], fairKey: `k${index % 6}` }), 24);
+  const keyed = await createMany(app, (index) => ({ type: "mail", fairKey: `k${index % 3}` }));
+  const plain = await createMany(app, { type: "print" });
+  await app.tasks.work({ mail: echo, print: echo });
+  for (const created of [keyed, plain]) expect(await resultsOf(created)).toEqual(created.map((_, index) => index));
+});
+
 it("rejects a transaction that it cannot join, and leaves it usable", async () => {
   await using app = await start({ schema: "joined" });
   await using plain = await startApp({ name: "shop", storage: "memory" });
@@ -149,8 +175,9 @@ it("enqueues the backlog's tasks again when the log is lost", async () => {
   expect(warnings).toMatchObject([{ event: "backlog.rebuilt", rows: 3 }]);
 });
 
-it("warns at a root that lacks the log's backlog, and keeps its tasks for the next one", async () => {
-  await using backlog = postgresBacklog({ connectionString: storage, schema: "lacking", windowSize: 1 });
+it.for(["no", "another"])("keeps the backlog's tasks while a root with %s backlog leads", async (which) => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: `${which}_right`, windowSize: 1 });
+  await using wrong = postgresBacklog({ connectionString: storage, schema: `${which}_wrong` });
   const [log, { logger, warnings }] = [memoryLog(), recorder()];
   const lead = async (options: HostingOptions, job: (queue: Tasks) => Promise<unknown>): Promise<void> => {
     await using root = createNode({ path: "shop", transport: memoryTransport(), logger, ...hosting(log, options) });
@@ -158,13 +185,32 @@ it("warns at a root that lacks the log's backlog, and keeps its tasks for the ne
     await job(tasks(root));
   };
   await lead({ backlog }, (queue) =>
-    Promise.all(["a", "b"].map((id) => queue.create({ type: "mail", id, input: id }))),
+    Promise.all(["a", "b"].map((id) => queue.create({ type: "mail", id, input: id }))).then(() => queue.stats()),
   );
-  await lead({}, () => eventually(() => expect(warnings).toMatchObject([{ event: "backlog.missing", tasks: 1 }])));
+  const warning = which === "no" ? { event: "backlog.missing", tasks: 1 } : { event: "backlog.rebuilt", rows: 0 };
+  await lead(which === "no" ? {} : { backlog: wrong }, () =>
+    eventually(() => expect(warnings).toMatchObject([warning])),
+  );
   await lead({ backlog }, async (queue) => {
     await queue.work({ mail: echo });
-    expect(await queue.result("b")).toBe("b");
+    await eventually(async () => expect((await queue.stats()).tasks.completed).toBe(2));
   });
+});
+
+it.for(["before", "after"])("inserts each row once if a former root writes %s the position is read", async (when) => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: `late_${when}` });
+  const { table } = partsOf(backlog);
+  const outbox: NewRow[] = [];
+  const pending = { flushed: 0, rows: outbox, receipts: [] };
+  const machine = { peek: () => true, decide: () => Promise.resolve(pending) } as unknown as MachineCalls;
+  const writer = new TableWriter({ log: "shop", term: 2, table, machine, rebuilt: () => {}, willWake: () => {} });
+  const former = await table.position("shop");
+  if (when === "after") await writer.flush();
+  for (const number of [1, 2, 3])
+    outbox.push({ lane: 1, number, id: `m${number}`, task: ["mail", null, null, "", 1, null], wakeMs: null });
+  await table.write(former, { flushed: 2, rows: outbox.slice(0, 2), receipts: [] });
+  await writer.flush();
+  expect((await table.readLanes([{ lane: 1, after: 0, limit: 9 }])).map(({ id }) => id)).toEqual(["m1", "m2", "m3"]);
 });
 
 it("rejects wrong options", async () => {

@@ -172,4 +172,35 @@ export function queueConformance(start: StartQueue): void {
     await app.tasks.work({ render: echo });
     await eventually(async () => expect((await pages.get("stays"))?.value).toBe("done"));
   });
+
+  it("starts, cancels and ends the tasks of actors with fair keys and several limits", async () => {
+    const render = task("render", operation<string, string>());
+    const src = fromTask(render, (fairKey) => ({
+      fairKey,
+      limits: [
+        { key: fairKey, max: 1 },
+        { key: "all", max: 1 },
+      ],
+    }));
+    const stateOf = (input: string) => ({ invoke: { src, input, onDone: "done" }, on: { leave: "left" } });
+    const idle = { on: { large: "large", small: "small" } };
+    const states = { idle, large: stateOf("large"), small: stateOf("small"), done: {}, left: {} };
+    const page = actorKind("page", createMachine({ initial: "idle", states }));
+    const app = await open({ actors: [page] });
+    const pages = app.actors.of(page);
+    const ids = NUMBERS.map(String);
+    for (const [index, id] of ids.entries()) {
+      await pages.create(id);
+      await pages.send(id, { type: index < 10 ? "large" : "small" });
+    }
+    await eventually(async () => expect(await app.tasks.list()).toHaveLength(MANY));
+    await Promise.all(["0", "9"].map((id) => pages.send(id, { type: "leave" })));
+    await eventually(async () => expect((await app.tasks.stats()).tasks.cancelled).toBe(2));
+    const starts: unknown[] = [];
+    await app.tasks.work({ render: ({ input }) => String(starts.push(input)) }, { slots: 4 });
+    for (const id of ids.filter((each) => each !== "0" && each !== "9"))
+      await eventually(async () => expect((await pages.get(id))?.value).toBe("done"));
+    expect(starts).toHaveLength(MANY - 2);
+    expect(starts.lastIndexOf("small")).toBeLessThan(MANY - 3);
+  });
 }
