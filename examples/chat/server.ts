@@ -29,8 +29,8 @@ export const gateway = actorGateway(app, { authenticate, kinds: [chats, inboxes]
 const site = createSite().use(gateway.node);
 site.get("/history/:id/:after", async ({ headers, params: { id, after } }, response) => {
   const user = userOf(headers.cookie);
-  if (user === null || !owns({ user, id })) return void response.sendStatus(403);
-  response.json(await app.actors.of(chat).history(id, { after: Number(after), limit: 50 }));
+  if (user === null || !owns({ user, id })) response.sendStatus(403);
+  else response.json(await app.actors.of(chat).history(id, { after: Number(after), limit: 50 }));
 });
 const server = await listen(site);
-stopOnSignals(app, { before: () => new Promise((closed) => server.close(closed)) });
+stopOnSignals(app, { server });

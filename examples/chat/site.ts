@@ -31,10 +31,9 @@ export function createSite(): Express {
     })
     .post("/session", (request, response) => {
       const known = userOf(request.headers.cookie);
-      if (known !== null) return void response.json(known);
       const secret = randomBytes(24).toString("base64url");
-      response.cookie("chat", secret, { httpOnly: true, sameSite: "lax", maxAge: 30 * 86_400_000 });
-      response.json(userOf(`chat=${secret}`));
+      if (known === null) response.cookie("chat", secret, { httpOnly: true, sameSite: "lax", maxAge: 30 * 86_400_000 });
+      response.json(known ?? userOf(`chat=${secret}`));
     })
     .get("/main.js", async (_request, response) => {
       bundle ??= build({ entryPoints: [`${PAGE}main.tsx`], bundle: true, minify: true, format: "esm", write: false });

@@ -28,7 +28,7 @@ export function connectActors<Gateway extends GatewayTypes = GatewayTypes>(
     subscribe: (observer) => state.subscribe(observer),
     close: () => connection.close(),
   };
-  return client as ActorClient<KindsOf<Gateway>>;
+  return client;
 }
 
 const OPTION_TYPES: Readonly<Record<keyof ActorClientOptions, string>> = {

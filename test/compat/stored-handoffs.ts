@@ -16,9 +16,9 @@ const RUNS = ["ended run", "waiting run"];
 async function openShop(api: Release, folder: string, connectionString?: string) {
   const render = api.task("render", api.operation<string, string>());
   const review = api
-    .workflow("review", api.operation<{ id: string }, string>())
+    .workflow("review", api.operation<{ id: string }, object>())
     .firstOf("review", { approved: api.payload() })
-    .returns(({ variable }) => variable("id"));
+    .returns(({ variable }) => variable("id") as never);
   const invoking = (src: object, input: (id: string) => unknown): object => ({
     invoke: {
       src,

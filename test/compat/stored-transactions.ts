@@ -50,7 +50,9 @@ export async function leaveWaiting(api: Release, connectionString: string): Prom
 }
 
 export async function finish(books: ActorsOf, flows: Workflows): Promise<void> {
-  const { context } = await books.until("b-1", (view) => view.context.notes.includes("last"));
+  const { context } = await books.until("b-1", (view: { context: { notes: unknown[] } }) =>
+    view.context.notes.includes("last"),
+  );
   assert.deepEqual(context.notes, [EXACT, "last"]);
   assert.deepEqual((await flows.result("r-1")).steps["approve"]?.result, { limit: 5 });
 }

@@ -100,7 +100,8 @@ it("keeps the order of a transaction's tasks when a call names a later one", asy
   const starts: unknown[] = [];
   await using app = await start({ tasks: { mail: ({ input }) => starts.push(input) } });
   const transaction = await begin();
-  const created = await createMany(app, { type: "mail", limit: { key: "k", max: 1 }, transaction }, 4);
+  const options = { type: "mail", limit: { key: "k", max: 1 }, transaction };
+  const created = await createMany(app, options, 4);
   await transaction.query("commit");
   await app.tasks.get(created[3]?.id ?? "");
   await resultsOf(created);

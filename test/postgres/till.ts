@@ -3,7 +3,7 @@ import { assign, createMachine } from "xstate";
 import { actorKind } from "../../src/actors.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 
-export const tillMachine = createMachine({
+const tillMachine = createMachine({
   types: {} as { context: { sales: unknown[] }; events: { type: "sold"; sale: unknown; note?: string } },
   context: { sales: [] },
   on: { sold: { actions: assign({ sales: ({ context, event }) => [...context.sales, event.sale] }) } },

@@ -13,9 +13,10 @@ type Errors = { DECLINED: { reason: string } };
 const charge = task("charge", operation<{ text: string }, string, Errors>());
 const checked = task("checked", operation({ input: z.object({ text: z.string().min(2) }), output: z.string() }));
 const pack = stepType("pack", operation<string, string, Errors>());
-const shipping = workflow("shipping", operation<{ text: string }, string>())
+// The run returns a string although its type is an object, so that tasks and runs can share their tests.
+const shipping = workflow("shipping", operation<{ text: string }, { label: string }>())
   .step("pack", pack, ({ variable }) => ({ input: variable("text") }))
-  .returns(({ resultOf }) => resultOf("pack"));
+  .returns(({ resultOf }) => resultOf("pack") as never);
 const LOGIC = {
   task: fromTask(charge, { attempts: 2, backoffMs: 1 }),
   run: fromWorkflow(shipping),
@@ -66,7 +67,7 @@ async function startShop(options: ActorHostOptions = {}) {
     queue: tasks(node),
     work: () => cluster.settle(tasks(node).work(handler)),
     /** Returns the actor two seconds later. */
-    async send(type: string, text: string, id = "o") {
+    async send(this: void, type: string, text: string, id = "o") {
       await cluster.settle(orders.create(id));
       await cluster.settle(orders.send(id, { type, text }));
       await cluster.world.run(2_000);
@@ -164,7 +165,7 @@ it("is typed by the declaration", () => {
   expectTypeOf<InputFrom<typeof LOGIC.task>>().toEqualTypeOf<{ text: string }>();
   expectTypeOf<OutputFrom<typeof LOGIC.task>>().toEqualTypeOf<string>();
   expectTypeOf<InputFrom<typeof LOGIC.run>>().toEqualTypeOf<{ text: string }>();
-  expectTypeOf<OutputFrom<typeof LOGIC.run>>().toEqualTypeOf<string>();
+  expectTypeOf<OutputFrom<typeof LOGIC.run>>().toEqualTypeOf<{ label: string }>();
 });
 
 describe("bad input", () => {

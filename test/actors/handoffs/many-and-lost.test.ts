@@ -14,7 +14,7 @@ const limited = fromTask(render, (tenant) => ({ fairKey: tenant, limits: [{ key:
 
 async function startPress(logic = fromTask(render)) {
   const machine = setup({
-    types: { context: {} as { text: string }, input: "" as string },
+    types: { context: {} as { text: string }, input: "" },
     actors: { render: logic },
   }).createMachine({
     context: ({ input }) => ({ text: input }),
@@ -42,7 +42,7 @@ async function startPress(logic = fromTask(render)) {
     node,
     reports,
     losses: () => logger.error.mock.calls.filter(([fields]) => fields.event === "actor.handoffsLost").length,
-    async create(texts: readonly string[]): Promise<void> {
+    async create(this: void, texts: readonly string[]): Promise<void> {
       await cluster.settle(Promise.all(texts.map((text, place) => reports.create(`r-${place}`, text))));
       await cluster.world.run(2_000);
     },

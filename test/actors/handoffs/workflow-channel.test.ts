@@ -25,9 +25,7 @@ async function startRuns() {
 
 it("leaves no pending run behind when a former owner stores it after the cancel", async () => {
   const { runs, ownerWith, former } = await startRuns();
-  await ownerWith(() => Promise.resolve(false)).end([
-    { sequence: 2, id: "order-1", actor: "a", isCancel: true } as never,
-  ]);
+  await ownerWith(() => Promise.resolve(false)).end([{ sequence: 2, id: "order-1", actor: "a", isCancel: true }]);
   await expect(former.start(starts)).rejects.toThrow("the shard has ended");
   expect(await runs.list()).toEqual([]);
 });

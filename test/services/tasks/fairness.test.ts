@@ -1,6 +1,6 @@
 /** `fairKey` and `limits` as users give them. */
 import { expect, test } from "vitest";
-import { type RunningTask, type TaskOptions, tasks } from "../../../src/services.js";
+import { type RunningTask, tasks } from "../../../src/services.js";
 import { toWish } from "../../../src/services/tasks/task-options.js";
 import { ENGINES } from "../engines.js";
 import { hostedTree } from "../kit.js";
@@ -53,5 +53,5 @@ test.for<readonly [object, string]>([
   [{ limits: [OWN], limit: { ...OWN, max: 3 } }, "limits"],
   [{ limits: Array.from({ length: 9 }, (_, key) => ({ key: String(key), max: 1 })) }, "limits"],
 ])("%j is rejected", ([options, option]) => {
-  expect(() => toWish({ type: "t", ...options } as TaskOptions)).toThrow(expect.objectContaining({ option }));
+  expect(() => toWish({ type: "t", ...options })).toThrow(expect.objectContaining({ option }));
 });

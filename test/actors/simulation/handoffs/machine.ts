@@ -34,10 +34,10 @@ export const work = task("work", operation<Job, string>());
 export const book = stepType("book", operation<string, string>());
 export const unbook = stepType("unbook", operation<string, void>());
 export const ship = stepType("ship", operation<Job, string>());
-const order = workflow("order", operation<{ op: string; job: Job }, string>())
+const order = workflow("order", operation<{ op: string; job: Job }, object>())
   .step("book", book, ({ variable }) => ({ input: variable("op"), undo: unbook }))
   .step("ship", ship, ({ variable }) => ({ input: variable("job"), dependencies: ["book"] }))
-  .returns(({ resultOf }) => resultOf("ship"));
+  .returns(({ resultOf }) => resultOf("ship") as never);
 
 const LOGIC: Readonly<Record<string, AnyActorLogic>> = {
   task: fromTask(work, { attempts: 1 }),
@@ -78,11 +78,13 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
     };
   };
   const spawned = { actions: ended(({ event }) => event["actorId"] as string) };
-  const spawn = enqueueActions(({ context, event: { src, job }, enqueue }) => {
+  const spawn = enqueueActions(({ context, event, enqueue }) => {
+    const { src, job } = event as AnyEventObject;
     enqueue.spawnChild(src, { id: job.op, input: inputOf(src, job) });
     enqueue.assign({ open: [...context["open"], job.op] });
   });
-  const stop = enqueueActions(({ context, event: { op }, enqueue }) => {
+  const stop = enqueueActions(({ context, event, enqueue }) => {
+    const { op } = event as AnyEventObject;
     if (op === context["invoked"]?.op) return;
     enqueue.stopChild(op);
     enqueue.assign({ open: without(context as JobsContext, op) });

@@ -15,7 +15,7 @@ import type { Decide } from "../../../../src/log/decisions.js";
 import { Feeder } from "../../../../src/services/host/backlog/feeder.js";
 import type { BacklogTable } from "../../../../src/services/host/backlog/table.js";
 import type { Outcome } from "../../../../src/services/host/host-contract.js";
-import { HostDecisions, type Machine, type With } from "../../../../src/services/host/host-decisions.js";
+import { HostDecisions, type With } from "../../../../src/services/host/host-decisions.js";
 import type { Clock } from "../../../../src/time/clock.js";
 
 export interface RootsPort {
@@ -71,7 +71,7 @@ export class Roots {
     const term = ++this.terms;
     const tables = new LogTables();
     for (const change of this.#log) tables.apply(change, 0);
-    const decisions = new HostDecisions([tasksMachine(TASKS, LIMITS), createStore()] as unknown as Machine[]);
+    const decisions = new HostDecisions([tasksMachine(TASKS, LIMITS), createStore()]);
     const decide = <Result>(decision: Decide<With<Result>>): Promise<Result> => this.#decide(root, decision);
     const rebuilt = (): void => this.#port.breaks("a root took the table for one that does not fit the log");
     const feeder = new Feeder({ clock, decisions, decide, log: "shop", term, table, failed: ignore, rebuilt });
