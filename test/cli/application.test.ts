@@ -1,5 +1,5 @@
 /** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
-import { truncate } from "node:fs/promises";
+import { rm, truncate } from "node:fs/promises";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -188,7 +188,7 @@ test("doctor fails for a read-only database", async () => {
   expect(await cli(`doctor --storage ${urlOf("reader")}`)).toMatch(/^exit 1.*FAIL +postgres.*read_only off/s);
 });
 
-test("backup and restore include the backlog, and reject a damaged one", async () => {
+test("backup and restore include the backlog, and reject a damaged or missing one", async () => {
   const file = join(folder, "queue.backup");
   const parts = { backlog: { windowSize: 1 } };
   {
@@ -203,6 +203,10 @@ test("backup and restore include the backlog, and reject a damaged one", async (
   expect(await Promise.all(["a", "b", "c"].map((id) => copy.tasks.result(id)))).toEqual(["a", "b", "c"]);
   await truncate(`${file}.backlog`, 60);
   expect(await cli(`backup ${file} --verify`, {})).toContain("queue.backup.backlog cannot be used");
+  await rm(`${file}.backlog`);
+  for (const command of [`backup ${file} --verify`, `restore ${file} --schema halved`])
+    expect(await cli(command)).toContain("queue.backup.backlog is missing, and holds 2 tasks");
+  expect(await cli(`restore ${file} --schema halved --partial`)).toMatch(/^exit 0/);
 });
 
 test("backup and restore bring the tasks and keys of a folder into PostgreSQL, and into another schema", async () => {

@@ -35,7 +35,7 @@ export interface Lane {
   readonly sinceMs: number;
 }
 
-const LANES = "backlog lanes";
+export const LANES = "backlog lanes";
 const NAMES = "backlog names";
 
 function nameOf(sort: LaneSort, type: string, terms: TaskRow[1]): string {

@@ -9,8 +9,11 @@ import { rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
+import { type Lane, LANES } from "../../../machines/tasks/backlog/lanes.js";
 import { syncFolder } from "../../log/backup/atomic-file.js";
+import { loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
+import { beginOperation, type ProgressOptions } from "../../log/backup/progress.js";
 import { textOf } from "../../mishaps.js";
 import { migrate } from "../../postgres/migrations.js";
 import { quotedSchema } from "../../postgres/schema-name.js";
@@ -102,6 +105,19 @@ export async function verifyBacklog(file: string, info: BackupInfo): Promise<num
   let count = -1;
   for await (const _ of readLines(file, info)) count += 1;
   return count;
+}
+
+/** The log counts the tasks in its backlog, so a backup knows that it needs the second file. @throws Error */
+export async function assertBacklogPresent(file: string, wait: ProgressOptions): Promise<void> {
+  if (existsSync(backlogFileOf(file))) return;
+  using operation = beginOperation("the check of a backup", { ...wait, onProgress: () => {} }, []);
+  // What follows this check reports a backup that cannot be read.
+  const backup = await loadBackup(file, operation).catch(() => null);
+  const lanes = Array.from(backup?.image.tables.entries(`tasks.${LANES}`) ?? [], ([, lane]) => lane as Lane);
+  const count = lanes.reduce((sum, lane) => sum + lane.count, 0);
+  if (count === 0) return;
+  const missing = `${backlogFileOf(file)} is missing, and holds ${count} tasks of this backup`;
+  throw new Error(`${missing}; put it beside ${file}, or restore with --partial to give those tasks up`);
 }
 
 /** Fills the empty tables in one transaction. Does nothing if an interrupted restore has filled them. */

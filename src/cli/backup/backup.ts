@@ -15,7 +15,7 @@ import { environment } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { backupActors, type TakeBackup, verifyActors, warnOfUnlistedSets } from "./actor-logs.js";
-import { backlogFileOf, verifyBacklog } from "./backlog-file.js";
+import { assertBacklogPresent, backlogFileOf, verifyBacklog } from "./backlog-file.js";
 import { logStorageOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
@@ -83,6 +83,7 @@ export async function backup(args: readonly string[]): Promise<number> {
     const { verify = false, overwrite = false } = flags;
     if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
     const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
+    if (verify) await assertBacklogPresent(file, wait);
     const tasks = verify || storageIn(flags) !== undefined ? await verifyBacklog(file, info) : null;
     const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
     const lines = [describeFile(file, info, verify)];

@@ -12,6 +12,7 @@ import { integerVariable, present } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
+import { assertBacklogPresent } from "./backlog-file.js";
 import { assertOwnLog, logStorageOf, restoreBacklogs } from "./postgres.js";
 import {
   CLUSTER_OPTIONS,
@@ -101,6 +102,7 @@ export async function restore(args: readonly string[]): Promise<number> {
     const { dir } = flags;
     const options = { ...wait, ...own };
     if (storage !== undefined && flags.log === undefined) await assertOwnLog(storage, files, wait, USAGE);
+    if (flags.partial !== true) for (const file of files) await assertBacklogPresent(file, wait);
     await restoreBacklogs(files, { storage, log: flags.log }, wait, USAGE);
     if (storage !== undefined) {
       const backups = await intoPostgres(files, storage, options);
