@@ -6,6 +6,7 @@ import { EventStream } from "../../event-stream.js";
 import { describeMachine } from "../../statechart/describe.js";
 import { activeStates, isStateValue, wantedStates } from "../../statechart/view.js";
 import type { ActorChange, ActorView } from "../kind/views.js";
+import { FailableIterator } from "./failable-iterator.js";
 import type { Router } from "./router.js";
 import { beginWait } from "./waits.js";
 import type { Watches } from "./watches.js";
@@ -21,48 +22,27 @@ export interface Followed {
 export type Goal = StateValue | ((view: ActorView) => boolean);
 
 /** The changes of one actor. It starts to collect them at once, and reports a failure after those that came before. */
-class Changes implements AsyncIterableIterator<ActorChange> {
-  readonly #stream: EventStream<ActorChange>;
-  #failure: { readonly error: unknown } | null = null;
+class Changes extends FailableIterator<ActorChange> {
+  protected readonly stream: EventStream<ActorChange>;
   #hasChanged = false;
 
   /** `isFailure` tells whether the reason for which the deadline has ended is to be thrown. */
   constructor({ router, watches, id }: Followed, deadline: Deadline, isFailure: (reason: unknown) => boolean) {
+    super();
     const changed = (change: ActorChange | null, bytes?: number): void => {
-      if (change === null) return this.#hasChanged ? this.#stream.end() : this.#fail(notFound(router.kind, id, false));
+      if (change === null) return this.#hasChanged ? this.stream.end() : this.fail(notFound(router.kind, id, false));
       this.#hasChanged = true;
-      this.#stream.push(change, bytes);
-      if (change.status === "done") this.#stream.end();
+      this.stream.push(change, bytes);
+      if (change.status === "done") this.stream.end();
     };
-    const stop = deadline.isOver ? null : watches.add({ id, changed, failed: (error) => this.#fail(error) });
-    this.#stream = new EventStream(() => {
+    const stop = deadline.isOver ? null : watches.add({ id, changed, failed: (error) => this.fail(error) });
+    this.stream = new EventStream(() => {
       stop?.();
       deadline.close();
     });
     deadline
       .race(new Promise(() => {}))
-      .catch((reason: unknown) => (isFailure(reason) ? this.#fail(reason) : this.#stream.end()));
-  }
-
-  async next(): Promise<IteratorResult<ActorChange, undefined>> {
-    const result = await this.#stream.next();
-    const failure = result.done === true ? this.#failure : null;
-    if (failure === null) return result;
-    this.#failure = null;
-    throw failure.error;
-  }
-
-  return(): Promise<IteratorResult<ActorChange, undefined>> {
-    return this.#stream.return();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  #fail(error: unknown): void {
-    this.#failure ??= { error };
-    this.#stream.end();
+      .catch((reason: unknown) => (isFailure(reason) ? this.fail(reason) : this.stream.end()));
   }
 }
 

@@ -2,6 +2,7 @@
 import { EventStream } from "../../event-stream.js";
 import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorChange, ActorView } from "../kind/views.js";
+import { FailableIterator } from "./failable-iterator.js";
 import { type Followed, notFound } from "./following.js";
 import { type ChunkListener, StreamFollower } from "./stream-follower.js";
 import { beginWait } from "./waits.js";
@@ -80,49 +81,28 @@ export function subscribe(
 }
 
 /** The chunks of one actor. It starts to collect them at once, and reports a failure after those that came before. */
-export class Chunks implements AsyncIterableIterator<StreamChunk> {
-  readonly #stream: EventStream<StreamChunk>;
-  #failure: { readonly error: unknown } | null = null;
+export class Chunks extends FailableIterator<StreamChunk> {
+  protected readonly stream: EventStream<StreamChunk>;
 
   /** @throws InvalidOptionError */
   constructor(followed: Followed, options: StreamOptions, read: () => Promise<ActorView | null>) {
+    super();
     const { router, id } = followed;
     let exists = false;
     const listener: ActorListener = {
-      chunk: (chunk, bytes) => this.#stream.push(chunk, bytes),
+      chunk: (chunk, bytes) => this.stream.push(chunk, bytes),
       changed: (change) => {
-        if (change === null && !exists) this.#fail(notFound(router.kind, id, false));
-        else if (change === null || change.status === "done") this.#stream.end();
+        if (change === null && !exists) this.fail(notFound(router.kind, id, false));
+        else if (change === null || change.status === "done") this.stream.end();
         exists = true;
       },
-      unsupported: (error) => this.#fail(error),
+      unsupported: (error) => this.fail(error),
       failed: (error) =>
-        router.ended.aborted || options.signal?.aborted === true ? this.#stream.end() : this.#fail(error),
+        router.ended.aborted || options.signal?.aborted === true ? this.stream.end() : this.fail(error),
     };
-    this.#stream = new EventStream(
+    this.stream = new EventStream(
       subscribe(followed, listener, { ...options, needsViews: false, read }),
       READER_LIMITS,
     );
-  }
-
-  async next(): Promise<IteratorResult<StreamChunk, undefined>> {
-    const result = await this.#stream.next();
-    const failure = result.done === true ? this.#failure : null;
-    if (failure === null) return result;
-    this.#failure = null;
-    throw failure.error;
-  }
-
-  return(): Promise<IteratorResult<StreamChunk, undefined>> {
-    return this.#stream.return();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  #fail(error: unknown): void {
-    this.#failure ??= { error };
-    this.#stream.end();
   }
 }

@@ -192,7 +192,11 @@ export function toWorkerWish(handlers: object, options: WorkOptions, freeId: str
   const types = few("types", list("types", options.types ?? handled));
   const isPulling = handled.length === 0;
   if (types.length === 0)
-    throw new InvalidOptionError("handlers", handlers, "at least one, or `types` to take by hand");
+    throw new InvalidOptionError(
+      "handlers",
+      handlers,
+      "an object with at least one handler, unless you give `types` and call claim",
+    );
   if (!isPulling && options.types !== undefined)
     throw new InvalidOptionError("types", types, "for workers without handlers");
   const { prefetch = 0 } = options;
