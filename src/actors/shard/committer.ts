@@ -147,7 +147,8 @@ export class Committer {
       step.owner?.committed(step); // CM2
       step.done?.();
       for (const { id, reason } of step.deadLetters ?? []) {
-        logger.warn({ event: "actor.deadLetter", kind: kind.name, id }, shortened(`a message was given up: ${reason}`));
+        const text = shortened(`a message for the actor ${shortened(id, 100)} became a dead letter: ${reason}`);
+        logger.warn({ event: "actor.deadLetter", kind: kind.name, id }, text);
         observer.count?.("deadLetter");
       }
     }
