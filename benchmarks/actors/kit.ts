@@ -1,6 +1,6 @@
 /** What the benchmark's processes share: the kind, and a node that hosts it alone. */
 import * as xstate from "xstate";
-import { type ActorKind, actorKind, actors, type ActorsOf, type ActorState } from "../../src/actors.js";
+import { actorKind, actors, type ActorsOf, type ActorState } from "../../src/actors.js";
 import { createNode, memoryTransport } from "../../src/index.js";
 import type { Send } from "./load.js";
 import { ADD, orderMachine } from "./order.js";
@@ -24,7 +24,7 @@ export function sendTo(orders: Orders): Send {
 export async function hostAlone(
   state: ActorState,
   maxAwake = 1_000,
-  kind: ActorKind<typeof order.machine> = order,
+  kind = order,
 ): Promise<AsyncDisposable & { readonly orders: Orders }> {
   const node = createNode({ path: "shop", transport: memoryTransport(), ...PATIENT });
   await node.start();

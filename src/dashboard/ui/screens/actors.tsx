@@ -101,7 +101,7 @@ function Actors({
       <FilterInputs />
       <Loaded live={live}>
         {({ items }) => (
-          <Table
+          <Table<(typeof items)[number]>
             rows={items}
             keyOf={({ id }) => id}
             empty="No actor matches."
