@@ -24,7 +24,7 @@ export interface ActorGateway<Kinds = unknown> extends GatewayTypes<Kinds>, Disp
 }
 
 type KindsByName<Kinds extends readonly ExposedKind[]> = {
-  readonly [Exposed in Kinds[number] as Exposed["kind"]["name"]]: NonNullable<Exposed["~types"]>;
+  readonly [Exposed in Kinds[number] as NonNullable<Exposed["~name"]>]: NonNullable<Exposed["~types"]>;
 };
 
 /**

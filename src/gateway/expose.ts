@@ -94,8 +94,10 @@ export interface Exposure<User = unknown> {
 
 /** A kind with its rules for browsers, as `expose` returns it. */
 export interface ExposedKind<User = never, Name extends string = string, Types = KindTypes> {
-  readonly kind: ActorKind<AnyStateMachine, Name>;
+  readonly kind: ActorKind;
   readonly exposure: Exposure<User>;
+  /** Exists only in the types. */
+  readonly "~name"?: Name;
   /** Exists only in the types. */
   readonly "~types"?: Types;
 }

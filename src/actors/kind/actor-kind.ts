@@ -129,9 +129,12 @@ export interface KindSettings extends Pick<
   readonly deliveryTimeoutMs: number;
 }
 
-/** A kind of durable actor, as `actorKind` returns it. */
-export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine, Name extends string = string> {
-  readonly name: Name;
+/**
+ * A kind of durable actor, as `actorKind` returns it. `_Name` gives a gateway's client the kind's name. No member has that
+ * type, so kinds with different names stay assignable to each other.
+ */
+export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine, _Name extends string = string> {
+  readonly name: string;
   readonly machine: Machine;
   /** The machine's `version`; empty if it has none. */
   readonly version: string;
@@ -167,7 +170,7 @@ const OPTIONS: readonly (keyof ActorKindOptions)[] = [
  * @throws InvalidOptionError
  */
 export function actorKind<Machine extends AnyStateMachine, Name extends string = string>(
-  name: Name,
+  name: Name & string,
   machine: Machine,
   options: ActorKindOptions<Machine> = {},
 ): ActorKind<Machine, Name> {
