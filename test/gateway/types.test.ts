@@ -85,8 +85,8 @@ function useGateway(app: App): void {
   expose(chat, { allow: () => true, input: () => ({ id: 1 }) });
 }
 
-it("keeps the name of a kind, and the types of what is exposed", () => {
-  expectTypeOf(chat.name).toEqualTypeOf<"chat">();
+it("keeps kinds assignable whatever their names, and keeps the types of what is exposed", () => {
+  expectTypeOf(chat).toExtend<ActorKind<typeof chat.machine, "another">>();
   expectTypeOf(chat).toExtend<ActorKind>();
   expectTypeOf([useClient, useGateway]).toBeArray();
 });
