@@ -108,8 +108,10 @@ export function known(option: string, value: object, names: readonly string[]): 
   if (unknown === undefined) return;
   const name = option === "options" ? unknown : `${option}.${unknown}`;
   const problem = `got an unknown name${suggestionFor(unknown, names)}`;
-  // The value is left out: under a misspelt name, it may be a password.
-  throw new InvalidOptionError(name, undefined, `one of the options ${names.join(", ")}`, problem);
+  const given = (value as Record<string, unknown>)[unknown];
+  const error = new InvalidOptionError(name, given, `one of the options ${names.join(", ")}`, problem);
+  // Under a misspelt name, the value may be a password. Loggers skip a property that is not enumerable.
+  throw Object.defineProperty(error, "value", { enumerable: false });
 }
 
 /** As `known`, for a function that may be called with an address, and its password, in place of its options. */

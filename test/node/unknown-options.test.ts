@@ -16,11 +16,11 @@ test.for([
 const ADDRESS = "postgresql://ada:hunter2@db/shop";
 
 test.for([[{ url: ADDRESS }], [ADDRESS], [new URL(ADDRESS)], [[ADDRESS]]])(
-  "the error for wrong options keeps their password in none of its fields (%#)",
+  "the error for wrong options shows their password to no logger (%#)",
   ([options]) => {
     const check = (): void => knownOptions(options, ["connectionString"]);
-    expect(check).toThrow(expect.objectContaining({ code: "INVALID_OPTION", value: undefined }));
-    expect(check).toThrow(expect.toSatisfy((error) => !inspect(error).includes("hunter2")));
+    expect(check).toThrow(expect.objectContaining({ code: "INVALID_OPTION" }));
+    expect(check).toThrow(expect.toSatisfy((error) => !(inspect(error) + JSON.stringify(error)).includes("hunter2")));
   },
 );
 
