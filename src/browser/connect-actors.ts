@@ -1,5 +1,6 @@
 import type { ActorClient, ActorClientOptions, UntypedKinds } from "./api.js";
 import { Connection } from "./connection.js";
+import { failure } from "./error.js";
 import type { GatewayTypes } from "./wire.js";
 
 type KindsOf<Gateway extends GatewayTypes> = unknown extends Gateway["~kinds"]
@@ -10,7 +11,7 @@ type KindsOf<Gateway extends GatewayTypes> = unknown extends Gateway["~kinds"]
  * Returns a client for the gateway at a URL. It connects when the first actor is referenced, and reconnects until it is
  * closed. Pass `typeof gateway` as the type argument to get the types of the exposed kinds.
  *
- * @throws TypeError if an option is invalid
+ * @throws ActorClientError if an option is invalid
  */
 export function connectActors<Gateway extends GatewayTypes = GatewayTypes>(
   url: string | URL,
@@ -41,15 +42,11 @@ const OPTION_TYPES: Readonly<Record<keyof ActorClientOptions, string>> = {
   fetch: "function",
 };
 
-function invalidOption(message: string): TypeError {
-  return Object.assign(new TypeError(message), { code: "INVALID_OPTION" });
-}
-
 function checkOptions(options: ActorClientOptions): void {
   for (const [name, value] of Object.entries(options)) {
     const type = OPTION_TYPES[name as keyof ActorClientOptions] as string | undefined;
-    if (type === undefined) throw invalidOption(`${name} is not an option of connectActors`);
+    if (type === undefined) throw failure("INVALID_OPTION", `${name} is not an option`);
     if (value === undefined || (typeof value === type && (type !== "number" || value > 0))) continue;
-    throw invalidOption(`${name} must be a ${type}${type === "number" ? " above 0" : ""}`);
+    throw failure("INVALID_OPTION", `${name} must be a ${type}${type === "number" ? " above 0" : ""}`);
   }
 }

@@ -3,6 +3,7 @@ import type { GatewayErrorCode } from "./wire.js";
 /** The codes of the gateway, and those of failures in the client itself. */
 export type ActorClientErrorCode =
   | GatewayErrorCode
+  | "INVALID_OPTION"
   | "NETWORK"
   | "BAD_RESPONSE"
   | "QUEUE_FULL"

@@ -6,7 +6,7 @@ import { RateLimit } from "../time/rate-limit.js";
 import { Rejection, rejectionOf } from "./rejection.js";
 
 /** Browsers can repeat a request at will, so repeats within this time are logged at the debug level. */
-const REPEAT_MS = 10_000;
+const WARNING_GAP_MS = 10_000;
 const FAULTS: ReadonlySet<string> = new Set(["UNAVAILABLE", "ACTOR_STEP_FAILED"]);
 
 export class Reporter {
@@ -15,7 +15,7 @@ export class Reporter {
 
   constructor(logger: Logger, clock: Clock) {
     this.#logger = logger;
-    this.#repeats = new RateLimit(clock, REPEAT_MS);
+    this.#repeats = new RateLimit(clock, WARNING_GAP_MS);
   }
 
   /** Logs an error, and returns what the browser gets for it. `during` is a route, or the name of an exposed kind. */

@@ -3,7 +3,7 @@ import { revive } from "../browser/codec.js";
 import { type ActorTarget, RUNS_MAX, type SendRequest, type WatchRequest, type WatchTarget } from "../browser/wire.js";
 import { Rejection } from "./rejection.js";
 
-const DEPTH_MAX = 64;
+const NESTING_MAX = 64;
 const KEY_LENGTH_MAX = 256;
 const RUN = /^[\w-]{1,32}$/;
 
@@ -63,7 +63,7 @@ function parseObject(text: string): Fields {
 /** Bounds the depth, and rejects the keys with which a careless merge in the user's code would change a prototype. */
 function checkTree(value: unknown, depth: number): void {
   if (typeof value !== "object" || value === null) return;
-  check(depth < DEPTH_MAX, "depth");
+  check(depth < NESTING_MAX, "depth");
   for (const [key, inner] of Object.entries(value)) {
     const isPolluting = key === "__proto__" || (key === "constructor" && isObject(inner) && "prototype" in inner);
     check(!isPolluting, "property name");
