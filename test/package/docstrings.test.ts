@@ -26,7 +26,7 @@ import { parseTemplate, schedules, task, taskFailureOf, workstreams } from "frac
 import { backupLog, type Log, restoreLog, restoreLogs } from "fractal-tree";
 import { actorKind, actorLogNames, actors, fromTask, fromWorkflow, logActors, postgresActors } from "fractal-tree/actors";
 import { startApp } from "fractal-tree/app";
-import { postgresLog, postgresTransport } from "fractal-tree/postgres";
+import { postgresBacklog, postgresLog, postgresTransport } from "fractal-tree/postgres";
 import { SkippingClock } from "fractal-tree/testing";
 import { stepType, workflow } from "fractal-tree/workflows";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
