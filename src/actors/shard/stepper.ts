@@ -48,6 +48,17 @@ export interface StepperPort {
 /** How often one step is taken again because it sends to a child that was pruned. */
 const PRUNED_IDS_MAX = 1_000;
 
+/** How far a clock may be set back before an actor's `updatedAtMs` follows it. */
+const CLOCK_SKEW_MS = 60_000;
+
+/**
+ * Watchers take an earlier revision with a later time for a sign of lost commits, so the time waits for a clock that is
+ * a little behind. A larger difference means that a clock was wrong, and its time must not stay.
+ */
+function nextUpdateMs(lastMs: number, nowMs: number): number {
+  return lastMs - nowMs <= CLOCK_SKEW_MS ? Math.max(lastMs, nowMs) : nowMs;
+}
+
 export class Stepper {
   readonly #context: ShardContext;
   readonly #port: StepperPort;
@@ -359,8 +370,7 @@ export class Stepper {
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
   ): ActorRecord {
-    // Watchers take an earlier revision with a later time for a sign of lost commits, so the time never goes back.
-    const updatedAtMs = Math.max(wholeNowMs(this.#context), base.updatedAtMs);
+    const updatedAtMs = nextUpdateMs(base.updatedAtMs, wholeNowMs(this.#context));
     const { recentEvents } = this.#context.kind.settings;
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);
