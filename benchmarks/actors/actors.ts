@@ -20,6 +20,15 @@ const times = (limit: number, against: string): Goal => ({ of: "ratio", is: ">="
 const NEAR_FEW: Goal = { of: "ratio", is: "<=", limit: 1.3, against: FEW };
 const NONE: Goal = { of: "value", is: "<=", limit: 0 };
 
+const PARTS = {
+  local: inOneProcess,
+  nats: overNats,
+  sleeping: withSleepingActors,
+  backlog: withBacklog,
+  large: withLargeContexts,
+  tasks: withTasks,
+};
+
 export const actors: Bench = {
   name: "actors",
   question: "What does a durable event cost, and does that hold with many sleeping actors and during a deploy?",
@@ -28,6 +37,7 @@ export const actors: Bench = {
   long: { runs: 7, warmUps: 2 },
   smokeOperations: 4,
   baseline: "bare UPDATE",
+  parts: Object.keys(PARTS),
   comparedWith: { "with history": "PostgreSQL", "over NATS": "Restate", [MANY]: FEW, [LONG]: SHORT, [INVOKING]: DBOS },
   goals: {
     "PostgreSQL, 1 in flight, rate": times(0.6, "bare UPDATE"),
@@ -92,12 +102,7 @@ interface Player extends AsyncDisposable {
 async function stage(options: BenchOptions, measure: Measure): Promise<void> {
   await using postgres = await startPostgres(await findPostgres());
   const setting = { ...options, ...SIZES[options.length], connectionString: postgres.connectionString, measure };
-  await inOneProcess(setting);
-  await overNats(setting);
-  await withSleepingActors(setting);
-  await withBacklog(setting);
-  await withLargeContexts(setting);
-  await withTasks(setting);
+  for (const [name, part] of Object.entries(PARTS)) if ((options.part ?? name) === name) await part(setting);
 }
 
 /** Runs a role in a process of its own. A smoke run saves time by doing so only for the root. */
