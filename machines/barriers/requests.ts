@@ -9,7 +9,7 @@ import type { Refusal } from "../state/log-machine.js";
 import type { Threshold } from "../node/thresholds.js";
 
 export interface BarrierOptions {
-  /** How many, whoever they are, or their names. Other barriers are participants of their parent, by their names. */
+  /** The number of participants, or their names. Other barriers are participants of their parent, by their names. */
   readonly participants: number | readonly string[];
   /** Of whom so many are enough. @default { fraction: 1 } */
   readonly threshold?: Threshold;

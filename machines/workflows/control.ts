@@ -21,7 +21,7 @@ export interface PauseOptions extends Attribution {
 }
 
 export interface CancelOptions extends Attribution {
-  /** `graceful` lets attempts finish that are under way; `immediate` aborts their signals and drops their results. @default "graceful" */
+  /** `graceful` lets running attempts finish; `immediate` aborts their signals and drops their results. @default "graceful" */
   readonly mode?: "graceful" | "immediate";
   /** Only this step and all that depend on it. @default the whole run */
   readonly branch?: string;

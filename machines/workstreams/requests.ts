@@ -39,7 +39,7 @@ export interface GroupSettings {
   readonly fileAccess: (typeof FILE_ACCESSES)[number];
   /** `immutable`: values are frozen, and only `update` makes a new version of a key. @default "centralized" */
   readonly state: (typeof STATE_TYPES)[number];
-  /** How often a stream's `state.snapshot` is read anew, milliseconds. @default 300_000 */
+  /** How often a stream's `state.snapshot` is read again, in milliseconds. @default 300_000 */
   readonly syncIntervalMs: number;
   /** `registration`: streams may be added later. `heartbeat`: silence is noticed. `negotiation`: resources are queued for and counter-offered. @default all */
   readonly protocols: readonly (typeof GROUP_PROTOCOLS)[number][];

@@ -28,7 +28,7 @@ export interface DashboardOptions extends Rights {
   /**
    * Says who sent a request; `false`, `null` or `undefined` refuse it with 403. It is asked for every request for data, and again
    * every few seconds for an open stream. If it throws, the request fails with 500 and the error becomes a process warning.
-   * @default whoever has the token is let in
+   * @default every request with the token is accepted
    */
   readonly authorize?: (request: IncomingMessage) => Verdict | Promise<Verdict>;
   /** The secret in the link, 16 characters or more. @default a random one; with `authorize`, none is asked for */

@@ -58,7 +58,7 @@ export interface Term {
 }
 
 export interface ResignOptions {
-  /** `id` of the candidate that is to lead next. @default whoever is first */
+  /** `id` of the candidate that is to lead next. @default the first candidate to take over */
   readonly to?: string;
 }
 

@@ -28,7 +28,7 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   /** This member's name. It belongs to the folder, and is never used with another one. @default "main", without `members` */
   readonly member?: string;
   /**
-   * Those with whom it all began: the same list at every member and at every start, whoever has come or gone since. A member that
+   * The founding members: the same list at every member and at every start, even after members have changed. A member that
    * is not among them waits until it is added. @default this member alone
    */
   readonly members?: readonly string[];
@@ -50,7 +50,7 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly silenceMs?: number;
   /** How long what a process holds is kept for it without a word, milliseconds. @default 10_000, with `wan` 30_000 */
   readonly leaseMs?: number;
-  /** The write-ahead log is written anew when it has grown by so many bytes, and to twice its size. @default 8_388_608 */
+  /** The write-ahead log is rewritten when it has grown by so many bytes, and to twice its size. @default 8_388_608 */
   readonly checkpointBytes?: number;
   /** Told when there has been no leader for seconds, of members that are refused, and of the own failure. @default a warning of the process */
   readonly onWarning?: (warning: Error) => void;

@@ -1,7 +1,7 @@
 /**
  * The entries of actors' histories, as a storage takes and returns them.
  *
- * An id can be deleted and created again, and revisions then start anew. So an entry belongs to an incarnation, which is
+ * An id can be deleted and created again, and revisions then start again. So an entry belongs to an incarnation, which is
  * one actor from its creation to its deletion.
  */
 

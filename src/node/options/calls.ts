@@ -50,7 +50,7 @@ export interface CommandOptions {
   readonly minSyncVersion?: number;
   /**
    * When there is no room for the call: refuse it at once, or wait for room until its deadline, behind those that wait already.
-   * However many wait, none is refused for their number: whoever makes calls without end should await some. @default "refuse"
+   * The number of waiting calls has no limit, so a caller that loops should await some of them. @default "refuse"
    */
   readonly onOverload?: "refuse" | "wait";
   /**
@@ -90,8 +90,7 @@ export type CommandOutcome<Output = unknown, Errors = unknown> =
 
 export interface FanOutOptions extends Omit<CommandOptions, "commandId"> {
   /**
-   * When the fan-out is decided: with all outcomes, the first completion, or that many completions. What is still under
-   * way then is cancelled. @default "all"
+   * When the fan-out is decided: with all outcomes, the first completion, or that many completions. What is still running then is cancelled. @default "all"
    */
   readonly until?: "all" | "first" | { readonly quorum: number };
 }

@@ -162,7 +162,7 @@ export interface NodeOptions {
   /** Passed to XState: `inspect` of @statelyai/inspect shows the node in Stately's inspector. */
   readonly inspect?: Inspect;
   /**
-   * Whoever may look at this node, by the dashboard or the inspector, may also read the small inputs and results that pass it,
+   * A user who may view this node in the dashboard or the inspector may also read the small inputs and results that pass it,
    * those of other nodes' calls included. @default false
    */
   readonly revealPayloads?: boolean;

@@ -10,7 +10,7 @@ import type { HostWaitOptions } from "../client/client.js";
 
 export interface PutOptions extends HostWaitOptions {
   /**
-   * The key lasts as long as this process: until it ends, or was silent for a whole lease. Whoever puts the key anew takes it over.
+   * The key lasts as long as this process: until it ends, or was silent for a whole lease. A process that puts the key again takes it over.
    * @default false
    */
   readonly isLeased?: boolean;

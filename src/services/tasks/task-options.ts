@@ -69,7 +69,7 @@ export interface TaskOptions {
   readonly meta?: Meta;
   /** Names it: another one with this id is the same task. @default a new one */
   readonly id?: string;
-  /** As `id`, for keys that come from elsewhere: whoever creates it again gets the one that is there. */
+  /** As `id`, for keys that come from elsewhere: a second `create` with the key returns the existing task. */
   readonly idempotencyKey?: string;
   /** What its worker must have: labels, or values by label: `{ gpu: true, memory: { min: 8 }, region: ["eu", "us"] }`. @default nothing */
   readonly needs?: Needs | readonly string[];
@@ -77,7 +77,7 @@ export interface TaskOptions {
   readonly prefers?: Needs | readonly string[];
   /** How many of its worker's slots it takes. @default 1 */
   readonly cost?: number;
-  /** From 0 to 9; greater ones go first, but whoever has waited for a minute more counts as greater by 1. @default 0 */
+  /** From 0 to 9; higher priorities go first, and each minute of waiting adds 1. @default 0 */
   readonly priority?: number;
   /** At most `max` tasks with this key run at a time. @default no limit */
   readonly limit?: TaskLimit;
