@@ -28,12 +28,17 @@ export type StoreOperation =
 
 /** All that it names must hold. A key that is not there has version, created and revision 0, and no value. */
 export interface StoreCompare {
+  /** The key whose stored entry is compared. */
   readonly key: string;
   /** How what is stored compares with what is named here; `less` and `greater` hold between numbers and between texts. @default "equal" */
   readonly is?: "equal" | "unequal" | "less" | "greater";
+  /** Compared with the key's value. */
   readonly value?: unknown;
+  /** Compared with the key's version, which counts its writes from 1 since it was created. */
   readonly version?: number;
+  /** Compared with the store's revision at which the key was created. */
   readonly created?: number;
+  /** Compared with the store's revision at which the key was last written. */
   readonly revision?: number;
   /** Whether the key is there, whatever `is` says. */
   readonly exists?: boolean;

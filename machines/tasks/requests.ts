@@ -35,12 +35,15 @@ export interface TaskLimit {
 /** At most `max` handlers with this key start within any `perMs`. */
 export interface RateLimit {
   readonly key: string;
+  /** How many handlers may start within `perMs`. */
   readonly max: number;
+  /** The length of the sliding window, in milliseconds. */
   readonly perMs: number;
 }
 
 /** Creations with the same type and key collapse into one task, which runs with the latest input. */
 export interface Debounce {
+  /** Identifies the creations that collapse into one task, such as a document's id. */
   readonly key: string;
   /** The task is due this long after the latest creation, in milliseconds. */
   readonly delayMs: number;
@@ -50,6 +53,7 @@ export interface Debounce {
 
 /** The new task cancels the unfinished one with the same type and key. */
 export interface Replace {
+  /** Identifies the tasks of one type that replace each other, such as a document's id. */
   readonly key: string;
   /** Also cancels the earlier task if it is running. @default false */
   readonly cancelsRunning?: boolean;

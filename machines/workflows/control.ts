@@ -33,6 +33,7 @@ export interface SignalOptions extends Attribution {
 }
 
 export interface StepUpdate extends Attribution {
+  /** The status with which the step ends: `completed`, `failed` or `skipped`. */
   readonly status: "completed" | "failed" | "skipped";
   /** JSON. */
   readonly result?: unknown;

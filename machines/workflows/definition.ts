@@ -9,6 +9,7 @@ export interface WorkflowDefinition {
   readonly name?: string;
   /** A version that is defined never changes. @default `define` counts from 1 */
   readonly version?: number;
+  /** The workflow's steps, whose dependencies decide the order in which they run. */
   readonly steps: readonly StepDefinition[];
   /** Steps of one run that run at a time; those that wait for a signal or a retry do not count. @default the orchestrator's, 10 */
   readonly maxParallel?: number;
@@ -22,8 +23,9 @@ export interface WorkflowDefinition {
 
 /** A workflow that was defined. */
 export interface WorkflowName {
+  /** The name under which `define` stored the workflow. */
   readonly name: string;
-  /** @default the highest when the run is created */
+  /** The version of the definition to run. @default the highest when the run is created */
   readonly version?: number;
 }
 
@@ -82,7 +84,7 @@ export interface StepDefinition {
   readonly priority?: number;
   /** About how long it takes, milliseconds: measures the way to the end. @default 1 */
   readonly estimateMs?: number;
-  /** @default one attempt */
+  /** How often a failing step is attempted, and the delays between the attempts. @default one attempt */
   readonly retry?: RetryPolicy;
   /** How long one attempt, or the wait for a signal, may take, milliseconds. @default without limit */
   readonly timeoutMs?: number;
@@ -102,7 +104,7 @@ export interface UndoDefinition extends Pick<StepDefinition, "node" | "needs" | 
   readonly type: string;
   /** JSON with references. In a mapped step, `resultOf()` of that step is one element's result. @default the undone step's result */
   readonly input?: unknown;
-  /** @default { maxAttempts: 5 } */
+  /** How often a failing undo step is attempted, and the delays between the attempts. @default { maxAttempts: 5 } */
   readonly retry?: RetryPolicy;
 }
 

@@ -151,6 +151,7 @@ export interface Recall {
 export interface Attribution {
   /** Who does it. @default the path of the node */
   readonly by?: string;
+  /** Why the change is made, as free text. */
   readonly reason?: string;
 }
 

@@ -6,11 +6,11 @@ import type { StoredError } from "../state/stored-error.js";
 export interface RetryPolicy {
   /** The first one included. Attempts that ended with their process do not count. @default 3 */
   readonly maxAttempts?: number;
-  /** @default 1_000 */
+  /** The delay after the first failure. @default 1_000 */
   readonly initialDelayMs?: number;
-  /** @default 60_000, or initialDelayMs if that is longer */
+  /** The longest delay between two attempts. @default 60_000, or initialDelayMs if that is longer */
   readonly maxDelayMs?: number;
-  /** @default 2 */
+  /** The factor by which the delay grows with each further failure. @default 2 */
   readonly exponentialBase?: number;
   /** The part of a delay that may be taken off at random, 0 to 1. @default 0.2 */
   readonly jitter?: number;

@@ -20,7 +20,7 @@ export interface ActorClientOptions {
    * connections to a host. With HTTP/2, `Infinity` is safe. @default 3
    */
   readonly streamingTabsMax?: number;
-  /** @default the global fetch */
+  /** The function that sends the HTTP requests. @default the global fetch */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
 }
 

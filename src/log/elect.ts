@@ -26,7 +26,9 @@ export interface ElectOptions {
   readonly snapshotEvery?: number;
   /** Decisions that may wait for the log at a time; more are refused. @default 65_536 */
   readonly decisionsMax?: number;
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;
+  /** The source of random numbers for ids and jitter, which tests replace with a seeded one. @default Math.random */
   readonly random?: Random;
 }
 

@@ -24,8 +24,9 @@ export interface JetStreamLogOptions extends JetStreamAddress {
   readonly silenceMs?: number;
   /** How long what a process holds is kept for it without a word, milliseconds. @default 30_000 */
   readonly leaseMs?: number;
-  /** @default the process's real time */
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;
+  /** The source of random numbers for ids and jitter, which tests replace with a seeded one. @default Math.random */
   readonly random?: Random;
 }
 

@@ -19,9 +19,11 @@ export interface Leader {
 }
 
 export interface WatchLeaderOptions {
+  /** The log backend that the candidates use, such as `jetStreamLog(transport)`. */
   readonly log: Log;
   /** Ends the watch. */
   readonly signal?: AbortSignal;
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;
 }
 

@@ -16,7 +16,7 @@ export type HealthHandler = (request: { readonly url?: string | undefined }, res
 export interface ServeHealthOptions {
   /** 0 for any free one. */
   readonly port: number;
-  /** @default all interfaces */
+  /** The host name or address to listen on. @default all interfaces */
   readonly host?: string;
 }
 

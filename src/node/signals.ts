@@ -11,7 +11,7 @@ import type { Node, StopOptions } from "./node.js";
 export type SignalName = `SIG${string}`;
 
 export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
-  /** @default ["SIGTERM", "SIGINT"] */
+  /** The process signals that start the stop. @default ["SIGTERM", "SIGINT"] */
   readonly signals?: readonly SignalName[];
   /**
    * What is to end first, because it needs the node: a server that answers its last requests. The node stops when the returned

@@ -10,7 +10,7 @@ export interface AddMemberOptions extends RaftWaitOptions {
 }
 
 export interface TransferOptions extends RaftWaitOptions {
-  /** @default all logs, and the roster */
+  /** The name of the one log whose Raft leadership moves. @default all logs, and the roster */
   readonly log?: string;
 }
 

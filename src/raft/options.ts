@@ -54,8 +54,12 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly checkpointBytes?: number;
   /** Told when there has been no leader for seconds, of members that are refused, and of the own failure. @default a warning of the process */
   readonly onWarning?: (warning: Error) => void;
-  /** @default the process's real time */
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;
+  /**
+   * The source of random numbers for ids and election timeouts, which tests replace with a seeded one.
+   * @default Math.random
+   */
   readonly random?: Random;
 }
 

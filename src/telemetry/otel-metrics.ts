@@ -6,7 +6,10 @@ import { METRIC_NAMES, type MetricName, METRICS, openTelemetryName } from "./cat
 import { type MetricsOptions, Recorder, resolveMetricsOptions } from "./recorder.js";
 
 export interface OpenTelemetryMetricsOptions extends MetricsOptions {
-  /** @default the global one, which must be registered before this call */
+  /**
+   * The OpenTelemetry provider that receives the metrics. @default the global one, which must be registered before this
+   * call
+   */
   readonly meterProvider?: MeterProvider;
 }
 

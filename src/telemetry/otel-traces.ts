@@ -27,7 +27,7 @@ import type { Activity, ActivityEnd, ActivityKind, Measurement } from "../node/o
 import { known, record, withMethods } from "../option-checks.js";
 
 export interface OpenTelemetryTracesOptions {
-  /** @default the global one */
+  /** The OpenTelemetry provider that receives the spans. @default the global one */
   readonly tracerProvider?: TracerProvider;
   /** Writes and reads the headers. @default the global one: W3C trace context and baggage, once the SDK is registered */
   readonly propagator?: TextMapPropagator;

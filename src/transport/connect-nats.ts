@@ -14,8 +14,11 @@ export interface NatsOptions extends NatsTransportSettings {
    * option below gives credentials.
    */
   readonly servers: string | readonly string[];
+  /** The user name with which to authenticate, together with `pass`. */
   readonly user?: string;
+  /** The password of `user`. */
   readonly pass?: string;
+  /** The token with which to authenticate, in place of `user` and `pass`. */
   readonly token?: string;
   /** From `@nats-io/transport-node`: `credsAuthenticator`, `nkeyAuthenticator` … */
   readonly authenticator?: NonNullable<NodeConnectionOptions["authenticator"]>;

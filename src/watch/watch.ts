@@ -31,9 +31,11 @@ export interface WatchOptions {
 }
 
 export interface WatchNodeOptions extends WatchOptions {
+  /** A transport of the tree that the watched node belongs to. */
   readonly transport: Transport;
+  /** The path of the node to watch. */
   readonly path: string;
-  /** @default the process's real time */
+  /** The clock that measures `silenceMs`. @default the process's real time */
   readonly clock?: Clock;
 }
 

@@ -67,6 +67,7 @@ export interface KindHostInfo {
 }
 
 export interface ActorCheckOptions extends WaitOptions {
+  /** The storage whose actors are checked: `postgresActors(…)` or `logActors(…)`. */
   readonly state: ActorState;
   /** The names of kinds that are deployed for the first time. Any other kind that the state lacks fails the check. @default none */
   readonly newKinds?: readonly string[];
@@ -102,8 +103,11 @@ export interface ActorResumeOptions extends ActorWriteOptions {
 export interface ActorCountOptions<Machine extends AnyStateMachine = AnyStateMachine> extends ActorCallOptions {
   /** As `snapshot.matches` takes it. */
   readonly state?: StateOf<Machine>;
+  /** Only actors with this status: `active`, `paused` or `done`. */
   readonly status?: ActorView["status"];
+  /** Only actors that were last stored by this `version` of the machine. */
   readonly version?: string;
+  /** Only actors whose current state has all of these XState tags. */
   readonly tags?: readonly string[];
   /** Values of the fields that the kind's `index` option returns. */
   readonly index?: Readonly<Record<string, IndexValue>>;

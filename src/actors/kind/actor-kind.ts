@@ -36,7 +36,7 @@ export interface ActorRetryOptions {
   readonly maxAttempts?: number;
   /** The delay after the first failure. It doubles with each further failure. @default 1_000 */
   readonly initialDelayMs?: number;
-  /** @default 60_000, or initialDelayMs if that is longer */
+  /** The longest delay between two attempts. @default 60_000, or initialDelayMs if that is longer */
   readonly maxDelayMs?: number;
 }
 
@@ -46,7 +46,7 @@ export interface ActorRetention {
   readonly doneMs?: number;
   /** The least time for which an idempotency key is remembered. @default 86_400_000 (24 hours) */
   readonly keysMs?: number;
-  /** @default 1_209_600_000 (14 days) */
+  /** How long a message that became a dead letter is kept. @default 1_209_600_000 (14 days) */
   readonly deadLettersMs?: number;
 }
 
@@ -67,6 +67,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
   onEmit?(this: void, event: EmittedFrom<Machine>, actor: ActorAddress): unknown;
   /** How long an asynchronous `events` schema may take. The actor's later inputs wait for it. @default 10_000 */
   readonly validationTimeoutMs?: number;
+  /** How a failing timer, message or invocation is retried before its actor is paused. */
   readonly retry?: ActorRetryOptions;
   /**
    * How often an invocation is restarted after its host has died, before its actor is paused. An orderly stop does not
@@ -80,6 +81,7 @@ export interface ActorKindOptions<Machine extends AnyStateMachine = AnyStateMach
    * applies events meanwhile. A node's stop gives them at most half of its time. @default 0
    */
   readonly finishTimeoutMs?: number;
+  /** How long finished actors, idempotency keys and dead letters are kept. */
   readonly retention?: ActorRetention;
   /** Stores the time, event, source and resulting state of each step, for `history(id)`. @default no history */
   readonly history?: ActorHistoryOptions;

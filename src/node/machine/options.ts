@@ -52,6 +52,7 @@ export interface MachineNodeOptions<Machine extends AnyStateMachine = AnyStateMa
   readonly machine?: Machine;
   /** The machine's input at each start. */
   readonly input?: InputFrom<Machine>;
+  /** How the node runs `machine`: the validation of events, the visible context and limits. */
   readonly machineOptions?: MachineOptions<Machine>;
   /** The children, in the order of their start. @default none */
   readonly children?: readonly (ChildSpec | MachineChildSpec)[];

@@ -60,6 +60,7 @@ export interface CommandOptions {
   readonly urgent?: boolean;
   /** Headers for the handler, for example a traceparent: at most 32 texts. */
   readonly meta?: Meta;
+  /** Receives the progress values that the handler reports while the call runs. */
   readonly onProgress?: (value: unknown) => void;
 }
 

@@ -76,6 +76,7 @@ export interface OwnedChildSpec extends ChildTemplate {
   readonly id: string;
   /** Handed to its starter. @default undefined */
   readonly args?: unknown;
+  /** Must be false or left out, because a child with `start` is started by this node. */
   readonly remote?: false;
 }
 

@@ -59,6 +59,7 @@ export type Inspect = ((event: InspectionEvent) => void) | Observer<InspectionEv
 export interface NodeOptions {
   /** Where the node stands: `shop` is a root, `shop.orders` a child of it. */
   readonly path: string;
+  /** Carries the node's messages, such as `memoryTransport()` or the result of `connectNats`. */
   readonly transport: Transport;
   /**
    * Children declared in advance, in the order in which they are started; READY waits for them. Those with a `start` are
@@ -166,9 +167,9 @@ export interface NodeOptions {
    * those of other nodes' calls included. @default false
    */
   readonly revealPayloads?: boolean;
-  /** @default the process's clock */
+  /** The source of time and timers, which tests replace with a virtual clock. @default the process's clock */
   readonly clock?: Clock;
-  /** @default Math.random */
+  /** The source of random numbers for ids and jitter, which tests replace with a seeded one. @default Math.random */
   readonly random?: Random;
 }
 

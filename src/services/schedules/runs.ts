@@ -13,7 +13,7 @@ export interface ScheduledRunOptions {
   readonly context?: Values;
   /** The tags of each run, to which the schedule adds `schedule:NAME`. @default [] */
   readonly tags?: readonly string[];
-  /** @default the definition's */
+  /** How many steps of each run may run at once. @default the definition's */
   readonly maxParallel?: number;
 }
 

@@ -33,7 +33,7 @@ export interface ScheduleListOptions extends ScheduleGetOptions {
   readonly after?: string;
   /** Skips this many schedules. @default 0 */
   readonly offset?: number;
-  /** @default 100 */
+  /** The most schedules to return. @default 100 */
   readonly limit?: number;
 }
 

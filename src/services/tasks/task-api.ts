@@ -50,6 +50,7 @@ export interface TaskDetails<Input = unknown, Result = unknown> extends TaskDesc
 
 /** Why an operation is requested, and by whom. Both appear in `explain` and in the trail. */
 export interface TaskActionOptions extends HostWaitOptions {
+  /** Why the operation is requested, as free text. */
   readonly reason?: string | undefined;
   /** The person or program that asks. The calling node's path is always recorded. */
   readonly by?: string | undefined;

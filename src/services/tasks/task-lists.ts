@@ -22,7 +22,7 @@ export interface ListOptions extends HostWaitOptions {
 
 /** Selects tasks. All that is given must hold. */
 export interface TaskSelection {
-  /** @default any */
+  /** Only tasks in this state. @default any */
   readonly state?: TaskState | undefined;
   /** A type's name or declaration. @default any */
   readonly type?: string | DeclaredTask<never, unknown> | undefined;
@@ -31,7 +31,7 @@ export interface TaskSelection {
 }
 
 export interface TaskListOptions extends ListOptions, TaskSelection {
-  /** @default "oldest" */
+  /** Whether the `oldest` or the `newest` tasks come first. @default "oldest" */
   readonly order?: "oldest" | "newest" | undefined;
 }
 

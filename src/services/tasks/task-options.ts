@@ -102,7 +102,10 @@ export interface TaskOptions {
   readonly waitMs?: number;
   /** How long one attempt may take from its handler's start, in milliseconds. Then its signal aborts and it has failed. @default no limit */
   readonly timeoutMs?: number;
-  /** @default { maxAttempts: 3, initialDelayMs: 1_000 }, doubling up to an hour */
+  /**
+   * How often a failing task is attempted, and the delays between the attempts. @default { maxAttempts: 3,
+   * initialDelayMs: 1_000 }, doubling up to an hour
+   */
   readonly retry?: TaskRetry;
   /** @deprecated Use `timeoutMs`. */
   readonly runMs?: number;

@@ -8,7 +8,7 @@ import { few, taskName } from "./task-names.js";
 
 /** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
 export interface TaskRetry extends RetryPolicy {
-  /** @default 3_600_000, or initialDelayMs if that is longer */
+  /** The longest delay between two attempts. @default 3_600_000, or initialDelayMs if that is longer */
   readonly maxDelayMs?: number;
   /** The part of a delay that may be taken off, from 0 to 1, so that tasks that failed together spread out. @default 0 */
   readonly jitter?: number;

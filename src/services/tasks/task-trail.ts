@@ -23,6 +23,7 @@ export interface TrailOptions {
   readonly isLive?: boolean;
   /** How long to wait for each answer of the root, in milliseconds. It does not bound a live wait for new entries. @default no limit */
   readonly timeoutMs?: number;
+  /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
 }
 

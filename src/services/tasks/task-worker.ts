@@ -31,6 +31,7 @@ export type TaskHandler = { run(task: RunningTask): unknown }["run"];
 export interface NextTaskOptions {
   /** How long to wait for one, milliseconds. @default without limit */
   readonly timeoutMs?: number;
+  /** Ends the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 

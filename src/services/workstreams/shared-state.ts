@@ -28,6 +28,7 @@ export interface StateChange {
 }
 
 interface ChangeLogOptions extends WorkstreamWaitOptions {
+  /** Returns only this many of the latest changes. @default no limit */
   readonly limit?: number;
 }
 

@@ -26,11 +26,13 @@ export interface NetworkFaults {
 }
 
 export interface NetworkOptions {
+  /** The virtual clock by which messages are delayed and delivered. */
   readonly clock: SimulatedClock;
+  /** The source of random numbers that decides each message's delay, loss and duplication. */
   readonly random: Random;
-  /** @default none, 1 to 5 ms on the way */
+  /** The faults with which the network starts. @default none, 1 to 5 ms on the way */
   readonly faults?: NetworkFaults;
-  /** @default "sim" */
+  /** The tree name of the hosts' transports. @default "sim" */
   readonly tree?: string;
   /** Bytes. @default 1 MiB */
   readonly maxPayloadBytes?: number;

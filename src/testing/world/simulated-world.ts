@@ -38,7 +38,7 @@ export interface ShakeOptions {
   readonly intervalMs?: number;
   /** Longest duration of one fault, milliseconds; most are much shorter. @default 10_000 */
   readonly longestMs?: number;
-  /** @default all */
+  /** The kinds of faults to inject: `kill`, `pause`, `disconnect`, `hold` and `isolate`. @default all */
   readonly faults?: readonly WorldFault[];
   /** Names of the processes that are harmed. @default all */
   readonly processes?: readonly string[];

@@ -21,10 +21,15 @@ import { impossibleTime, type Issue, misplacedFields, warnOf } from "./warnings.
 export interface HandoffOptions extends Partial<
   Pick<HandoffMessage, "handoffId" | "timestamp" | "workflowId" | "progress" | "metadata">
 > {
+  /** The id of the agent that hands the work over. */
   readonly sourceAgentId: string;
+  /** The type of the agent that hands the work over. */
   readonly sourceAgentType: string;
+  /** The id of the agent that receives the work. */
   readonly targetAgentId: string;
+  /** The type of the agent that receives the work. */
   readonly targetAgentType: string;
+  /** What the receiving agent is asked to do. */
   readonly taskDescription: string;
   /** Such as the context of the message that you got: all but its description is passed on. */
   readonly context?: Partial<HandoffContext>;

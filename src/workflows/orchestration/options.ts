@@ -47,7 +47,7 @@ export interface RunOptions {
   readonly context?: Values;
   /** To find it by: 32 at most. @default [] */
   readonly tags?: readonly string[];
-  /** @default the definition's */
+  /** How many steps of this run may run at once. @default the definition's */
   readonly maxParallel?: number;
   /** Your own, in the transaction that creates the run: both happen, or neither. @default [] */
   readonly writes?: readonly UserWrite[];

@@ -51,9 +51,13 @@ export type CommitOutcome =
 
 /** All that is given must hold. */
 export interface RunQuery {
+  /** Only runs with one of these ids. */
   readonly ids?: readonly string[];
+  /** Only runs with this status, or with one of these. */
   readonly status?: RunStatus | readonly RunStatus[];
+  /** Only runs of the workflow with this name. */
   readonly name?: string;
+  /** Only runs that have this tag. */
   readonly tag?: string;
   /** Child workflows of this run; null for runs that are no children. */
   readonly parent?: string | null;
@@ -63,13 +67,15 @@ export interface RunQuery {
   readonly step?: { readonly id?: string; readonly status?: Exclude<StepStatus, "pending"> };
   /** Milliseconds since 1970: from this time on, and before these. */
   readonly createdSinceMs?: number;
+  /** Only runs that were created before this time, in milliseconds since 1970. */
   readonly createdBeforeMs?: number;
+  /** Only runs that ended before this time, in milliseconds since 1970. */
   readonly endedBeforeMs?: number;
   /** The latest by this time come first; runs that have not ended count as the latest. @default "createdMs" */
   readonly orderBy?: "createdMs" | "endedMs";
-  /** @default 100 */
+  /** The most runs to return. @default 100 */
   readonly limit?: number;
-  /** @default 0 */
+  /** How many matching runs to skip, for paging. @default 0 */
   readonly offset?: number;
 }
 
