@@ -11,7 +11,7 @@ import type { Threshold } from "../node/thresholds.js";
 export interface BarrierOptions {
   /** The number of participants, or their names. Other barriers are participants of their parent, by their names. */
   readonly participants: number | readonly string[];
-  /** Of whom so many are enough. @default { fraction: 1 } */
+  /** How many of the participants must arrive: a `count` or a `fraction`. @default { fraction: 1 } */
   readonly threshold?: Threshold;
   /** Counts from the first arrival of each generation; null for no limit. @default 30_000 */
   readonly timeoutMs?: number | null;

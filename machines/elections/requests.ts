@@ -58,7 +58,7 @@ export type ElectionNotice =
   | { readonly type: "election.changed"; readonly name: string; readonly leader: ElectionLeader | null };
 
 export interface ElectionsOptions {
-  /** Elections in which somebody stands, at a time. @default 256 */
+  /** How many elections may have candidates at once. @default 256 */
   readonly electionsMax?: number;
   /** Candidates of one election. @default 1_000 */
   readonly candidatesMax?: number;

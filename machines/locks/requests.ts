@@ -125,6 +125,9 @@ export interface LocksOptions {
   readonly queueMax?: number;
   /** How long nobody gets what an owner held whose lease has ended: for resources that cannot check tokens. @default 0 */
   readonly lockDelayMs?: number;
-  /** Whose wait ends a deadlock: of who asked last, or of who began last to hold what others in it wait for. @default "requester" */
+  /**
+   * Whose wait is rejected to end a deadlock: that of the owner that asked last, or of the one that most recently
+   * acquired a lock that the others wait for. @default "requester"
+   */
   readonly victim?: "requester" | "youngest";
 }

@@ -429,21 +429,24 @@ export interface Short {
 }
 
 export interface TasksOptions {
-  /** Workers that are registered at a time. @default 10_000 */
+  /** How many workers may be registered at once. @default 10_000 */
   readonly maxWorkers?: number;
-  /** How long a worker's `claim` waits for the board's answer, milliseconds. @default 5_000 */
+  /** How long a worker's `claim` waits for the root's answer, in milliseconds. @default 5_000 */
   readonly claimTimeoutMs?: number;
   /** How long a pushed task waits for room at its worker before it expires, milliseconds. @default 10_000 */
   readonly pushTimeoutMs?: number;
-  /** Tasks that have not ended. @default 100_000 */
+  /** How many unfinished tasks the root keeps in memory. @default 100_000 */
   readonly tasksMax?: number;
   /** How many tasks are accepted above `tasksMax`, of types that have fewer than half this many. @default tasksMax / 10 */
   readonly reserveMax?: number;
   /** The largest input, result or progress; 262_144 at most. @default 65_536 */
   readonly valueBytesMax?: number;
-  /** How long a task waits to be as urgent as one with a priority that is greater by 1, milliseconds. @default 60_000 */
+  /** How long a task must wait for its priority to rise by 1, in milliseconds. @default 60_000 */
   readonly ageingMs?: number;
-  /** How often a task may lose its worker before it is dead: it may be what ends them. @default 5 */
+  /**
+   * How often a task may lose its worker before it is dead, because the task may be what crashes the workers.
+   * @default 5
+   */
   readonly interruptionsMax?: number;
   /** How long ended tasks are kept, in milliseconds. Dead ones follow `deadMs`. @default 3_600_000 */
   readonly endedMs?: number;
@@ -453,9 +456,9 @@ export interface TasksOptions {
   readonly deadMs?: number;
   /** How many dead tasks are kept in addition to `endedMax`. @default 100_000 */
   readonly deadMax?: number;
-  /** Entries that the trail keeps; 0 for no trail. @default 50_000 */
+  /** How many entries the audit log keeps; 0 turns it off. @default 50_000 */
   readonly trailMax?: number;
-  /** How long it keeps them, milliseconds. @default 604_800_000, a week */
+  /** How long the audit log keeps an entry, in milliseconds. @default 604_800_000, a week */
   readonly trailMs?: number;
 }
 

@@ -5,7 +5,7 @@ import type { RetryPolicy } from "./retry.js";
 import type { TriggerRule } from "./trigger-rules.js";
 
 export interface WorkflowDefinition {
-  /** By which runs are listed, and a definition is found once it is defined. @default "workflow" */
+  /** The name by which runs are listed, and by which a stored definition is started. @default "workflow" */
   readonly name?: string;
   /** A version that is defined never changes. @default `define` counts from 1 */
   readonly version?: number;
@@ -80,9 +80,12 @@ export interface StepDefinition {
    * `when` say, once its dependencies and the cancelled attempts have ended. @default false
    */
   readonly runOnCancel?: boolean;
-  /** Of the steps that are ready the greatest goes first; among equals the one with the longest way to the end. @default 0 */
+  /**
+   * Among the ready steps, the highest priority starts first, and then the step with the longest remaining path.
+   * @default 0
+   */
   readonly priority?: number;
-  /** About how long it takes, milliseconds: measures the way to the end. @default 1 */
+  /** The step's expected duration in milliseconds, from which the longest remaining path is computed. @default 1 */
   readonly estimateMs?: number;
   /** How often a failing step is attempted, and the delays between the attempts. @default one attempt */
   readonly retry?: RetryPolicy;
@@ -92,7 +95,7 @@ export interface StepDefinition {
   readonly totalTimeoutMs?: number;
   /** `true` is a warning, after which the run goes on as if the step had succeeded. @default false */
   readonly allowFailure?: boolean | FailurePolicy;
-  /** Who is meant to do it: the target of its handoff. @default `node`, or the type */
+  /** The target agent in the step's handoff message. @default `node`, or the type */
   readonly agentId?: string;
   /** For people and agents: the task description of its handoff. @default the id */
   readonly description?: string;
@@ -126,7 +129,10 @@ export interface StepMap {
 export interface FailurePolicy {
   /** `error` fails the run at its end, `warning` is listed in its `warnings`, `info` shows at the step alone. @default "warning" */
   readonly severity?: "info" | "warning" | "error";
-  /** Trigger rules take the step for one that succeeded, was skipped, or failed. @default "continue" */
+  /**
+   * Whether the triggers of later steps treat the failed step as succeeded (`continue`), skipped (`skip`) or failed
+   * (`fail`). @default "continue"
+   */
   readonly downstream?: "continue" | "skip" | "fail";
 }
 

@@ -147,9 +147,9 @@ export interface Recall {
   readonly isAwaited?: true;
 }
 
-/** Goes into the run's history. */
+/** Who changes a run, and why. Both are recorded in the run's history. */
 export interface Attribution {
-  /** Who does it. @default the path of the node */
+  /** The person or program that makes the change. @default the path of the node */
   readonly by?: string;
   /** Why the change is made, as free text. */
   readonly reason?: string;

@@ -4,7 +4,7 @@ import type { StoredError } from "../state/stored-error.js";
 
 /** The delay after the nth failure is `min(maxDelayMs, initialDelayMs * exponentialBase ** (n - 1))`, less its jitter. */
 export interface RetryPolicy {
-  /** The first one included. Attempts that ended with their process do not count. @default 3 */
+  /** How many attempts are made, including the first. An attempt whose process ended does not count. @default 3 */
   readonly maxAttempts?: number;
   /** The delay after the first failure. @default 1_000 */
   readonly initialDelayMs?: number;

@@ -35,7 +35,7 @@ import type { DeclaredWorkflow } from "../workflows/declarations/builder-types.j
 import type { WorkflowsOptions } from "../workflows/orchestration/options.js";
 import { type StorageAddress, storageAddressOf } from "./storage-address.js";
 
-/** `Inputs` is inferred: the input of each schedule's declared task or workflow. */
+/** The options of one replica. The type `Inputs` is inferred from the schedules' declared tasks and workflows. */
 export interface AppOptions<Inputs = Record<string, unknown>> {
   /** The application's name: letters, digits, `_` and `-`. The storage records it, and rejects other applications. */
   readonly name: string;
@@ -84,7 +84,7 @@ export interface AppOptions<Inputs = Record<string, unknown>> {
 }
 
 interface AppWorkflows extends Omit<WorkflowsOptions, "state"> {
-  /** Stored at the start, as by `define`. @default none */
+  /** The workflows that are stored at the start, as by `define`. @default none */
   readonly definitions?: readonly ((WorkflowDefinition & { readonly name: string }) | DeclaredWorkflow)[];
 }
 

@@ -13,7 +13,7 @@ import type { Term } from "./term.js";
 export interface HostMachineOptions<Told> {
   /** Gets what the machine tells its clients, in order, each once it counts. A next host does not repeat it. @default nobody is told */
   readonly onNotice?: (notice: Notice<Told>) => void;
-  /** Rings the machine's alarms. @default the process's real time */
+  /** The clock that fires the machine's durable timers. @default the process's real time */
   readonly clock?: Clock;
 }
 

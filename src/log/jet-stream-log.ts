@@ -20,9 +20,12 @@ export interface JetStreamLogOptions extends JetStreamAddress {
    * stream accepts no decisions. Applies when a stream is created. @default no limit
    */
   readonly streamBytesMax?: number;
-  /** Silence after which the holder of a log is doubted, milliseconds; all processes use the same. @default 3_000 */
+  /**
+   * How long the leader may be silent before it is suspected, in milliseconds; the same in all processes.
+   * @default 3_000
+   */
   readonly silenceMs?: number;
-  /** How long what a process holds is kept for it without a word, milliseconds. @default 30_000 */
+  /** How long a silent process keeps its locks and tasks, in milliseconds. @default 30_000 */
   readonly leaseMs?: number;
   /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;

@@ -9,7 +9,7 @@ import type { Log, LogReader, OpenLog } from "./log.js";
 import { processIdentity } from "./process-identity.js";
 
 export interface MemoryLogOptions {
-  /** Decides when a turn ends; simulations pass their own. @default the process's real time */
+  /** The clock that schedules the log's deferred work; simulations pass their own. @default the process's real time */
   readonly clock?: Clock;
 }
 

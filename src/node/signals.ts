@@ -14,8 +14,8 @@ export interface StopOnSignalsOptions extends Omit<StopOptions, "signal"> {
   /** The process signals that start the stop. @default ["SIGTERM", "SIGINT"] */
   readonly signals?: readonly SignalName[];
   /**
-   * What is to end first, because it needs the node: a server that answers its last requests. The node stops when the returned
-   * promise is settled, however it is. @default nothing
+   * Runs before the node stops, for example to close a server that still needs the node. The node stops when the
+   * returned promise resolves or rejects. @default nothing
    */
   readonly before?: () => unknown;
   /** How long `before` may take before the node stops all the same, in milliseconds. @default no limit; 10_000 for an application */

@@ -21,7 +21,7 @@ import { quotedSchema } from "./schema-name.js";
 import { queryJson, type SqlPool, type SqlSession } from "./session.js";
 
 export interface DatabaseOptions {
-  /** Such as `postgresql://localhost/shop`. @default what PGHOST, PGDATABASE and the like say */
+  /** The database's URL, such as `postgresql://localhost/shop`. @default what PGHOST, PGDATABASE and the like say */
   readonly connectionString?: string;
   /** Your own pool instead. It is never closed, and one of its connections is left for heartbeats. @default a pool of 10 */
   readonly pool?: SqlPool;

@@ -9,7 +9,7 @@ import { obstacleOf } from "./status.js";
 export interface RaftWaitOptions {
   /** Ends the wait; what was agreed by then goes on. */
   readonly signal?: AbortSignal;
-  /** Milliseconds. @default 30_000 */
+  /** How long to wait, in milliseconds. @default 30_000 */
   readonly timeoutMs?: number;
 }
 

@@ -48,7 +48,7 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly preset?: "lan" | "wan";
   /** How long a holder in this process may stand still or be cut off before others take over, milliseconds. @default 500 */
   readonly silenceMs?: number;
-  /** How long what a process holds is kept for it without a word, milliseconds. @default 10_000, with `wan` 30_000 */
+  /** How long a silent process keeps its locks and tasks, in milliseconds. @default 10_000, with `wan` 30_000 */
   readonly leaseMs?: number;
   /** The write-ahead log is rewritten when it has grown by so many bytes, and to twice its size. @default 8_388_608 */
   readonly checkpointBytes?: number;

@@ -21,7 +21,7 @@ export interface MemoryTransportOptions {
   readonly namespace?: string;
   /** Largest message, bytes; the default is that of a NATS server. @default 1_048_576 */
   readonly maxPayloadBytes?: number;
-  /** Decides when a turn ends; simulations pass their own. @default the process's real time */
+  /** The clock that schedules deliveries; simulations pass their own. @default the process's real time */
   readonly clock?: Clock;
 }
 

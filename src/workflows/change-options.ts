@@ -9,7 +9,10 @@ import type { SqlSession, UserWrite } from "./state/state-manager.js";
 export interface ChangeOptions extends Attribution, WaitOptions {
   /** Refused unless the run is at this version. @default any */
   readonly expectedVersion?: number;
-  /** Your own, in the same transaction: if one fails, the call rejects with its error and has done nothing. @default [] */
+  /**
+   * Your own writes, which commit with the change. If one fails, the call rejects with its error and changes nothing.
+   * @default []
+   */
   readonly writes?: readonly UserWrite[];
 }
 

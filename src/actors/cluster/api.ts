@@ -101,7 +101,7 @@ export interface ActorResumeOptions extends ActorWriteOptions {
 
 /** An actor matches if it meets every condition that is given. */
 export interface ActorCountOptions<Machine extends AnyStateMachine = AnyStateMachine> extends ActorCallOptions {
-  /** As `snapshot.matches` takes it. */
+  /** Only actors in this state, written as for `snapshot.matches`. */
   readonly state?: StateOf<Machine>;
   /** Only actors with this status: `active`, `paused` or `done`. */
   readonly status?: ActorView["status"];

@@ -1,5 +1,6 @@
 /** The public types of `resumeMany`, `deleteMany` and `migrateAll`. */
 
+/** The pace and the limits of a call that changes many actors. */
 export interface ActorBulkOptions {
   /** How many actors are changed at once. @default 32 */
   readonly concurrency?: number;

@@ -32,7 +32,7 @@ export type ActorInput<Machine extends AnyStateMachine> = InputFrom<Machine>;
 
 /** How a failing timer, message or invocation is retried before its actor is paused. */
 export interface ActorRetryOptions {
-  /** The first attempt included. @default 5 */
+  /** How many attempts are made, including the first. @default 5 */
   readonly maxAttempts?: number;
   /** The delay after the first failure. It doubles with each further failure. @default 1_000 */
   readonly initialDelayMs?: number;

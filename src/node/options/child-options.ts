@@ -103,15 +103,18 @@ export interface DynamicChild {
 export interface SupervisionOptions {
   /** Which children are started again when one fails. @default "one_for_one" */
   readonly strategy?: Strategy;
-  /** Restarts of all children borne within the period; one more fails the node. @default the larger of 10 and the number of children */
+  /**
+   * How many restarts of all children are allowed within `periodMs`. One more fails the node. @default the larger of 10
+   * and the number of children
+   */
   readonly intensity?: number;
-  /** Restarts of one child borne within the period. @default 3 */
+  /** How many restarts of one child are allowed within `periodMs`. @default 3 */
   readonly childIntensity?: number;
   /** The sliding window in which restarts are counted, milliseconds. @default 30_000 */
   readonly periodMs?: number;
   /** Delays before restarts. @default { baseMs: 100, maxMs: 30_000 } */
   readonly backoff?: Partial<BackoffOptions>;
-  /** After running for so long the next failure begins with the shortest delay, milliseconds. @default 10_000 */
+  /** How long a child must run before its restart backoff is reset, in milliseconds. @default 10_000 */
   readonly stableMs?: number;
   /** A child that was restarted too often rests so long instead of failing the node, milliseconds; null to fail. @default null */
   readonly cooldownMs?: number | null;

@@ -73,8 +73,8 @@ export interface NodeOptions {
   /** Most children, listed and joined. Joined ones that are gone make room for others. @default 10_000 */
   readonly childrenMax?: number;
   /**
-   * How long a joined child is missed that is gone without having taken leave, milliseconds. Then it is forgotten, and joins
-   * as a new one if it comes back. @default 300_000
+   * How long a joined child that vanished without a graceful leave counts as missing, in milliseconds. Then it is
+   * forgotten, and joins as a new child if it comes back. @default 300_000
    */
   readonly forgetJoinedAfterMs?: number;
   /** Most clients that a root has at one time; 0 refuses all. @default 10_000 */

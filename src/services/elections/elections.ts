@@ -21,7 +21,10 @@ import { text } from "../client/request-checks.js";
 import type { UsedLease } from "../client/used-lease.js";
 
 export interface NodeElectOptions {
-  /** The greatest leads next; of equals the one that has stood longest. Nobody is deposed for it. @default 0 */
+  /**
+   * The candidate with the highest priority leads next; among equals, the one that has waited longest. It never
+   * replaces a current leader. @default 0
+   */
   readonly priority?: number;
   /** Names this candidate to others, and is what a leader may resign to. @default the path of the node */
   readonly id?: string;

@@ -14,8 +14,9 @@ import type { TaskBacklog } from "./backlog/table.js";
 
 export interface HostingOptions {
   /**
-   * How long what a process holds is kept for it without a word, milliseconds. Longer ones bear longer stalls and outages, but others
-   * wait longer for what a dead process held. @default the log's: 10_000 in memory, 30_000 on JetStream
+   * How long a silent process keeps its locks and tasks, in milliseconds. A longer lease tolerates longer stalls and
+   * outages, but others wait longer for what a dead process held. @default the log's: 10_000 in memory, 30_000 on
+   * JetStream
    */
   readonly leaseMs?: number;
   /** Limits of the locks, and what they do in a deadlock. */

@@ -17,7 +17,10 @@ import { strategyOf, text } from "../client/request-checks.js";
 export interface ReplicaOfTreeOptions {
   /** Paths of all nodes that have a copy, this one's too; the same at each. What one of them has not got is kept for it. */
   readonly members: readonly string[];
-  /** What becomes of writes that did not know each other, by beginnings of keys; the same at each member. @default last_writer_wins for all */
+  /**
+   * How concurrent writes to a key are resolved, by key prefix; the same at each member. @default last_writer_wins for
+   * all
+   */
   readonly strategies?: Readonly<Record<string, ConflictStrategy>>;
 }
 

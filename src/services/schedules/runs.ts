@@ -6,6 +6,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary, Values } from "../../../machines/workflows/records.js";
 import { IdConflictError } from "../../errors.js";
 
+/** Further options of a schedule that starts a `workflow`. */
 export interface ScheduledRunOptions {
   /** The variables of each run. @default {} */
   readonly variables?: Values;

@@ -50,13 +50,16 @@ type Field<Name extends string, Input> = undefined extends Input
 /** What a schedule starts: give `task` or `workflow`. `Input` is that of a declared task or workflow. */
 export type ScheduleTargetOptions<Input = unknown> =
   | {
-      /** The task that each tick creates. The schedule sets its id. */
+      /**
+       * The task that each tick creates: the options of `create`, or a declared task with `input` beside it. The
+       * schedule sets the task's id.
+       */
       readonly task: Omit<TaskOptions, (typeof PER_TICK)[number]>;
       readonly workflow?: undefined;
     }
   | ({ readonly task: DeclaredTask<Input, unknown>; readonly workflow?: undefined } & Field<"input", Given<Input>>)
   | ({
-      /** The workflow that each tick starts: the name of a defined workflow, or a definition. */
+      /** The workflow that each tick starts: a declared workflow, the name of a defined one, or a definition. */
       readonly workflow: Workflow;
       readonly task?: undefined;
     } & ScheduledRunOptions)
@@ -77,6 +80,7 @@ export interface SchedulePolicies {
   readonly isPaused?: boolean;
 }
 
+/** When a schedule fires and what it starts: give `cron` or `everyMs`, and `task` or `workflow`. */
 export type ScheduleOptions<Input = unknown> = ScheduleTimingOptions & ScheduleTargetOptions<Input> & SchedulePolicies;
 
 /** Task options that would make all ticks one task, or give them all one time. */

@@ -19,9 +19,9 @@ const PRIORITIES = { low: 2, medium: 4, high: 6, critical: 9 } as const;
 export type Severity = keyof typeof PRIORITIES;
 
 export interface BlockerOptions {
-  /** What stops it, for people. */
+  /** A description of what blocks the task. */
   readonly message: string;
-  /** The same for programs, as `missing_dependency`. @default "blocked" */
+  /** A code for what blocks the task, such as `missing_dependency`. @default "blocked" */
   readonly kind?: string;
   /** How urgent it is. @default "medium" */
   readonly severity?: Severity;

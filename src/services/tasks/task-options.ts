@@ -38,11 +38,17 @@ import {
 import { packValue } from "./task-values.js";
 
 export interface WorkOptions {
-  /** Names it in the tree; a later one of the same node with this id replaces it. @default the node's path; `path#2` for its second worker */
+  /**
+   * The worker's id in the tree. A later worker of the same node with this id replaces it. @default the node's path;
+   * `path#2` for its second worker
+   */
   readonly id?: string;
-  /** What it has: labels, or values by label: `{ gpu: true, memory: 16 }`. @default nothing */
+  /**
+   * What the worker offers to the `needs` of tasks: labels, or values by label, such as `{ gpu: true, memory: 16 }`.
+   * @default nothing
+   */
   readonly capabilities?: Capabilities | readonly string[];
-  /** How much it does at a time. @default 1 */
+  /** How many tasks the worker runs at once. A task takes as many slots as its `cost`. @default 1 */
   readonly slots?: number;
   /**
    * For short tasks: this many more slots' worth wait at the worker, and start without a round trip to the root. They
@@ -54,26 +60,32 @@ export interface WorkOptions {
    * @default false: the signals abort at once
    */
   readonly finishOnStop?: boolean;
-  /** What it takes by hand, if it has no handlers. @default none */
+  /** The task types that a worker without handlers takes with `next` or `claim`. @default none */
   readonly types?: readonly string[];
-  /** For people: seen by `workers`. */
+  /** Your own data about the worker, which `workers` returns. */
   readonly metadata?: unknown;
 }
 
 export interface TaskOptions {
   /** Selects the worker's handler. */
   readonly type: string;
-  /** What the handler gets: plain data. Of more than 64 KB hand over a name under which it is found. */
+  /**
+   * The plain data that the handler receives. Store data above `valueBytesMax` (64 KiB by default) elsewhere, and pass
+   * a reference.
+   */
   readonly input?: unknown;
   /** Headers for the handler, for example a traceparent: at most 32 texts, of 1,024 characters in all. @default none */
   readonly meta?: Meta;
-  /** Names it: another one with this id is the same task. @default a new one */
+  /** The task's id. A second `create` with the same id returns the existing task. @default a new one */
   readonly id?: string;
   /** As `id`, for keys that come from elsewhere: a second `create` with the key returns the existing task. */
   readonly idempotencyKey?: string;
-  /** What its worker must have: labels, or values by label: `{ gpu: true, memory: { min: 8 }, region: ["eu", "us"] }`. @default nothing */
+  /**
+   * The capabilities that the worker must have: labels, or values by label, such as
+   * `{ gpu: true, memory: { min: 8 }, region: ["eu", "us"] }`. @default nothing
+   */
   readonly needs?: Needs | readonly string[];
-  /** What its worker should have, if one with that is free. @default nothing */
+  /** Capabilities, written as for `needs`, that make a free worker the preferred one. @default nothing */
   readonly prefers?: Needs | readonly string[];
   /** How many of its worker's slots it takes. @default 1 */
   readonly cost?: number;
@@ -113,7 +125,10 @@ export interface TaskOptions {
   readonly attempts?: number;
   /** @deprecated Use `retry.initialDelayMs`. */
   readonly backoffMs?: number;
-  /** If no worker in the tree can run it: `wait` for one and tell `obstacle`, or `refuse` it with an error. @default "wait" */
+  /**
+   * What happens if no registered worker can run the task: `wait` for one, with the reason in the task's `obstacle`, or
+   * `refuse` the task with an error. @default "wait"
+   */
   readonly ifUnrunnable?: "wait" | "refuse";
 }
 

@@ -17,7 +17,7 @@ import type { RemoteBoard } from "./task-board.js";
 export interface TrailOptions {
   /** The number of the last entry that is known; `"now"` for the latest one when reading begins. @default 0, the beginning */
   readonly after?: number | "now";
-  /** How the operations begin: `task.`, `worker.`, `blocker.reported`. @default all */
+  /** Only entries whose operation starts with this, such as `task.`, `worker.` or `blocker.reported`. @default all */
   readonly what?: string;
   /** Goes on with what happens from now on, until the loop ends, the signal aborts or the node ends. @default false */
   readonly isLive?: boolean;

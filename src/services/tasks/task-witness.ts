@@ -14,9 +14,12 @@ import type { TaskTrail } from "./task-trail.js";
 export type WitnessSink = (entries: readonly TrailEntry[]) => unknown;
 
 export interface WitnessOptions {
-  /** Under this name the board remembers how far the sink has got; each sink needs its own. @default the node's path */
+  /**
+   * The name under which the root stores this subscriber's position in the audit log. Each subscriber needs its own.
+   * @default the node's path
+   */
   readonly name?: string;
-  /** How the operations begin: `task.`, `worker.`, `blocker.reported`. @default all */
+  /** Only entries whose operation starts with this, such as `task.`, `worker.` or `blocker.reported`. @default all */
   readonly what?: string;
 }
 

@@ -29,7 +29,7 @@ import { WorkerSlots } from "./worker-slots.js";
 export type TaskHandler = { run(task: RunningTask): unknown }["run"];
 
 export interface NextTaskOptions {
-  /** How long to wait for one, milliseconds. @default without limit */
+  /** How long to wait for a task, in milliseconds. @default without limit */
   readonly timeoutMs?: number;
   /** Ends the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;

@@ -34,7 +34,7 @@ export interface NetworkOptions {
   readonly faults?: NetworkFaults;
   /** The tree name of the hosts' transports. @default "sim" */
   readonly tree?: string;
-  /** Bytes. @default 1 MiB */
+  /** The size limit of a message. @default 1 MiB */
   readonly maxPayloadBytes?: number;
 }
 

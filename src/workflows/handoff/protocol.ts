@@ -17,7 +17,7 @@ import {
 } from "./schema.js";
 import { impossibleTime, type Issue, misplacedFields, warnOf } from "./warnings.js";
 
-/** `handoffId` is a new UUID by default, `timestamp` the present time. */
+/** The options of `HandoffProtocol.create`. `handoffId` is a new UUID by default, and `timestamp` the present time. */
 export interface HandoffOptions extends Partial<
   Pick<HandoffMessage, "handoffId" | "timestamp" | "workflowId" | "progress" | "metadata">
 > {

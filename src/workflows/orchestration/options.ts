@@ -14,30 +14,39 @@ import { storeState } from "../state/store-state.js";
 export interface WorkflowsOptions {
   /** Where runs are kept: `postgresState(…)`. @default the store of the tree, whose root needs `hosting` */
   readonly state?: StateManager;
-  /** As by `register`. @default none */
+  /** The functions that run steps in this process, by step type, as for `register`. @default none */
   readonly executors?: Executors;
   /** Steps of one run that run at a time, unless its definition says otherwise. @default 10 */
   readonly maxParallel?: number;
-  /** With so many runs at work it leaves further ones to others, or for later. 0 for a process that only starts, steers and reads runs. @default 1_000 */
+  /**
+   * How many runs this process works on at once. Further runs wait, or go to other processes. Use 0 for a process that
+   * only starts, controls and reads runs. @default 1_000
+   */
   readonly runsMax?: number;
-  /** How often it looks for what other processes have done, milliseconds; at most a third of the state's `leaseMs`. @default 250 */
+  /**
+   * How often this process polls for changes by other processes, in milliseconds; at most a third of the state's
+   * `leaseMs`. @default 250
+   */
   readonly pollMs?: number;
   /** How long running steps may finish when it closes or its node stops, in milliseconds. Then they are aborted and run again elsewhere. @default the node's `shutdownTimeoutMs` */
   readonly drainMs?: number;
   /** How often a step may lose its process before it fails. @default 20 */
   readonly interruptionsMax?: number;
-  /** Of a result, a signal's value, or a run's variables, as JSON. @default 1_048_576 */
+  /** The size limit of a result, a signal's value or a run's variables, as JSON. @default 1_048_576 */
   readonly valueBytesMax?: number;
   /** When runs that have ended are deleted; `{}` for never. @default never on PostgreSQL, { endedMax: 1_000 } in the store */
   readonly retention?: Retention;
   /** For the jitter of retries. @default Math.random */
   readonly random?: Random;
-  /** Hears what goes wrong where nobody waits, such as an outage of the state, at most every 30 s. @default a warning of the process */
+  /**
+   * Receives errors of background work, such as an outage of the storage, at most every 30 s. @default a warning of the
+   * process
+   */
   readonly onError?: (error: unknown) => void;
 }
 
 export interface RunOptions {
-  /** If there is a run with this id, that one is meant, and nothing is created. @default a new one */
+  /** The run's id. If a run with this id exists, the call uses that run and creates nothing. @default a new one */
   readonly id?: string;
   /** JSON, for `variable()` and for executors. @default {} */
   readonly variables?: Values;
@@ -45,11 +54,11 @@ export interface RunOptions {
   readonly allowMissingVariables?: boolean;
   /** JSON that every step gets, also those of child workflows: a tenant, a traceparent. @default {} */
   readonly context?: Values;
-  /** To find it by: 32 at most. @default [] */
+  /** Up to 32 tags by which `list` finds the run. @default [] */
   readonly tags?: readonly string[];
   /** How many steps of this run may run at once. @default the definition's */
   readonly maxParallel?: number;
-  /** Your own, in the transaction that creates the run: both happen, or neither. @default [] */
+  /** Your own writes, which commit in the transaction that creates the run. @default [] */
   readonly writes?: readonly UserWrite[];
   /**
    * A client of `pg` with an open transaction in the state's database, or an adapter with the same method `query`. The

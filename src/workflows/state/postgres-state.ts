@@ -48,7 +48,10 @@ import {
 } from "./state-manager.js";
 
 export interface PostgresStateOptions extends DatabaseOptions {
-  /** After so long without a word of an orchestrator others take its runs, milliseconds by the database's clock. @default 10_000 */
+  /**
+   * How long a process may be silent before others take over its runs, in milliseconds by the database's clock.
+   * @default 10_000
+   */
   readonly leaseMs?: number;
   /** How long your own writes in one transaction may take, milliseconds; then they have failed. @default 20_000 */
   readonly writeTimeoutMs?: number;

@@ -65,7 +65,7 @@ export interface RunQuery {
   readonly waitsFor?: string;
   /** Has a step that is not pending, with this id, this status, or both. */
   readonly step?: { readonly id?: string; readonly status?: Exclude<StepStatus, "pending"> };
-  /** Milliseconds since 1970: from this time on, and before these. */
+  /** Only runs that were created at this time or later, in milliseconds since 1970. */
   readonly createdSinceMs?: number;
   /** Only runs that were created before this time, in milliseconds since 1970. */
   readonly createdBeforeMs?: number;
@@ -138,7 +138,7 @@ export const FREE_MAX = 500;
 
 /** Runs that have ended are deleted, with their children, when either limit is passed. */
 export interface Retention {
-  /** How long after their end, milliseconds. @default without limit */
+  /** How long a run is kept after its end, in milliseconds. @default without limit */
   readonly endedMs?: number;
   /** How many are kept: those that ended last. @default without limit */
   readonly endedMax?: number;
