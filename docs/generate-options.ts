@@ -1,124 +1,140 @@
 /**
  * Writes `docs/reference/options.md` from the option types in `dist`, with their docstrings and `@default` tags.
  *
- * `npm run docs:options` writes it; with `-- --check` it only compares and exits 1 when the file is stale.
+ * `npm run docs:options` writes it; with `-- --check` it only compares and exits 1 when the file is stale. Both exit 1
+ * when an option has no description.
  */
 import { join, relative } from "node:path";
 import { writeOrCheck } from "./generated-page.js";
-import { type Declaration, type Documented, entryPoints } from "./site/declarations.js";
-
-const ROOT = join(import.meta.dirname, "..");
+import {
+  type Base,
+  basesOf,
+  DECLARATIONS,
+  DEFAULT_TAG,
+  oneLine,
+  OPTION_TYPES,
+  propertiesOf,
+  type Property,
+  ROOT,
+  typesIn,
+  usesOf,
+} from "./option-types.js";
+import type { Declaration, Documented } from "./site/declarations.js";
 
 interface Topic {
   readonly title: string;
-  /** A type belongs to the first topic that matches the path of its file. */
+  /** A type belongs to the first topic that matches the path of its file, unless it is in `SHARED`. */
   readonly files: RegExp;
-  /** The types that come first. Others follow by name. */
-  readonly first?: string;
+  /** The types that most users need. They come first, and the table of contents links to them. */
+  readonly main: string;
+  /** The types that come next. Others follow by name. */
+  readonly next?: string;
 }
 
-const TOPICS: readonly Topic[] = [
-  { title: "Applications", files: /^src\/(app\/|node\/signals)/, first: "AppOptions AppParts" },
-  { title: "Durable actors", files: /^src\/actors\//, first: "ActorKindOptions ActorHostOptions ShardLimits" },
-  { title: "Tasks", files: /\/(tasks|backlog)\//, first: "TaskOptions WorkOptions TasksOptions" },
+/** Types that the options of several topics include. */
+const SHARED: Topic = {
+  title: "Shared options",
+  files: /^src\/(async|postgres)\//,
+  main: "WaitOptions RetryPolicy DatabaseOptions",
+  next: "HostWaitOptions StopOptions ServiceOptions",
+};
+
+const APPLICATION_TOPICS: readonly Topic[] = [
+  {
+    title: "Applications",
+    files: /^src\/(app\/|node\/signals)/,
+    main: "AppOptions AppWorkflows AppParts AppStopOnSignalsOptions",
+  },
+  {
+    title: "Durable actors",
+    files: /^src\/actors\//,
+    main: "ActorKindOptions ActorWriteOptions ActorListOptions ActorHostOptions",
+    next: "ShardLimits ActorRetryOptions ActorRetention ActorHistoryOptions ActorCallOptions ActorCountOptions",
+  },
+  {
+    title: "Tasks",
+    files: /\/(tasks|backlog)\//,
+    main: "TaskOptions WorkOptions TasksOptions",
+    next: "DeclaredTaskOptions InTransaction TaskRetry TaskRateLimit Debounce Replace TaskListOptions TaskSelection",
+  },
   {
     title: "Workflows",
     files: /\/workflows\//,
-    first: "WorkflowDefinition StepDefinition RunOptions WorkflowsOptions",
+    main: "WorkflowDefinition StepDefinition RunOptions WorkflowsOptions",
+    next: "StartOptions StepMap UndoDefinition FailurePolicy Retention RunQuery ChangeOptions SendSignalOptions",
   },
-  { title: "Schedules", files: /\/schedules\//, first: "ScheduleOptions ScheduleTimingOptions SchedulePolicies" },
-  { title: "Gateway and browser", files: /^src\/(gateway|browser)\//, first: "ActorGatewayOptions ExposeOptions" },
-  { title: "Dashboard and telemetry", files: /^src\/(dashboard|telemetry)\//, first: "DashboardOptions" },
-  { title: "Testing", files: /^src\/testing\//, first: "ActorTestOptions" },
-  { title: "Nodes, calls and supervision", files: /\/(node|pools|supervision|watch)\//, first: "NodeOptions" },
-  { title: "Workstreams", files: /\/workstreams\//, first: "GroupOptions GroupSettings WorkstreamOptions" },
-  { title: "Coordination", files: /\/(services|barriers|elections|locks|store)\//, first: "HostingOptions" },
-  { title: "Transports", files: /^src\/transport\//, first: "NatsOptions NatsTransportSettings" },
-  { title: "Logs and backups", files: /\/(log|raft)\// },
-  { title: "Shared options", files: /./ },
+  {
+    title: "Schedules",
+    files: /\/schedules\//,
+    main: "ScheduleOptions SchedulePolicies ScheduledRunOptions",
+  },
+  {
+    title: "Gateway and browser",
+    files: /^src\/(gateway|browser)\//,
+    main: "ActorGatewayOptions ExposeOptions ActorClientOptions",
+  },
+  SHARED,
+  { title: "Dashboard and telemetry", files: /^src\/(dashboard|telemetry)\//, main: "DashboardOptions MetricsOptions" },
+  { title: "Testing", files: /^src\/testing\//, main: "ActorTestOptions SimulatedWorldOptions" },
 ];
 
-/** Results, messages and the interfaces that a storage implements, which `isOptions` would mistake for options. */
-const NOT_OPTIONS = new Set(
-  `ActionRecord ActorErrorDetails ActorFilter AlarmChange Asker CommandErrorDetails DeadLetterQuery Decided EpochStore
-  Facts HostOptions Log LogMachine MessageQuery NodeActionInput OpenKindOptions ReadOptions Starter StateWaitOptions
-  StoreOperation`.split(/\s+/),
-);
+const TREE_TOPICS: readonly Topic[] = [
+  {
+    title: "Nodes, calls and supervision",
+    files: /\/(node|pools|supervision|watch)\//,
+    main: "NodeOptions CommandOptions SupervisionOptions PoolOptions",
+    next: "NodeExtension MachineNodeOptions MachineOptions ClientOptions ChildTemplate OwnedChildSpec",
+  },
+  { title: "Workstreams", files: /\/workstreams\//, main: "GroupOptions WorkstreamOptions" },
+  {
+    title: "Coordination",
+    files: /\/(services|barriers|elections|locks|store)\//,
+    main: "HostingOptions AcquireOptions BarrierOptions PutOptions",
+  },
+  { title: "Transports", files: /^src\/transport\//, main: "NatsOptions PostgresTransportOptions" },
+  {
+    title: "Logs and backups",
+    files: /\/(log|raft)\//,
+    main: "JetStreamLogOptions PostgresLogOptions RaftLogOptions BackupOptions",
+    next: "RaftSettings",
+  },
+];
+
+const TOPICS = [...APPLICATION_TOPICS, ...TREE_TOPICS];
 
 const INTRODUCTION = `# Options
 
 <!-- Generated by \`npm run docs:options\`. Do not edit: change the docstring and run it again. -->
 
-This page lists the options of the public API with their defaults, under the name of their TypeScript type. Options whose
-names end in \`Ms\` take milliseconds. Your editor shows each option's type and examples. [Limits](limits.md) has the limits
-that no option changes.`;
+This page lists the options with their defaults, under the name of their TypeScript type. Options whose names end in
+\`Ms\` take milliseconds. Your editor shows each option's type and examples. [Limits](limits.md) has the limits that no
+option changes.
 
-const DEFAULT_TAG = /@default\s+(.*?)\s*(?=\s@\w|\n\n|$)/s;
-/** What follows the name and the type parameters of an interface or a type alias. */
-const HERITAGE = /^\w+ \w+(?:<.*?>)? (?:extends|=) (.*?);?$/;
+Methods are named by their interface: \`Tasks.create\` is \`app.tasks.create\`, \`ActorsOf.send\` is
+\`app.actors.of(kind).send\`, and \`TypedRuns.start\` is \`app.workflows.of(workflow).start\`.`;
+
 const LITERAL = /^(?:-?[\d_.]+|"[^"]*"|true|false|null|Infinity|\[.*\]|\{.*\})(?=$|[,:;] | \()/;
+const USES_MAX = 6;
 
-const withoutComments = (signature: string): string => signature.replaceAll(/\/\*.*?\*\//gs, "");
-const oneLine = (text: string): string => text.replaceAll(/\s+/g, " ").trim();
+const leadingNames = ({ main, next }: Topic): readonly string[] => `${main} ${next ?? ""}`.trim().split(" ");
+const pathOf = ({ file }: Declaration): string => relative(join(ROOT, "dist"), file.path).replace(/\.d\.ts$/, ".ts");
+const code = (text: string): string => `\`${text}\``;
 
-/** The package's types that a signature names. */
-function typesIn({ signature }: Documented, { file }: Declaration): readonly Declaration[] {
-  return (withoutComments(signature).match(/\b[A-Z]\w+/g) ?? []).flatMap((name) => file.find(name) ?? []);
-}
-
-/** Everything that users can import, and the types that it mentions. The building blocks of `machines` are left out. */
-function publicDeclarations(): readonly Declaration[] {
-  const found = new Set<Declaration>();
-  for (const [specifier, file] of entryPoints(ROOT)) {
-    if (specifier.endsWith("/machines")) continue;
-    for (const declaration of [...file.exported].flatMap((name) => file.find(name) ?? [])) found.add(declaration);
-  }
-  // The set grows during the loop.
-  for (const owner of found)
-    for (const part of [owner, ...owner.members]) for (const type of typesIn(part, owner)) found.add(type);
-  return [...found];
-}
-
-/** The properties of a type. In a union, `everyMs?: undefined` only rules out the property of another variant. */
-function propertiesOf({ members, inlineMembers }: Declaration): readonly Documented[] {
-  return [...members, ...inlineMembers].filter(({ signature }) => !/^\w+\?: (undefined|never)$/.test(signature));
-}
-
-const hasDefault = ({ signature, doc }: Documented): boolean => /^\w+\??:/.test(signature) && DEFAULT_TAG.test(doc);
-
-function isOptions(type: Declaration): boolean {
-  if (type.kind !== "Types" || NOT_OPTIONS.has(type.name)) return false;
-  return type.name.endsWith("Options") || propertiesOf(type).some(hasDefault);
-}
-
-function topicOf({ file }: Declaration): Topic | undefined {
-  return TOPICS.find(({ files }) => files.test(relative(join(ROOT, "dist"), file.path)));
+function topicOf(type: Declaration): Topic {
+  if (leadingNames(SHARED).includes(type.name)) return SHARED;
+  return TOPICS.find(({ files }) => files.test(pathOf(type))) ?? SHARED;
 }
 
 function optionsOf(topic: Topic): readonly Declaration[] {
-  const first = topic.first?.split(" ") ?? [];
+  const first = leadingNames(topic);
   const rank = ({ name }: Declaration): number => (first.includes(name) ? first.indexOf(name) : first.length);
-  return DECLARATIONS.filter((type) => isOptions(type) && topicOf(type) === topic).toSorted(
+  return OPTION_TYPES.filter((type) => topicOf(type) === topic).toSorted(
     (one, other) => rank(one) - rank(other) || one.name.localeCompare(other.name, "en"),
   );
 }
 
-const DECLARATIONS = publicDeclarations();
 /** In the order of the page. */
 const OPTIONS = TOPICS.flatMap(optionsOf);
-
-/** The functions, methods and options whose signatures name an option type. */
-function usesOf(type: Declaration): readonly string[] {
-  const uses = DECLARATIONS.filter((owner) => owner !== type && !NOT_OPTIONS.has(owner.name)).flatMap((owner) =>
-    (owner.kind === "Functions" ? [owner] : owner.members)
-      .filter(({ signature }) => signature.includes(type.name))
-      .filter((part) => typesIn(part, owner).includes(type))
-      .map((part) =>
-        part === owner || /^(\(\)|constructor)$/.test(part.name) ? owner.name : `${owner.name}.${part.name}`,
-      ),
-  );
-  return [...new Set(uses)];
-}
 
 /** The prose of a docstring, without its examples and tags. */
 function meaningOf({ doc }: Documented): string {
@@ -129,7 +145,7 @@ function meaningOf({ doc }: Documented): string {
     .replaceAll(/`[^`]*`|</g, (match) => (match === "<" ? "&lt;" : match));
 }
 
-function defaultOf({ doc, signature }: Documented, owner: Declaration): string {
+function defaultOf({ doc, signature, owner }: Property): string {
   const value = DEFAULT_TAG.exec(doc)?.[1];
   if (value !== undefined) return oneLine(value).replace(LITERAL, "`$&`");
   const isPartial = DECLARATIONS.some((other) =>
@@ -138,55 +154,71 @@ function defaultOf({ doc, signature }: Documented, owner: Declaration): string {
   return owner.members.length === 0 || isPartial || /^[\w"]+\?/.test(signature) ? "" : "Required";
 }
 
+const anchorOf = (heading: string): string => heading.toLowerCase().replaceAll(",", "").replaceAll(" ", "-");
+
+/** A link to the type's section, or only its name if it has none. */
 function link(type: Declaration): string {
   // Headings with the same text are numbered in the order of the page.
   const place = OPTIONS.filter(({ name }) => name === type.name).indexOf(type);
-  return `[\`${type.name}\`](#${type.name.toLowerCase()}${place > 0 ? `-${place}` : ""})`;
+  return place < 0 ? code(type.name) : `[${code(type.name)}](#${anchorOf(type.name)}${place > 0 ? `-${place}` : ""})`;
 }
 
-/** Says which options a type takes from other types, with `Pick` and `Omit` put into words. */
-function inheritanceOf(type: Declaration): string {
-  const bases = HERITAGE.exec(oneLine(withoutComments(type.signature)))?.[1];
-  if (bases === undefined || type.inlineMembers.length > 0) return "";
-  const words = bases
-    .replaceAll(
-      /\(typeof (\w+)\)\[number\]/g,
-      (_, name: string) => type.file.find(name)?.signature.match(/"\w+"/g)?.join(" | ") ?? name,
-    )
-    .replaceAll(/, (?=[A-Z])|(?<=>) & /g, ", plus ")
-    .replaceAll(/(Pick|Omit)<([^,]+), ([^<>]+)>/g, (_, how: string, base: string, keys: string) => {
-      const names = keys.replaceAll('"', "`").replaceAll(" | ", ", ");
-      return how === "Pick" ? `${names} of ${base}` : `${base} without ${names}`;
-    })
-    .replaceAll(/Partial<(.*?)>|<\w+>/g, "$1")
-    .replaceAll(" & ", " and ")
-    .replaceAll(/\b[A-Z]\w+/g, (name) => {
-      const base = type.file.find(name);
-      return base !== undefined && OPTIONS.includes(base) ? link(base) : `\`${name}\``;
-    });
-  return `Includes ${words}.`;
+function describeBase({ types, how, keys }: Base): string {
+  const [bases, properties] = [types.map(link).join(" and "), keys.map(code).join(", ")];
+  return { all: bases, Pick: `${properties} of ${bases}`, Omit: `${bases} without ${properties}` }[how];
 }
 
-function row(property: Documented, owner: Declaration): string {
-  const nested = [...new Set(typesIn(property, owner))].filter((type) => OPTIONS.includes(type));
-  const meaning = `${meaningOf(property)}${nested.length > 0 ? ` See ${nested.map(link).join(", ")}.` : ""}`;
-  const cells = [`\`${property.name}\``, defaultOf(property, owner), meaning.trim()];
-  return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+/** Says where users pass the type: to functions and options, or else as a part of other types. */
+function usageOf(type: Declaration): string {
+  const uses = usesOf(type).map(code);
+  const others = uses.length > USES_MAX ? " and others" : "";
+  if (uses.length > 0) return `Used by ${uses.slice(0, USES_MAX).join(", ")}${others}.`;
+  const wholes = OPTIONS.filter((whole) => basesOf(whole).some(({ types }) => types.includes(type)));
+  return wholes.length > 0 ? `Part of ${wholes.map(link).join(", ")}.` : "";
+}
+
+const tableRow = (cells: readonly string[]): string =>
+  `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+
+function table(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? "" : [headings, headings.map(() => "---"), ...rows].map(tableRow).join("\n");
+}
+
+function row(property: Property): readonly string[] {
+  const nested = typesIn(property, property.owner).filter((type) => OPTIONS.includes(type));
+  const see = nested.length > 0 ? ` See ${nested.map(link).join(", ")}.` : "";
+  return [code(property.name), defaultOf(property), meaningOf(property) + see];
 }
 
 function section(type: Declaration): string {
-  const uses = usesOf(type).map((use) => `\`${use}\``);
-  const usedBy =
-    uses.length > 0 ? `Used by ${uses.slice(0, 6).join(", ")}${uses.length > 6 ? " and others" : ""}.` : "";
-  const rows = propertiesOf(type).map((property) => row(property, type));
-  const table = rows.length > 0 ? ["| Option | Default | Meaning |", "| --- | --- | --- |", ...new Set(rows)] : [];
-  const summary = oneLine(`${meaningOf(type)} ${usedBy} ${inheritanceOf(type)}`);
-  return [`### ${type.name}`, summary, table.join("\n")].filter((part) => part !== "").join("\n\n");
+  const bases = basesOf(type).map(describeBase);
+  const includes = bases.length > 0 ? `Includes ${bases.join(", plus ")}.` : "";
+  const summary = oneLine(`${meaningOf(type)} ${usageOf(type)} ${includes}`);
+  const options = table(["Option", "Default", "Meaning"], propertiesOf(type).map(row));
+  return [`### ${type.name}`, summary, options].filter((part) => part !== "").join("\n\n");
 }
 
 function chapter(topic: Topic): string {
   return [`## ${topic.title}`, ...optionsOf(topic).map(section)].join("\n\n");
 }
 
-const page = `${[INTRODUCTION, ...TOPICS.map(chapter)].join("\n\n")}\n`;
-writeOrCheck("docs/reference/options.md", page, "npm run docs:options");
+function contents(title: string, topics: readonly Topic[]): string {
+  const rows = topics.map((topic) => {
+    const main = optionsOf(topic).filter(({ name }) => topic.main.split(" ").includes(name));
+    return [`[${topic.title}](#${anchorOf(topic.title)})`, main.map(link).join(", ")];
+  });
+  return table([title, "Main types"], rows);
+}
+
+const parts = [
+  INTRODUCTION,
+  contents("Build an application", APPLICATION_TOPICS),
+  contents("Build on the tree", TREE_TOPICS),
+  ...TOPICS.map(chapter),
+];
+writeOrCheck("docs/reference/options.md", `${parts.join("\n\n")}\n`, "npm run docs:options");
+
+for (const { name, owner } of OPTIONS.flatMap(propertiesOf).filter((property) => meaningOf(property) === "")) {
+  console.error(`${pathOf(owner)}: ${owner.name}.${name} has no description. Give it a docstring.`);
+  process.exitCode = 1;
+}
