@@ -361,7 +361,7 @@ export class TransportUnavailableError extends FractalTreeError {
 function whyUnavailable(servers: string, cause: unknown): string {
   const said = textOf(cause).trim();
   if (propertyOf(cause, "name") === "AuthorizationError")
-    return `NATS at ${servers} refuses the user, password or token of this connection: ${said}`;
+    return `NATS at ${servers} rejects the user, password or token of this connection: ${said}`;
   if (/authentication (expired|revoked)|maximum .*exceeded/i.test(said))
     return `NATS at ${servers} rejects this connection: ${said}`;
   if (/certificate|SSL|'tls'/.test(said)) return `TLS with NATS at ${servers} fails: ${said}`;

@@ -70,7 +70,7 @@ export class Candidacy {
     }
     logger.warn(
       { event: "app.resigned", app },
-      "this replica gives up the root, because its transport is disconnected",
+      "this replica stops being the root, because its transport is disconnected",
     );
     void candidate.root?.stop({ reason: "its transport is disconnected", timeoutMs: STOP_MS }); // AX1
     round.abort();

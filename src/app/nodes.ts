@@ -57,7 +57,10 @@ export function createCandidate(
     suretyChanged: (isSure) => {
       if (isSure) logger.info({ event: "app.resumed", app }, "the storage confirms writes again");
       else
-        logger.warn({ event: "app.paused", app }, "the storage confirms no writes, so tasks, locks and the store wait");
+        logger.warn(
+          { event: "app.paused", app },
+          "the storage confirms no writes, so tasks, locks and the store wait; check that it runs and can be reached",
+        );
     },
   });
 }

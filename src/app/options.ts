@@ -173,7 +173,12 @@ function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }
   if (list("actors", actors).length > 0) checkKinds(actors);
   for (const [type, handler] of Object.entries(record("tasks", tasks))) callable(`tasks.${type}`, handler);
   list("workflows.definitions", record("workflows", workflows).definitions ?? []);
-  if ("state" in workflows) throw new InvalidOptionError("workflows.state", "a state", "left out: storage selects it");
+  if ("state" in workflows)
+    throw new InvalidOptionError(
+      "workflows.state",
+      "a state",
+      "left out, because the option storage decides where runs are kept",
+    );
   record("schedules", schedules);
 }
 

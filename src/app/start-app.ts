@@ -45,7 +45,10 @@ export async function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App
 }
 
 function whyNotStarted({ canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {
-  if (replica === undefined) return "its storage does not answer";
-  if (replica.node.state === "SYNCHRONIZED") return "its actors, workflows or task handlers were not admitted";
-  return canBeRoot ? `it reaches no root: ${replica.health.why}` : "no replica that can be the root is running";
+  if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
+  if (replica.node.state === "SYNCHRONIZED")
+    return "it has reached the root, but its actors, workflows or task handlers have not started yet";
+  return canBeRoot
+    ? `it reaches no root: ${replica.health.why}`
+    : "no replica that can be the root is running; start one, or leave out canBeRoot: false";
 }

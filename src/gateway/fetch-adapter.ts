@@ -20,7 +20,9 @@ export async function serveFetch(routes: Routes, request: Request): Promise<Resp
 async function readBody(request: Request, bytesMax: number, signal: AbortSignal): Promise<string> {
   const buffer = new BodyBuffer(bytesMax, request);
   if (request.bodyUsed)
-    throw new Rejection("INTERNAL", { why: "the request's body was read before the gateway got it" });
+    throw new Rejection("INTERNAL", {
+      why: "the request's body was read before the gateway got it; pass the request unread, or a clone",
+    });
   const reader = (request.body as ReadableStream<Uint8Array> | null)?.getReader();
   if (reader === undefined) return "";
   // Cancelling the body would make some servers close the connection before the answer.

@@ -63,7 +63,9 @@ async function readBody(incoming: NodeRequest, buffer: BodyBuffer, signal: Abort
 function bytesOf(body: unknown): Uint8Array {
   if (body instanceof Uint8Array) return body;
   if (body === undefined)
-    throw new Rejection("INTERNAL", { why: "the body has been read, but request.body is not set" });
+    throw new Rejection("INTERNAL", {
+      why: "the body has been read, but request.body is not set; mount the gateway before the middleware that reads it",
+    });
   try {
     return Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
   } catch {

@@ -40,7 +40,7 @@ export async function missingMigrations(session: SqlSession, s: string, ledger: 
   );
   if (oldest <= known) return Math.max(0, known - version);
   throw new StateManagerError(
-    `the schema ${s} is for readers from version ${oldest} on, and this process has ${known}`,
+    `the schema ${s} was migrated by a newer release: it needs schema version ${oldest} or later, and this process knows ${known}`,
     "update fractal-tree",
   );
 }

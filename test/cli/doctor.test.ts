@@ -69,7 +69,7 @@ describe("the server of the guide", () => {
   });
 
   test.for([
-    [{ NATS_PASSWORD: "wrong" }, /server fail .* refuses the user/],
+    [{ NATS_PASSWORD: "wrong" }, /server fail .* rejects the user/],
     [{ NATS_CA: "" }, /server fail TLS with NATS .* certificate/],
   ] as const)("%o is told", async ([wrong, told]) => {
     expect(await examined({ ...as("cli"), ...wrong })).toMatch(told);

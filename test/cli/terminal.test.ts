@@ -168,7 +168,7 @@ test.each([
   [list, "a b", "Unexpected argument 'b'"],
   [call, "shop echo {", "INPUT must be JSON"],
   [explain, "thing a", "one of node, task"],
-  [hold, "node shop --step a", "--step is for runs"],
+  [hold, "node shop --step a", "--step applies only to a run"],
   [hold, "run", "ID is missing"],
 ])("bad arguments: %#", async (command, line, message) => {
   await expect(command(line.split(" "))).rejects.toThrow(message);

@@ -51,7 +51,7 @@ describe("connectNats", () => {
 
   test("says when the server refuses the credentials", async () => {
     const failure = connectNats({ servers: server.url, tree: "test", user: "u", pass: "wrong" });
-    await expect(failure).rejects.toThrow("refuses the user, password or token");
+    await expect(failure).rejects.toThrow("rejects the user, password or token");
   });
 
   test("rejects when the server accepts but stays silent", async () => {

@@ -60,7 +60,7 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
       throw this.#error(
         call,
         "ACTOR_OVERLOADED",
-        `${this.#size} calls of ${this.core.path} already wait for this kind`,
+        `${this.#size} calls of ${this.core.path} already wait for this kind (queueMax); try again later`,
       ); // AQ4
     }
     const pending = new PendingCall(this, call, options);

@@ -84,7 +84,12 @@ async function migrate(
   if (view.status === "done") return false;
   const { pause, host } = await actors.explain(id, wait);
   if (pause?.cause === "snapshot")
-    throw new ActorError({ code: "ACTOR_PAUSED", kind: router.kind, id, reason: `it is paused: ${pause.reason}` });
+    throw new ActorError({
+      code: "ACTOR_PAUSED",
+      kind: router.kind,
+      id,
+      reason: `it is paused: ${pause.reason}; fix the cause, then call resume`,
+    });
   throw new WrongStateError(`its host ${host} does not run version ${target} yet; repeat the call after the deploy`);
 }
 

@@ -105,7 +105,7 @@ export class Hosts {
     });
     const messages = messagePort((kind) => this.#port.routerOf(kind));
     const { clock, random } = runtime.core.options;
-    let why = "its state does not answer";
+    let why = "its storage does not answer";
     try {
       await withDeadline(
         wait,
@@ -113,7 +113,7 @@ export class Hosts {
         async ({ signal }) => {
           why = "the root, which runs the tasks of its actors, does not answer";
           await checkHandoffServices(node, kinds, { isStarted: runtime.isStarted, signal });
-          why = "its state does not answer";
+          why = "its storage does not answer";
           const stores = await Promise.all(names.map((name) => state.open(name, { clock, random, signal })));
           await Promise.all(stores.map((store) => proveWritable(store, signal)));
           for (const [place, kind] of kinds.entries()) await prepareHistory(kind, stores[place] as KindStore);
@@ -148,7 +148,7 @@ export class Hosts {
   #reserve(names: readonly string[]): readonly string[] {
     const kind = names.find((name) => this.#byKind.has(name));
     if (kind !== undefined) {
-      const reason = `${this.#port.node.path} hosts it already`;
+      const reason = `${this.#port.node.path} hosts it already; host each kind only once on a node`;
       throw new ActorError({ code: "ACTOR_HOST_CONFLICT", kind, id: null, reason });
     }
     for (const name of names) this.#byKind.set(name, null);

@@ -56,7 +56,7 @@ export class PostDelivery {
     if (codeOf(error) === "ACTOR_UNAVAILABLE" || isOutage(error)) return;
     if (this.#core.now() - this.#reportedAtMs < REPORT_INTERVAL_MS) return;
     this.#reportedAtMs = this.#core.now();
-    const text = `the posts to ${this.#kind.name} cannot be read, and wait: ${textOf(error)}`;
+    const text = `the events posted to ${this.#kind.name} are delayed, because they cannot be read: ${textOf(error)}`;
     log.error({ event: "actors.postsDelayed", path, kind: this.#kind.name, err: toError(error) }, text);
     this.#incident(text);
   }

@@ -64,7 +64,7 @@ function encode(message: Message): Uint8Array {
     throw new ActorError({ code: "ACTOR_INVALID_EVENT", ...message.to, reason: error.message });
   }
   if (data.length <= POST_BYTES_MAX) return data;
-  const reason = `the post has ${data.length} bytes, and the limit is ${POST_BYTES_MAX}`;
+  const reason = `the post has ${data.length} bytes, and the limit is ${POST_BYTES_MAX}; store large data elsewhere, and post a reference`;
   throw new ActorError({ code: "ACTOR_TOO_LARGE", ...message.to, reason });
 }
 

@@ -43,9 +43,10 @@ export function snapshotBytesMax({ settings }: ActorKind, valueBytesMax: number)
 
 /** Returns why this host must leave the row alone, or null if it may use it. */
 export function tooNewReason(kind: ActorKind, { format, version }: StoredActor): string | null {
-  if (!isReadableFormat(format)) return `it is stored in the format ${format}, which this release cannot read`;
+  if (!isReadableFormat(format))
+    return `it is stored in the format ${format}, which this release cannot read; update fractal-tree`;
   if (compareVersions(version, kind.version) <= 0) return null;
-  return `version ${version} of the machine wrote it, and this host runs ${kind.version || "one without a version"}`;
+  return `version ${version} of the machine wrote it, and this host runs ${kind.version || "one without a version"}; deploy that version or a newer one`;
 }
 
 export function newActor(around: Surroundings, id: string, incarnation: string, publisher?: Publisher): DurableActor {
@@ -109,7 +110,7 @@ export function steppedBy({ kind, bytesMax }: Surroundings, result: StepResult):
   if (bytes.length > bytesMax) {
     throw new StepFailure(
       "tooLarge",
-      `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax} (maxSnapshotBytes)`,
+      `the snapshot has ${bytes.length} bytes, and the limit is ${bytesMax} (maxSnapshotBytes); keep less in the context, or raise the limit`,
     );
   }
   const tags = [...result.tags].toSorted();

@@ -78,7 +78,8 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
-  if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}`);
+  if (head.pause !== null)
+    return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}; fix the cause, then call resume`);
   const cause: Cause = { source: "caller", event, meta: call.meta };
   return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, cause));
 }
@@ -152,7 +153,12 @@ function missing(kind: string, id: string, { type }: Call): ActorError {
 }
 
 function notFound(kind: string, id: string): ActorError {
-  return new ActorError({ code: "ACTOR_NOT_FOUND", kind, id, reason: "it does not exist" });
+  return new ActorError({
+    code: "ACTOR_NOT_FOUND",
+    kind,
+    id,
+    reason: "it does not exist; check the id, or create the actor first",
+  });
 }
 
 export function unavailable(

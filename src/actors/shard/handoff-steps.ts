@@ -124,9 +124,12 @@ function checkStarts(
     throw new StepFailure("tooLarge", `it would wait for ${open} tasks and runs, and the limit is ${HANDOFFS_MAX}`);
   const bytes = starts.reduce((sum, { data }) => sum + data.length, 0);
   if (bytes > bytesMax) {
-    const reason = `the tasks and runs that it starts have ${bytes} bytes, and the limit is ${bytesMax} (maxSnapshotBytes)`;
+    const reason = `the tasks and runs that it starts have ${bytes} bytes, and the limit is ${bytesMax} (maxSnapshotBytes); pass smaller inputs, or raise the limit`;
     throw new StepFailure("tooLarge", reason);
   }
   if (starts.some(({ kind }) => step.hasCapacity?.(kind) === false))
-    throw new StepFailure("overloaded", "too many tasks or runs of its shard wait for their start (maxOutbox)");
+    throw new StepFailure(
+      "overloaded",
+      "too many tasks or runs of its shard wait for their start (maxOutbox); try again later",
+    );
 }

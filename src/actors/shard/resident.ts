@@ -143,7 +143,10 @@ export class Resident implements StepOwner, Callee {
     const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
     if (canPass) return this.#drain(input);
     if (input.type === "local" && this.#inbox.ownEvents >= INBOX_SIZE_MAX) {
-      return this.#complain("send", `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait`);
+      return this.#complain(
+        "send",
+        `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait; check it for a loop`,
+      );
     }
     this.#inbox.push(input);
     if (isCall(input)) this.#port.countInputs(1);

@@ -214,7 +214,10 @@ export class Stepper {
     const base = isHealthy ? { ...head, retries: head.retries.filter((retry) => retry.serial !== serial) } : head;
     const step: Cause = { source: "invocation", event, meta };
     const change = isOverrun
-      ? new StepFailure("tooLarge", "it sends events faster than they can be committed, and exceeds callbackBytesMax")
+      ? new StepFailure(
+          "tooLarge",
+          "it sends events faster than they can be committed, and exceeds callbackBytesMax; send fewer, or raise the limit",
+        )
       : this.attempt({ type: "report", serial, report }, step, base);
     if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, change, input);
     else this.add({ ...change, input });
@@ -348,19 +351,26 @@ export class Stepper {
     const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context), meta));
     const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
     if (bytes > bytesMax)
-      throw new StepFailure("tooLarge", `its messages have ${bytes} bytes, and the limit is ${bytesMax}`);
+      throw new StepFailure(
+        "tooLarge",
+        `its messages have ${bytes} bytes, and the limit is ${bytesMax} (maxSnapshotBytes); send less in one step, or raise the limit`,
+      );
     for (const { kind: to, data } of messages) {
       const limit = this.#port.messageBytesMax(to);
       if (data.length <= limit) continue;
       throw new StepFailure(
         "tooLarge",
-        `a message to ${to} has ${data.length} bytes, and the transport carries ${limit}`,
+        `a message to ${to} has ${data.length} bytes, and the transport carries ${limit}; send a reference to the data instead`,
       );
     }
     // Only a caller can be turned away. Any other step may be the one that empties another outbox.
     if (source !== "caller" && source !== "create") return messages;
     const full = messages.find((message) => !this.#port.hasOutboxCapacity(message.kind));
-    if (full !== undefined) throw new StepFailure("overloaded", `too many messages to ${full.kind} are undelivered`);
+    if (full !== undefined)
+      throw new StepFailure(
+        "overloaded",
+        `too many messages to ${full.kind} are undelivered (maxOutbox); check that the kind has a host, and try again later`,
+      );
     return messages;
   }
 

@@ -104,7 +104,9 @@ export class Streams {
     if (this.#isStopped) return;
     const encoded = encodePayload(item, "chunk");
     if ("event" in item && encoded.length + ENTRY_BYTES > this.#actorBytesMax) {
-      throw new RangeError(`a chunk of ${encoded.length} bytes does not fit into actorStreamBytesMax`);
+      throw new RangeError(
+        `a chunk of ${encoded.length} bytes does not fit into actorStreamBytesMax (${this.#actorBytesMax}); emit smaller chunks, or raise the limit`,
+      );
     }
     const buffer = this.#bufferOf(id);
     // A copy, because encoded payloads share slabs, and one old chunk would keep a whole slab alive.

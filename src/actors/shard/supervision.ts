@@ -83,7 +83,7 @@ export function reportFailure(context: ShardContext, id: string, failing: Failin
 }
 
 export function reportPause({ kind, logger, observer }: ShardContext, { id, pause }: ActorRecord): void {
-  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${pause?.reason}`;
+  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${pause?.reason}; fix the cause, then call resume`;
   logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause }, text);
   observer.count?.("pause");
   observer.incident?.(text);

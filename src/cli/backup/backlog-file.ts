@@ -184,7 +184,7 @@ async function* readLines(file: string, { checksum }: BackupInfo): AsyncGenerato
 }
 
 function checkHeader({ format, backup }: Header, checksum: string): void {
-  if (format !== 1) throw new Error("a newer release has written it");
+  if (format !== 1) throw new Error("a newer release has written it; update fractal-tree");
   if (backup !== checksum) throw new Error("it belongs to another backup");
 }
 

@@ -23,7 +23,7 @@ export async function hold(args: readonly string[]): Promise<number> {
   const { step, reason, release = false } = flags;
   if (kind !== "node" && kind !== "run") throw new UsageError(`the kind must be node or run, got '${kind}'`, USAGE);
   if (id === undefined) throw new UsageError("ID is missing", USAGE);
-  if (kind === "node" && step !== undefined) throw new UsageError("--step is for runs", USAGE);
+  if (kind === "node" && step !== undefined) throw new UsageError("--step applies only to a run, not to a node", USAGE);
   const verb = release ? "release" : "hold";
   return visit({ flags, usage: USAGE, path: kind === "node" ? id : undefined }, async ({ observer, who }) => {
     const { effect } = await (kind === "node"

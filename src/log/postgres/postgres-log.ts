@@ -47,7 +47,7 @@ export function postgresLog(options: PostgresLogOptions = {}): PostgresLog {
   knownOptions(options, OPTIONS);
   const { silenceMs = 3_000, leaseMs = 10_000, onWarning, ...address } = options;
   const warn = onWarning === undefined ? surface : warnerOf(callable("onWarning", onWarning));
-  atLeast("silenceMs", delay("silenceMs", silenceMs), "what a busy server needs", SILENCE_MIN_MS);
+  atLeast("silenceMs", delay("silenceMs", silenceMs), "the minimum for PostgreSQL", SILENCE_MIN_MS);
   const database = new Database(address, LOG_LEDGER, 0, Math.max(STATEMENT_TIMEOUT_MIN_MS, silenceMs));
   const opened = new Set<OpenLog>();
   const close = async (): Promise<void> => {

@@ -117,7 +117,9 @@ describe("an invocation", () => {
     runs.at(-1)?.reject(new Error("declined"));
     await rig.clock.advance(60_000);
     expect(runs.map(({ attempt }) => attempt)).toEqual([1, 2, 3]);
-    expect(rig.incidents).toEqual(['actor payment "p" is paused: the invocation charge failed 3 times: declined']);
+    expect(rig.incidents).toEqual([
+      'actor payment "p" is paused: the invocation charge failed 3 times: declined; fix the cause, then call resume',
+    ]);
     expect(await rig.run(shard.explain("p"))).toMatchObject({ status: "paused", pause: { cause: "invocation" } });
     await expect(rig.run(shard.send("p", { type: "again" }))).rejects.toMatchObject({ code: "ACTOR_PAUSED" });
     await rig.run(shard.resume("p"));
