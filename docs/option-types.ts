@@ -106,7 +106,9 @@ const hasDefault = ({ signature, doc }: Documented): boolean => /^\w+\??:/.test(
 
 export const OPTION_TYPES = DECLARATIONS.filter(
   (type) =>
-    type.kind === "Types" && !isMerged(type) && (type.name.endsWith("Options") || [...type.members, ...type.inlineMembers].some(hasDefault)),
+    type.kind === "Types" &&
+    !isMerged(type) &&
+    (type.name.endsWith("Options") || [...type.members, ...type.inlineMembers].some(hasDefault)),
 );
 
 /** The parts of a declaration to which users pass values: a function itself, methods, and the properties of options. */

@@ -191,7 +191,7 @@ export function resolveTask(board: Board, { id, result }: RequestOf<"task.resolv
   if (refusal !== null) return { refusal };
   if (board.end(id) !== undefined) return { type: "task.resolved", state: board.stand(id).state };
   const by = board.asker.caller;
-  endEarly(board, id, { state: "completed", message: `${by ?? "somebody"} has done it`, by, result });
+  endEarly(board, id, { state: "completed", message: `${by ?? "a caller"} resolved it`, by, result });
   return { type: "task.resolved", state: "completed" };
 }
 

@@ -158,7 +158,7 @@ export function interruptClaim(board: Board, claim: Claim): void {
 
 function bury(board: Board, claim: Claim, interruptions: number): void {
   board.setStand(claim.task, { ...board.stand(claim.task), interruptions });
-  const message = `its worker ended ${interruptions} times while it ran, the last time ${claim.worker}: it may be the cause`;
+  const message = `its worker ended ${interruptions} times while it ran, most recently ${claim.worker}: check whether the task crashes its worker, then redrive it`;
   endTask(board, claim.task, { state: "dead", message });
   closeClaim(board, claim, "left");
 }

@@ -65,7 +65,7 @@ export function explain(board: Board, id: string): string {
 /** Why the board cannot tell whether the handler still runs. */
 function explainAbsence(board: Board, { id, runMs }: Task, { worker, lease }: Stand): string {
   const elsewhere = "unless that process ends the task, it moves to another worker when the lease ends (leaseMs)";
-  if (board.isDoubted(lease)) return `; the tree takes the worker for dead: ${elsewhere}`;
+  if (board.isDoubted(lease)) return `; the worker is unreachable: ${elsewhere}`;
   if (board.worker(worker ?? "")?.lease !== lease) return `; that worker has left or was replaced: ${elsewhere}`;
   const isOverdue = board.get("overdue", id) !== undefined;
   return isOverdue
@@ -129,7 +129,7 @@ function explainWait(board: Board, task: Task, stand: Stand): string {
   const line = `queue ${stand.queue}`;
   const turns = task.fairKey === null ? "" : `; ${describeTurns(board, line, task.fairKey)}`;
   const others = `${board.size(line) - 1} tasks like it wait, too${turns}`;
-  const busy = board.size("doubted") > 0 ? "busy or taken for dead" : "busy";
+  const busy = board.size("doubted") > 0 ? "busy or unreachable" : "busy";
   if (task.worker !== null) return `${task.worker} is ${busy}; ${others}`;
   const isLeft = stand.avoids !== null && isAvoided(board, stand.avoids, queueFor(task, stand));
   if (isLeft) return `${stand.avoids} leaves it to the other workers, which are busy or ask for nothing; ${others}`;

@@ -32,6 +32,6 @@ function ofNeeds(kinds: readonly Kind[], { type, needs }: Wanted): TaskRefusal {
 
 function ofNamed(board: Board, id: string, wanted: Wanted): TaskRefusal | null {
   const worker = board.worker(id);
-  if (worker === undefined) return { code: "UNKNOWN_WORKER", message: `worker ${id} is gone` };
+  if (worker === undefined) return { code: "UNKNOWN_WORKER", message: `worker ${id} is no longer registered` };
   return isAble(worker, wanted) ? null : { code: "NOT_ABLE", message: `worker ${id} cannot run it any more` };
 }

@@ -91,7 +91,7 @@ export function refuseValue(board: Board, field: string, value: unknown): TaskRe
   const bytes = weigh(value);
   const { valueBytesMax } = board.limits;
   if (bytes <= valueBytesMax) return null;
-  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and hand over its name`;
+  const message = `${field} has about ${bytes} bytes, more than ${valueBytesMax} (valueBytesMax): write it to a file or a database, and pass a reference`;
   return { code: "TOO_LARGE", message, details: { field, bytes, valueBytesMax } };
 }
 
@@ -105,7 +105,9 @@ export function refuseNamedWorker(board: Board, task: Task): TaskRefusal | null 
     return { code: "UNKNOWN_WORKER", message, details: { worker: id } };
   }
   if (!worker.isPulling && worker.types.includes(type)) return refuseClaimant(worker, task);
-  const instead = worker.isPulling ? "it takes its tasks by hand" : `only for ${worker.types.join(", ")}`;
+  const instead = worker.isPulling
+    ? "it takes its tasks with next() or claim()"
+    : `only for ${worker.types.join(", ")}`;
   const message = `worker ${id} has no handler for ${type}, ${instead}`;
   return { code: "NO_HANDLER", message, details: { worker: id, type } };
 }

@@ -116,7 +116,7 @@ function* entriesOf(board: Board, [first, next]: Span, { after, what }: Wanted):
 }
 
 function lossOf({ nowMs }: Board, after: number, number: number): TrailEntry {
-  const message = `${number - after} entries were forgotten before they were read: read faster, or raise trailMax and trailMs`;
+  const message = `${number - after} entries of the audit log were deleted before they were read: read faster, or raise trailMax and trailMs`;
   return { number, atMs: nowMs, what: "trail.lost", by: null, message };
 }
 

@@ -152,7 +152,7 @@ function fail(run: Run, step: Step, error: StepError, { random }: AttemptRules):
 function interrupt(run: Run, step: Step, reason: string, { interruptionsMax }: AttemptRules): void {
   const interruptions = (step.record.interruptions ?? 0) + 1; // WA2
   if (interruptions <= interruptionsMax) return tryLater(run, step, "step.returned", { interruptions });
-  const message = `step ${step.id} lost its process ${interruptions} times (interruptionsMax), and may be what ends it: ${reason}`;
+  const message = `step ${step.id} lost its process ${interruptions} times (interruptionsMax), and may be what crashes it: ${reason}`;
   run.move(step, "step.failed", { interruptions, error: stepError("INTERRUPTED", message) });
 }
 

@@ -51,7 +51,8 @@ export function setPaused(run: Run, to: "paused" | "resumed", options: PauseOpti
     if (first === undefined) return `it has no step ${id}`;
     if (branch === undefined && to === "paused" && hasEnded(first.record))
       return `step ${id} is ${first.record.status}`;
-    if (to === "resumed" && first.group?.isPaused === true) return `all of step ${first.group.id} is paused`;
+    if (to === "resumed" && first.group?.isPaused === true)
+      return `the whole mapped step ${first.group.id} is paused; resume that step`;
     for (const step of branch === undefined ? [first] : branchOf(first)) hold(run, step, to);
   }
   run.note({ type: `${scopeOf(options)}.${to}`, step: id, by, reason }); // WC1
@@ -101,8 +102,8 @@ export function signal(run: Run, name: string, value: unknown, { step: id, by = 
   if (step === undefined || !signalsOf(step.definition).includes(name))
     return `it has no step ${id === undefined ? "" : `${id} `}for the signal ${name}`;
   if (hasEnded(step.record)) return `step ${step.id} is ${step.record.status}`;
-  if (step.signal !== undefined) return `step ${step.id} has its signal from ${step.signal.by} already`;
-  if (step.alarmMs <= run.nowMs) return `the time of step ${step.id} is over`;
+  if (step.signal !== undefined) return `step ${step.id} has already received its signal from ${step.signal.by}`;
+  if (step.alarmMs <= run.nowMs) return `step ${step.id} has timed out`;
   run.amend(step, { signal: step.definition.firstOf === undefined ? { value, by } : { value, by, name } });
   reviewMembers(run, step);
   run.note({ type: "step.signalled", step: step.id, by, reason });
@@ -113,7 +114,8 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
   const { status, result, by, reason } = update;
   const found = run.steps.byId.get(id);
   if (found === undefined) return `it has no step ${id}`;
-  if (found.mapping !== null) return `step ${id} ends with its elements: update these`;
+  if (found.mapping !== null)
+    return `step ${id} is a mapped step, which ends when its elements do; update those instead`;
   if (found.undone !== null && !hasEnded(found.record) && followsUnsettledUndo(run, found))
     return `step ${id} waits for an earlier undo step; settle that one first`;
   if (hasEnded(found.record)) {
@@ -124,7 +126,7 @@ export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {
   const step = run.steps.byId.get(id) as Step;
   const error =
     status === "failed"
-      ? { ...stepError("FAILED_BY_HAND", reason ?? `${by} has failed it`), ...update.error }
+      ? { ...stepError("FAILED_BY_HAND", reason ?? `${by} marked the step as failed`), ...update.error }
       : undefined;
   run.giveUp(step);
   run.move(step, `step.${status}`, { result, error, by, reason });

@@ -165,7 +165,7 @@ function explainOwner({ summary: { owner, dueMs, isParked }, nowMs }: Run, orche
   if (orchestrators.length === 0) return "; no orchestrator is alive: start one";
   return owner === null
     ? "; it waits for an orchestrator with capacity (runsMax)"
-    : `; ${owner} is gone, and another orchestrator is to take over`;
+    : `; ${owner} is gone, and another orchestrator will take over`;
 }
 
 function explainStep(run: Run, step: Step): string {

@@ -26,7 +26,7 @@ export async function loadVersion(state: StateManager, id: string, version: numb
   const changes = await state.changes(id, { from: 1, to: version });
   if (summary === undefined || changes.length === 0) throw runNotFound(id);
   if (changes.length < version)
-    throw new InvalidOptionError("version", version, `one of run ${id}: 1 to ${changes.length}`);
+    throw new InvalidOptionError("version", version, `a version that run ${id} has, from 1 to ${changes.length}`);
   const { status, atMs } = changes.at(-1) as RunChange;
   const run = new Run({ ...summary, status, owner: null, updatedMs: atMs, endedMs: null }, snapshotOf(changes));
   run.summary = run.summarize(version);

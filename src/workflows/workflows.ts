@@ -71,7 +71,9 @@ export function workflows(node: Endpoint, options?: WorkflowsOptions): Workflows
   const present = services.get(withMethods("node", node, ["onStop", "call"]));
   if (present !== undefined && options === undefined) return present;
   if (present?.isOpen === true)
-    throw new WrongStateError(`${node.path} has its workflows already: give the options at the first call`);
+    throw new WrongStateError(
+      `${node.path} has already set up its workflows: pass options only to the first call of workflows(node)`,
+    );
   const service = new WorkflowsOfNode(node, options ?? {}, (present?.number ?? 0) + 1);
   services.set(node, service);
   return service;
@@ -409,7 +411,9 @@ class WorkflowsOfNode implements Workflows {
     const apply = (run: Run): true | Error => {
       try {
         const isExpected = run.version === (expectedVersion ?? run.version);
-        const why = isExpected ? decide(run, signed) : `it is at version ${run.version}, not ${expectedVersion}`;
+        const why = isExpected
+          ? decide(run, signed)
+          : `it is at version ${run.version}, not ${expectedVersion}; read the run again`;
         return why === null || refused(verb, id, why);
       } catch (error) {
         if (error instanceof FractalTreeError) return error;

@@ -43,7 +43,7 @@ it("refuses bad definitions with step, field and rule", async () => {
     [[{ id: "a", needs: [1] }], "steps[a].needs[0] must be"],
     [[{ id: "a", input: () => 1 }], "steps[0].input must be JSON, got function"],
     [[{ id: "a", input: item() }], "steps[a].input.$from[0] must be one of variable, result"],
-    [[{ id: "a", input: variable("x") }], "variables.x must be given (null will do): step a needs it"],
+    [[{ id: "a", input: variable("x") }], "variables.x must be given, even if only as null, because step a needs it"],
     [[{ id: "a", map: { over: [], order: "depth" } }], "the whole result of a mapped step"],
     [
       [
@@ -61,7 +61,7 @@ it("refuses bad definitions with step, field and rule", async () => {
 
 it("refuses bad options", async () => {
   const { flows, a, b } = await orchestrated();
-  expect(() => workflows(a, {})).toThrow("give the options at the first call");
+  expect(() => workflows(a, {})).toThrow("pass options only to the first call");
   expect(() => workflows(b, { state: postgresState({ leaseMs: 300 }), pollMs: 200 })).toThrow(
     "a third of the state's leaseMs",
   );

@@ -211,7 +211,7 @@ it("an outage interrupts no step, and a call that failed in it is not made up fo
   const id = await flows.start(sequential(work("a"), work("b")));
   const commit = vi.spyOn(storeState(a), "commit").mockRejectedValue(new Error("no route"));
   for (const late of ["x", "y"])
-    await expect(flows.start([work(late)])).rejects.toThrow("no route; it may have been done");
+    await expect(flows.start([work(late)])).rejects.toThrow("no route; the change may have been applied");
   await expect(flows.cancel(id)).rejects.toMatchObject({ name: "StateManagerError" });
   commit.mockRestore();
   await flows.result(id);
@@ -261,6 +261,8 @@ it("run and execute ignored their timeout while the tree had no root", async () 
   const { flows, world, shop } = await orchestrated();
   const id = await flows.create(parallel("echo"));
   world.kill(shop);
-  await expect(flows.run(parallel("echo"), { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
-  await expect(flows.execute(id, { timeoutMs: 100 })).rejects.toThrow("the state does not answer");
+  await expect(flows.run(parallel("echo"), { timeoutMs: 100 })).rejects.toThrow(
+    "the storage has not confirmed the run's start",
+  );
+  await expect(flows.execute(id, { timeoutMs: 100 })).rejects.toThrow("the storage has not confirmed the run's start");
 });

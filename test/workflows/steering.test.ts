@@ -69,7 +69,7 @@ it("keeps a signal that comes early, and takes one for a single element", async 
     ),
   );
   await flows.signal(id, "one", 1);
-  await expect(flows.signal(id, "one", 2)).rejects.toThrow("has its signal from shop.a already");
+  await expect(flows.signal(id, "one", 2)).rejects.toThrow("has already received its signal from shop.a");
   await expect(flows.signal(id, "three")).rejects.toThrow("no step for the signal three");
   await world.run(200);
   await flows.signal(id, "two", "own", { step: "each[us]" });

@@ -42,7 +42,11 @@ export class PostgresTable implements BacklogTable {
       [log],
     )) as [[string, number, string]];
     if (owner === log) return { flushed, generation };
-    throw new InvalidOptionError("schema", this.#s, `another one, because its backlog belongs to the log ${owner}`);
+    throw new InvalidOptionError(
+      "schema",
+      this.#s,
+      `another schema, because the backlog in this one belongs to the log ${owner}`,
+    );
   }
 
   /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */

@@ -35,7 +35,7 @@ export function waitOf(options: HostWaitOptions | undefined): HostWaitOptions {
 /** How long a node that ends waits for its host to take its lease back, milliseconds. Otherwise the lease runs out. */
 const LEAVE_MS = 1_000;
 
-const WHY_LATE = "does it run, and reach its log?";
+const WHY_LATE = "check that it is running and can reach its log";
 
 /** The clients of one node, by the paths of their hosts. */
 class Clients {
@@ -149,7 +149,7 @@ export class ServiceClient {
   /** The node's own trouble, such as rejected credentials, explains more than a guess about the host. */
   #whyLate(): string {
     const { why = "" } = (this.node as Partial<Pick<Node, "health">>).health ?? {};
-    return why === "" ? WHY_LATE : `${WHY_LATE} ${this.node.path} reports: ${why}`;
+    return why === "" ? WHY_LATE : `${WHY_LATE}; ${this.node.path} reports: ${why}`;
   }
 
   async #open(): Promise<UsedLease> {

@@ -31,7 +31,10 @@ export class Dispatcher {
     client.listen(SCHEDULES, (content) => {
       const notice = content as ScheduleNotice;
       if (notice.type === "dispatcher.dropped") this.#rejoin();
-      else this.#deliver(notice).catch((error: unknown) => this.#warn(error, `schedule ${notice.name} is held up`));
+      else
+        this.#deliver(notice).catch((error: unknown) =>
+          this.#warn(error, `a tick of schedule ${notice.name} is delayed`),
+        );
     });
     client.node.onStop("schedules", () => this.#stopped.abort());
     void client.node.ended.then(() => this.#stopped.abort());

@@ -216,7 +216,7 @@ export function toWorkerWish(handlers: object, options: WorkOptions, freeId: str
       "an object with at least one handler, unless you give `types` and call claim",
     );
   if (!isPulling && options.types !== undefined)
-    throw new InvalidOptionError("types", types, "for workers without handlers");
+    throw new InvalidOptionError("types", types, "left out for a worker that has handlers");
   const { prefetch = 0 } = options;
   if (!Number.isSafeInteger(prefetch) || prefetch < 0 || (isPulling && prefetch > 0))
     throw new InvalidOptionError("prefetch", prefetch, "an integer >= 0, and 0 for a worker without handlers");

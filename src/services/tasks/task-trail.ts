@@ -130,7 +130,8 @@ export function checkTrail(options: TrailOptions): TrailOptions {
   const { after = 0, what = "", isLive = false, signal } = options;
   if (after !== "now" && !(Number.isSafeInteger(after) && after >= 0))
     throw new InvalidOptionError("after", after, 'the number of an entry, or "now"');
-  if (typeof what !== "string") throw new InvalidOptionError("what", what, "how operations begin, as `task.`");
+  if (typeof what !== "string")
+    throw new InvalidOptionError("what", what, 'a prefix of operation names, such as "task."');
   flag("isLive", isLive);
   if (options.timeoutMs !== undefined) delay("timeoutMs", options.timeoutMs);
   if (signal !== undefined) abortSignal("signal", signal);

@@ -31,7 +31,7 @@ export class OversizedError extends RequestRefusedError {
 }
 
 function tooLarge(field: string, limit: string, details: object): TaskRefusal {
-  const message = `${field} is larger than ${limit}: write it to a file or a database, and hand over its name`;
+  const message = `${field} is larger than ${limit}: write it to a file or a database, and pass a reference`;
   return { code: "TOO_LARGE", message, details: { field, ...details } };
 }
 

@@ -95,6 +95,6 @@ export class TrailWitness implements Witness {
 
   #complain(error: unknown): void {
     if (codeOf(error) !== "NODE_ENDED")
-      surface(error, `the witness ${this.#port.name} failed; its entries stay in the audit log`);
+      surface(error, `the audit log subscriber ${this.#port.name} failed; its entries stay in the audit log`);
   }
 }

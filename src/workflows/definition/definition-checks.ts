@@ -139,7 +139,11 @@ export function checkVariables({ steps, output }: WorkflowDefinition, variables:
   const demand = (names: readonly string[], user: string): void => {
     const missing = names.find((name) => !Object.hasOwn(variables, name));
     if (missing !== undefined && !allowMissing)
-      throw new InvalidOptionError(`variables.${missing}`, undefined, `given (null will do): ${user} needs it`);
+      throw new InvalidOptionError(
+        `variables.${missing}`,
+        undefined,
+        `given, even if only as null, because ${user} needs it`,
+      );
   };
   for (const step of steps) {
     const { id, undo, sleep } = step;
@@ -151,7 +155,7 @@ export function checkVariables({ steps, output }: WorkflowDefinition, variables:
       throw new InvalidOptionError(
         `variables.${sleep.$from.slice(1).join(".")}`,
         value,
-        `${SLEEP_RULE}: step ${id} sleeps by it`,
+        `${SLEEP_RULE}, because step ${id} uses it for sleep`,
       );
   }
   demand(namesIn({ input: output }, "variable"), "the output");
@@ -252,24 +256,25 @@ function checkReference(option: string, reference: Reference, more: readonly str
 
 function checkDepth(option: string, step: StepDefinition, { byId }: Siblings): void {
   const { map, trigger = "all_success", input, sleep, runOnCancel } = step;
-  if (runOnCancel === true) throw new InvalidOptionError(`${option}.runOnCancel`, true, "left out, to go depth first");
+  if (runOnCancel === true)
+    throw new InvalidOptionError(`${option}.runOnCancel`, true, 'left out when map.order is "depth"');
   const [source, id, ...path] = isReference(map?.over) ? map.over.$from : [];
   if (source !== "result" || path.length > 0 || byId.get(String(id))?.map === undefined) {
     throw new InvalidOptionError(
       `${option}.map.over`,
       map?.over,
-      "the whole result of a mapped step, to go depth first",
+      'the whole result of a mapped step when map.order is "depth"',
     );
   }
   if (trigger !== "all_success")
-    throw new InvalidOptionError(`${option}.trigger`, trigger, "all_success, to go depth first");
+    throw new InvalidOptionError(`${option}.trigger`, trigger, 'all_success when map.order is "depth"');
   if (map?.nameBy !== undefined)
     throw new InvalidOptionError(`${option}.map.nameBy`, map.nameBy, `left out: the names are those of ${id}`);
   if (namesIn({ input, sleep }, "result").includes(String(id))) {
     throw new InvalidOptionError(
       `${option}.input`,
       input,
-      `without resultOf("${id}"), which is not whole yet: use item()`,
+      `free of resultOf("${id}"), which is still incomplete when map.order is "depth" (use item() instead)`,
     );
   }
 }

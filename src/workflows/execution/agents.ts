@@ -130,7 +130,7 @@ async function answer(
     valueBytesMax: Infinity,
   });
   return signal.aborted && outcome.status === "failed"
-    ? { status: "lost", reason: `${node.path} has given it up` }
+    ? { status: "lost", reason: `${node.path} aborted the attempt` }
     : outcome;
 }
 

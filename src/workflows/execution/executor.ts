@@ -100,7 +100,7 @@ export function failedForGood(code: string, message: string): AttemptOutcome {
 
 const SKIPPED = "ft.STEP_SKIPPED";
 
-function skip(reason = "its executor says so"): never {
+function skip(reason = "its executor called skip()"): never {
   throw Object.assign(new Error(reason), { code: SKIPPED });
 }
 

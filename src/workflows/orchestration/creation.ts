@@ -115,7 +115,10 @@ export async function childCreation(creator: Creator, attempt: Attempt): Promise
   const direct = (run: Run): boolean => directChild(run, order, creator.node.path);
   if (order.action === "undo") return { apply: direct };
   if (parent.depth >= GENERATIONS_MAX)
-    throw new OrchestrationError("WORKFLOW_REFUSED", `child workflows are nested more than ${GENERATIONS_MAX} deep`);
+    throw new OrchestrationError(
+      "WORKFLOW_REFUSED",
+      `child workflows are nested more than ${GENERATIONS_MAX} deep; check for a workflow that starts itself`,
+    );
   const { step, input, workflowContext: context } = assignment;
   const variables =
     typeof input === "object" && input !== null && !Array.isArray(input) ? (input as Values) : { input };

@@ -154,7 +154,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
 
   /** `start` comes first, within the same time. */
   async ended(id: string, { signal, timeoutMs }: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
-    let why = "its start is not written yet, and may still be: the state does not answer";
+    let why = "the storage has not confirmed the run's start, which may still be written";
     const timedOut = (): Error => new WaitTimeoutError(`the end of run ${id}`, timeoutMs ?? 0, why);
     const deadline = new Deadline({ clock: this.clock, timeoutMs: timeoutMs ?? null, signal, timedOut });
     let forget: (() => void) | undefined;

@@ -115,7 +115,7 @@ export class RunWriter {
       await this.#round();
     } catch (error) {
       this.#forget();
-      await this.#failed(error, "it was not done");
+      await this.#failed(error, "the change was not applied");
     }
     this.#isBusy = false;
     if (this.#isWoken || this.#operations.size > 0) this.wake();
@@ -232,7 +232,7 @@ export class RunWriter {
         this.#wanted = Infinity; // for its cursor
         return { type: "committed", cursor: null };
       } catch (error) {
-        if (await this.#failed(error, "it may have been done: read the run before you repeat it"))
+        if (await this.#failed(error, "the change may have been applied: read the run before you repeat it"))
           return { type: "conflict" };
       }
     }

@@ -140,7 +140,7 @@ describe("interruptions", () => {
       state: "dead",
       attempts: 0,
       interruptions: 3,
-      explanation: expect.stringContaining("its worker ended 3 times while it ran, the last time c"),
+      explanation: expect.stringContaining("its worker ended 3 times while it ran, most recently c"),
     });
   });
 

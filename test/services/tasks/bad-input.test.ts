@@ -51,10 +51,10 @@ test.for(ENGINES)("$name: the board says why it refuses, and keeps what it had a
     expect(await world.failure(call)).toMatchObject({ reason, message: expect.stringContaining(text) });
   const worker = await world.settle(tasks(a).work({}, { types: ["t"] }));
   await refuses(board.work({ t: () => 1 }, { id: "shop.a" }), "FOREIGN_WORKER", "registered by shop.a");
-  await refuses(board.push("shop.a", { type: "t" }), "NO_HANDLER", "by hand");
+  await refuses(board.push("shop.a", { type: "t" }), "NO_HANDLER", "with next() or claim()");
   await refuses(board.create({ type: "u", ifUnrunnable: "refuse" }), "NO_HANDLER", "handles u");
   await refuses(board.create({ type: "t", needs: ["gpu"], ifUnrunnable: "refuse" }), "UNKNOWN_CAPABILITY", "has gpu");
-  await refuses(board.create({ type: "t", input: new Uint8Array(2e6) }), "TOO_LARGE", "hand over its name");
+  await refuses(board.create({ type: "t", input: new Uint8Array(2e6) }), "TOO_LARGE", "pass a reference");
   for (const ask of ["owner", "result", "cancel", "redrive"] as const)
     await refuses(board[ask]("x"), "UNKNOWN_TASK", "no task x");
   await refuses(worker.claim("x"), "UNKNOWN_TASK", "no task x");

@@ -23,7 +23,7 @@ test.for(["shop.w", "shop.b.w"])("%s gets nothing new once its parent takes it f
   const { result } = await world.settle(tasks(shop).create({ type: "t" }));
   expect(await world.settle(result, 1_000)).toBe("done");
   expect(await world.settle(tasks(shop).worker(path))).toMatchObject({ health: "unreachable", used: 1 });
-  expect((await world.settle(tasks(shop).explain(id))).explanation).toContain("the tree takes the worker for dead");
+  expect((await world.settle(tasks(shop).explain(id))).explanation).toContain("the worker is unreachable");
 });
 
 test("a worker that was taken for dead by mistake keeps its task, and gets new ones when it is back", async () => {
@@ -37,7 +37,7 @@ test("a worker that was taken for dead by mistake keeps its task, and gets new o
   world.processOf(a).stop();
   await world.run(DEAD_MS);
   const second = await world.settle(tasks(shop).create({ type: "t" }));
-  expect((await world.settle(tasks(shop).explain(second.id))).explanation).toContain("busy or taken for dead");
+  expect((await world.settle(tasks(shop).explain(second.id))).explanation).toContain("busy or unreachable");
   world.processOf(a).continue();
   open();
   expect(await world.settle(Promise.all([first.result, second.result]))).toEqual([false, false]);

@@ -70,7 +70,7 @@ test.for(ENGINES)("$name: a sink gets again what it failed at, and its successor
       .then(() => successor.close()),
   );
   expect(got).toEqual(["1", "1", "2", "2", "3"]);
-  expect(String(warning.mock.calls[0]?.[0])).toMatch(/the witness audit failed.*disk full/);
+  expect(String(warning.mock.calls[0]?.[0])).toMatch(/the audit log subscriber audit failed.*disk full/);
   await world.end(b);
   await world.end(shop);
 });

@@ -73,7 +73,9 @@ export function testRuns(open: OpenBackend): void {
     expect(await flows.history(id, { from: version + 1, limit: 1 })).toMatchObject([
       { events: [{ type: "run.rolledBack", by: "ada", version: 2 }] },
     ]);
-    await expect(flows.rollback(id, 99)).rejects.toThrow(/version must be one of run .*: 1 to 6, got 99/);
+    await expect(flows.rollback(id, 99)).rejects.toThrow(
+      /version must be a version that run .* has, from 1 to 6, got 99/,
+    );
   });
 
   it("re-runs with another definition, after it has shown the difference", async () => {
