@@ -3,6 +3,7 @@
  * repeats the request with the answer's `rest`, which keeps out tasks that were created or died after the first request.
  * The first decision counts the matches, and each later one continues where the last one stopped.
  */
+import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import type { Board } from "./board.js";
 import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
@@ -41,7 +42,9 @@ function* targets(board: Board, request: Sweep, untilMs: number): Iterable<strin
     const isTarget =
       action === "cancel"
         ? board.row(id)[4] <= untilMs && board.end(id) === undefined
-        : board.stand(id).sinceMs <= untilMs && successorOf(board, board.task(id)) === undefined;
+        : board.stand(id).sinceMs <= untilMs &&
+          successorOf(board, board.task(id)) === undefined &&
+          refuseDeadLetter(board, id) === null;
     if (isTarget) yield id;
   }
 }

@@ -1,6 +1,7 @@
 /** Whoever needs something done: creates a task, needs it no more, or has it tried anew. */
 import { admit, isKeyed, limitWait } from "./admission.js";
 import type { StoredRow } from "./backlog/contract.js";
+import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import { laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
@@ -218,7 +219,9 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   const { state, round } = board.stand(id);
   const task = board.task(id);
   const refusal =
-    board.end(id) === undefined || state === "completed" ? notEnded(id, state) : refuseMore(board, task.type);
+    board.end(id) === undefined || state === "completed"
+      ? notEnded(id, state)
+      : (refuseDeadLetter(board, id) ?? refuseMore(board, task.type));
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11

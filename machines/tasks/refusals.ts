@@ -23,6 +23,7 @@ export type TaskRefusalCode =
   | "NOT_WAITING"
   | "ROOT_TOO_OLD"
   | "REPLACED"
+  | "UNREADABLE_TASK"
   | "NOT_ENDED";
 
 export interface TaskRefusal extends Refusal {

@@ -155,6 +155,21 @@ it("makes dead letters of rows that it cannot admit, and leaves those of a newer
   for (const [id, reason] of Object.entries({ large: "TOO_LARGE", junk: "cannot be read", m3: "cannot be read" }))
     expect(await app.tasks.explain(id)).toMatchObject({ state: "dead", explanation: expect.stringContaining(reason) });
   await eventually(async () => expect(await count("bad.task_inbox")).toBe(1));
+  await expect(app.tasks.redrive("m3")).rejects.toMatchObject({ reason: "UNREADABLE_TASK" });
+});
+
+it("redrives an oversized row only once valueBytesMax allows it", async () => {
+  await using first = await start({ schema: "large", parts: { services: { tasks: { valueBytesMax: 100 } } } });
+  const transaction = await begin();
+  await first.tasks.create({ type: "mail", id: "large", input: "x".repeat(500), transaction });
+  await first.tasks.create({ type: "mail", id: "refused", ifUnrunnable: "refuse", transaction });
+  await transaction.query("commit");
+  await expect(first.tasks.redrive("large")).rejects.toMatchObject({ reason: "TOO_LARGE" });
+  expect(await first.tasks.redriveMany()).toEqual({ count: 1 });
+  await first.stop();
+  await using second = await start({ schema: "large", tasks: { mail: echo } });
+  await second.tasks.redrive("large");
+  expect(await second.tasks.result("large")).toHaveLength(500);
 });
 
 it("enqueues the backlog's tasks again when the log is lost", async () => {

@@ -5,6 +5,7 @@ import { endTask } from "../ends.js";
 import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import { NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
+import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
 import { laneAt } from "./lanes.js";
 import { dueLaneFor, dueMsOf, laneFor, rowById, spill, take, untaken } from "./outbox.js";
 import { fitsInTurn, roomOf, windowOf } from "./room.js";
@@ -100,7 +101,7 @@ export function pullToEnd(board: Board, stored: StoredRow): void {
 function buryUnreadable(board: Board, stored: StoredRow): void {
   const type = laneAt(board, stored.lane)?.type ?? UNKNOWN_TYPE;
   take(board, stored);
-  bury(board, stored.id, [type, null, null, NO_CREATOR, board.nowMs, null], "its row cannot be read");
+  bury(board, stored.id, [type, null, null, NO_CREATOR, board.nowMs, null], UNREADABLE);
 }
 
 function bury(board: Board, id: string, row: TaskRow, reason: string): void {
@@ -108,5 +109,5 @@ function bury(board: Board, id: string, row: TaskRow, reason: string): void {
   addTask(board, toTask(id, row), row[1], null);
   // Only a running task can die.
   board.move(id, "task.claimed");
-  endTask(board, id, { state: "dead", message: `it could not be admitted: ${reason}` });
+  endTask(board, id, { state: "dead", message: notAdmittedMessage(reason) });
 }

@@ -145,12 +145,13 @@ export interface Tasks {
   /**
    * Retries a task that is dead, cancelled or expired, with all its attempts. A due time in the future stays.
    *
-   * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key, or a schedule has replaced it)
+   * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key, or a schedule has replaced it;
+   * `TOO_LARGE` or `UNREADABLE_TASK` if it died because the root could not admit its row)
    */
   redrive(id: string, wait?: HostWaitOptions): Promise<void>;
   /**
    * Retries all tasks that match, and counts them. `state` is `dead` by default, or else `cancelled` or `expired`.
-   * Skips tasks that a newer one has replaced. Not atomic: if it throws, the tasks that it has reached stay redriven.
+   * Skips tasks that `redrive` would reject. Not atomic: if it throws, the tasks that it has reached stay redriven.
    *
    * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */
