@@ -148,6 +148,8 @@ export interface TasksHealth {
   readonly backlog?: number;
   /** The tasks in a backlog that this root was not given, and so cannot reach. Absent if there are none. */
   readonly stranded?: number;
+  /** The tasks beyond `keysMax` that wait in order behind one that a limit holds back. Absent if there are none. */
+  readonly behindKeysMax?: number;
   /** How many tasks wait for a key with an old rate. */
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */

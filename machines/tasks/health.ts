@@ -1,5 +1,5 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
-import { allLanes, countIn } from "./backlog/lanes.js";
+import { allLanes, blockingLimitOf, countIn } from "./backlog/lanes.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
 import { throttledTable } from "./rate-limits.js";
@@ -15,15 +15,18 @@ const NEARLY_FULL = 0.8;
 const OLD_RATES_MAX = 5;
 
 export function healthOf(board: Board): TasksHealth {
+  const lanes = allLanes(board);
   const keys = Array.from(board.entries("allowances"), ([key]) => key);
   const throttled = keys.filter((key) => board.size(throttledTable(key)) > 0);
   const windows = throttled.length === 0 ? new Map<string, Window[]>() : windowsByKey(board);
   const oldRates = throttled.flatMap((key) => findOldRate(board, key, windows.get(key) ?? []) ?? []);
-  const stored = countIn(allLanes(board));
+  const stored = countIn(lanes);
+  const heldUp = board.window === null ? [] : lanes.filter((lane) => blockingLimitOf(board, lane) !== undefined);
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
     ...(board.window === null ? stored > 0 && { stranded: stored } : { backlog: stored }),
+    ...(heldUp.length > 0 && { behindKeysMax: countIn(heldUp) }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };

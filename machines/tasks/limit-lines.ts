@@ -59,6 +59,11 @@ export function linesAt(board: Board, gate: Gate): readonly string[] {
   return board.size(plainLine(gate)) === 0 ? lines : [plainLine(gate), ...lines];
 }
 
+/** Returns the first of the task's limits for which tasks wait. */
+export function contendedLimitOf(board: Board, task: Task): TaskLimit | RateLimit | undefined {
+  return limitsOf(task).find((limit) => linesAt(board, gateOf(limit)).length > 0);
+}
+
 export function nextAt(board: Board, gate: Gate): Turn | null {
   return nextTurn(board, linesAt(board, gate));
 }

@@ -3,6 +3,7 @@ import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
+import { checkTaskLimits } from "../../src/cli/doctor/jobs.js";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
@@ -117,6 +118,22 @@ it("runs a type's tasks while tasks that cannot start have all of its keysMax", 
   const plain = await createMany(app, { type: "print" });
   await app.tasks.work({ mail: echo, print: echo });
   for (const created of [keyed, plain]) expect(await resultsOf(created)).toEqual(created.map((_, index) => index));
+});
+
+it("runs further keys while limited keys have all of keysMax, and reports one that holds up later keys", async () => {
+  await using app = await start({ tasks: { mail: echo } });
+  const limited = (key: string) => createMany(app, { type: "mail", rateLimit: { key, max: 1, perMs: 3_600_000 } }, 6);
+  for (const key of ["k0", "k1", "k2", "k3"]) await limited(key);
+  const free = await createMany(app, (index) => ({ type: "mail", fairKey: `f${index % 3}` }));
+  expect(await resultsOf(free)).toEqual(free.map((_, index) => index));
+  const beyond = await limited("k4");
+  const later = await app.tasks.create({ type: "mail", input: "later", fairKey: "f0" });
+  await eventually(async () => {
+    expect((await app.tasks.explain(later.id)).explanation).toMatch(/keysMax.*waits for the limit k4/);
+    expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("beyond keysMax") }]);
+  });
+  for (const { id } of beyond.slice(3)) await app.tasks.cancel(id);
+  expect(await later.result).toBe("later");
 });
 
 it("rejects a transaction that it cannot join, and leaves it usable", async () => {

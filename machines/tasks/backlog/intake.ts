@@ -6,9 +6,10 @@ import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import { NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
 import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
-import { laneAt } from "./lanes.js";
+import { laneAt, setLane } from "./lanes.js";
 import { dueLaneFor, dueMsOf, laneFor, rowById, spill, take, untaken } from "./outbox.js";
 import { fitsInTurn, roomOf, windowOf } from "./room.js";
+import { sharedTerms } from "./window.js";
 
 /** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
 const UNKNOWN_TYPE = "unreadable";
@@ -18,8 +19,10 @@ type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
 /** Takes the rows that fit into the window. Each lane's rows come in their order. */
 export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
   return eachRow(board, rows, (stored, task, row) => {
-    const isOverflow = laneAt(board, stored.lane)?.sort === "overflow";
+    const lane = laneAt(board, stored.lane);
+    const isOverflow = lane?.sort === "overflow";
     const sort = isOverflow ? dueLaneFor(board, task, row) : null;
+    if (isOverflow && sort === "overflow") setLane(board, { ...lane, blocked: sharedTerms(row[1], true) });
     if (isOverflow ? sort === "overflow" : !fitsInTurn(roomOf(board, task, row[1]))) return false;
     const weight = windowOf(board).weightOf(row);
     take(board, stored, { weight, after: stored.number, turn: board.token(), sinceMs: dueMsOf(task) });

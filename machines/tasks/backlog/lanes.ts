@@ -6,6 +6,7 @@
  */
 import { isKeyed } from "../admission.js";
 import type { Board } from "../board.js";
+import { contendedLimitOf } from "../limit-lines.js";
 import type { TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { TaskState } from "../task.js";
@@ -14,7 +15,7 @@ import { groupOf, laneOf, sharedTerms } from "./window.js";
 
 /**
  * `delayed` has the tasks of a group that are not due. `overflow` has a group's due tasks while their type has `keysMax`
- * lanes: they wait there, in order, until their own lanes can be opened.
+ * lanes: they wait there, in order, until each has room at the root or a lane of its own.
  */
 export type LaneSort = "due" | "delayed" | "overflow";
 
@@ -33,6 +34,8 @@ export interface Lane {
   readonly turn: number;
   /** No task of the lane was due earlier, in milliseconds since 1970. */
   readonly sinceMs: number;
+  /** In an overflow, the terms of the first task if that had neither room nor a lane when it was last read. */
+  readonly blocked?: TaskRow[1];
 }
 
 export const LANES = "backlog lanes";
@@ -98,6 +101,13 @@ export function setLane(board: Board, lane: Lane): void {
 /** Returns a task that stands for all of the lane. */
 export function sampleOf({ type, terms }: Lane): Task {
   return toTask("", [type, terms, null, "", 0, null]);
+}
+
+/** Returns the key of the limit for which the first task of an overflow waits, and all later ones with it. */
+export function blockingLimitOf(board: Board, lane: Lane): string | undefined {
+  const { type, blocked = null } = lane;
+  if (blocked === null || mayOpenLane(board, type, blocked)) return undefined;
+  return contendedLimitOf(board, sampleOf({ ...lane, terms: blocked }))?.key;
 }
 
 export function stateOf(board: Board, lane: Lane): Extract<TaskState, "delayed" | "limited" | "waiting"> {

@@ -87,7 +87,7 @@ export function untaken<Row extends StoredRow>(board: Board, row: Row | undefine
 export function take(board: Board, { lane: number, ...row }: StoredRow, change?: Partial<Lane>): void {
   board.set(RECEIPTS, receiptKey(number, row.number), number); // BKL2
   const lane = laneAt(board, number);
-  if (lane !== undefined) setLane(board, { ...lane, ...change, count: lane.count - 1 });
+  if (lane !== undefined) setLane(board, { ...lane, ...change, count: lane.count - 1, blocked: null });
 }
 
 export function isPending(board: Board): boolean {

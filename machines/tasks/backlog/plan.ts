@@ -17,7 +17,7 @@ export function planReads(board: Board): Plan {
   const limits = new Map<Lane, number>();
   const groups = new Map<string, Candidate[]>();
   for (const lane of lanes) {
-    if (lane.sort === "overflow" && mayOpenLane(board, lane.type, lane.terms)) limits.set(lane, OVERFLOW_ROWS);
+    if (lane.sort === "overflow" && mayAdvance(board, lane)) limits.set(lane, OVERFLOW_ROWS);
     const room = lane.sort === "due" ? roomOf(board, sampleOf(lane), lane.terms) : null;
     if (room === null) continue;
     // Lanes that wait for a limit share a window of their own, so that they do not shrink the others' shares (BKL4).
@@ -35,6 +35,14 @@ export function planReads(board: Board): Plan {
     rest -= limit;
   }
   return { reads, lanes: lanes.length };
+}
+
+/** An overflow's first task may find room without a lane. It waits for half a window, so that lanes keep their share. */
+function mayAdvance(board: Board, overflow: Lane): boolean {
+  const { type, terms, blocked = null } = overflow;
+  if (blocked === null || mayOpenLane(board, type, terms)) return true;
+  const room = roomOf(board, sampleOf({ ...overflow, terms: blocked }), blocked);
+  return room !== null && Math.max(room.own, room.group, room.limited) <= room.size / 2;
 }
 
 /** A lane is refilled when half of its share is gone, so that rows are read in batches. */

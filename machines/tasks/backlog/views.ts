@@ -8,7 +8,7 @@ import { findObstacle } from "../obstacles.js";
 import type { PageWish, RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toTask } from "../rows.js";
 import { type LaneRead, NO_CREATOR, type PageRead, type StoredRow } from "./contract.js";
-import { allLanes, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
+import { allLanes, blockingLimitOf, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
 import { dueMsOf } from "./outbox.js";
 import { groupOf } from "./window.js";
 
@@ -39,11 +39,18 @@ export function describeRow(board: Board, stored: StoredRow): TaskDescription {
   draft.add(id, taskRowOf(board, stored));
   draft.setStand(id, { ...draft.stand(id), state, sinceMs });
   const described = describeTask(draft, id);
-  const others = (laneAt(board, stored.lane)?.count ?? 1) - 1;
-  const place = `it is in the backlog, with ${others} other tasks like it`;
+  const place = describePlace(board, laneAt(board, stored.lane));
   const hasReason = state !== "waiting" || described.obstacle !== null || board.isPaused(type);
   const explanation = hasReason ? `${described.explanation}; ${place}` : `${place}: it waits for its turn`;
   return { ...described, explanation };
+}
+
+function describePlace(board: Board, lane: Lane | undefined): string {
+  const others = (lane?.count ?? 1) - 1;
+  if (lane?.sort !== "overflow") return `it is in the backlog, with ${others} other tasks like it`;
+  const key = blockingLimitOf(board, lane);
+  const first = key === undefined ? "" : `, and the first of them waits for the limit ${key}`;
+  return `it is in the backlog, in one line with ${others} other tasks because its type has more keys than keysMax${first}`;
 }
 
 /** The tasks at the root count as older than those in the backlog. */

@@ -10,7 +10,7 @@ import { type Finding, judged } from "./finding.js";
 export async function checkTaskLimits(client: Endpoint): Promise<readonly Finding[]> {
   const health = await tasksHealth(client);
   if (health === null) return [];
-  const { unfinished, tasksMax, behindOldRate, oldRates } = health;
+  const { unfinished, tasksMax, behindOldRate, oldRates, behindKeysMax = 0 } = health;
   return [
     judged("tasks", `${formatCount(unfinished)} of at most ${formatCount(tasksMax)} tasks are unfinished`, [
       isNearlyFull(health),
@@ -22,6 +22,11 @@ export async function checkTaskLimits(client: Endpoint): Promise<readonly Findin
       `${formatCounted(behindOldRate, "task")} ${behindOldRate === 1 ? "waits" : "wait"} behind an old rate limit`,
       [behindOldRate > 0, "warn", oldRates.map(({ reason }) => reason).join("; ")],
     ),
+    judged("tasks", `a limit holds up ${formatCounted(behindKeysMax, "task")} of keys beyond keysMax`, [
+      behindKeysMax > 0,
+      "warn",
+      "raise the backlog's keysMax above the number of keys that wait for their limits at one time",
+    ]),
   ].filter(({ status }) => status !== "ok");
 }
 
