@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { checkTaskLimits } from "../../src/cli/doctor/jobs.js";
-import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
+import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
 import type { MachineCalls } from "../../src/services/host/backlog/machine-calls.js";
@@ -212,22 +212,28 @@ it.for(["no", "another"])("keeps the backlog's tasks while a root with %s backlo
   await using backlog = postgresBacklog({ connectionString: storage, schema: `${which}_right`, windowSize: 1 });
   await using wrong = postgresBacklog({ connectionString: storage, schema: `${which}_wrong` });
   const [log, { logger, warnings }] = [memoryLog(), recorder()];
-  const lead = async (options: HostingOptions, job: (queue: Tasks) => Promise<unknown>): Promise<void> => {
+  const lead = async (options: HostingOptions, job: (queue: Tasks, root: Node) => Promise<unknown>): Promise<void> => {
     await using root = createNode({ path: "shop", transport: memoryTransport(), logger, ...hosting(log, options) });
     await root.start();
-    await job(tasks(root));
+    await job(tasks(root), root);
   };
   await lead({ backlog }, (queue) =>
     Promise.all(["a", "b"].map((id) => queue.create({ type: "mail", id, input: id }))).then(() => queue.stats()),
   );
   const warning = which === "no" ? { event: "backlog.missing", tasks: 1 } : { event: "backlog.rebuilt", rows: 0 };
-  await lead(which === "no" ? {} : { backlog: wrong }, () =>
-    eventually(() => expect(warnings).toMatchObject([warning])),
-  );
+  await expect(lead({}, async () => {})).rejects.toMatchObject({
+    cause: { code: "LOG_UNAVAILABLE", message: expect.stringContaining("1 of its tasks wait in a backlog") },
+  });
+  await lead(which === "no" ? { ignoreBacklog: true } : { backlog: wrong }, async (_, root) => {
+    await eventually(() => expect(warnings).toContainEqual(expect.objectContaining(warning)));
+    const findings = which === "no" ? [{ found: "the root ignores a backlog with 1 task" }] : [];
+    expect(await checkTaskLimits(root)).toMatchObject(findings);
+  });
   await lead({ backlog }, async (queue) => {
     await queue.work({ mail: echo });
     await eventually(async () => expect((await queue.stats()).tasks.completed).toBe(2));
   });
+  await lead({}, async (queue) => expect(await queue.result("b")).toBe("b"));
 });
 
 it.for(["before", "after"])("inserts each row once if a former root writes %s the position is read", async (when) => {

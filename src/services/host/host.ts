@@ -21,6 +21,7 @@ import type { ServiceHandlers } from "../../node/options/contract.js";
 import { decodePayload } from "../../protocol/payload.js";
 import { Alarm } from "../../time/alarm.js";
 import { Feeder } from "./backlog/feeder.js";
+import { assertEmptyBacklog } from "./backlog/missing-backlog.js";
 import { backlogReports } from "./backlog/reports.js";
 import type { BacklogTable } from "./backlog/table.js";
 import { clockReports } from "./clock-reports.js";
@@ -41,6 +42,7 @@ import {
 } from "./host-contract.js";
 import {
   type Consequences,
+  type Estate,
   GONE,
   HostDecisions,
   type Machine,
@@ -62,6 +64,7 @@ export interface HostPort {
   /** Whether the clients are the replicas of an application, which promises a bound on the time of a failover. */
   readonly isAmongReplicas: boolean;
   readonly backlog?: BacklogTable | undefined;
+  readonly ignoreBacklog?: boolean;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
@@ -126,10 +129,10 @@ export class Host {
     this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);
   }
 
-  /** Goes on where the host before it has ended. @throws LogTooNewError, TermOverError */
+  /** Goes on where the host before it has ended. @throws LogTooNewError, LogUnavailableError, TermOverError */
   async begin(): Promise<void> {
     const { node, term } = this.#port;
-    const estate = await this.#alarms.begin(this.#decisions.begin(term.log, term), alarmsOf);
+    const estate = await this.#alarms.begin(this.#firstDecision, alarmsOf);
     const lengths = new Map(estate.leases.map(([name, { leaseMs }]) => [name, leaseMs]));
     this.#leases.inherit(lengths, estate.silence, node.clock.now());
     for (const lease of this.#heardEarly ?? []) this.#leases.hear(lease, node.clock.now());
@@ -153,6 +156,19 @@ export class Host {
     const suspects = isSuspicious ? estate.leases : [];
     await Promise.all([opening, ...suspects.map(([lease]) => this.#suspectWorkers(lease))]); // HS4
   }
+
+  /** If it throws, the host answers no request while its node stops. */
+  readonly #firstDecision: Decide<Estate> = (tables, facts) => {
+    const { term, backlog, ignoreBacklog } = this.#port;
+    try {
+      const begun = this.#decisions.begin(term.log, term)(tables, facts);
+      if (backlog === undefined && ignoreBacklog !== true) assertEmptyBacklog(term.log, tables);
+      return begun;
+    } catch (error) {
+      this.#isOpen = false;
+      throw error;
+    }
+  };
 
   /** What its own node held is given back: that is decided before the term is. */
   close(): void {

@@ -31,6 +31,11 @@ export interface HostingOptions {
   readonly tasks?: TasksOptions;
   /** Where tasks wait that do not fit into memory: see `postgresBacklog`. Give it to every candidate. @default none */
   readonly backlog?: TaskBacklog;
+  /**
+   * Lets a root without `backlog` start although tasks of its log wait in one, as after a restore that gave them up. It
+   * neither runs nor cancels those tasks, and accepts their ids and idempotency keys again. @default false
+   */
+  readonly ignoreBacklog?: boolean;
   /** Limits of the workstreams, and how long ended groups are kept. */
   readonly workstreams?: WorkstreamsOptions;
   /** Limits of the schedules. */

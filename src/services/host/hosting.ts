@@ -12,7 +12,7 @@ import type { Log } from "../../log/log.js";
 import { processOfLog } from "../../log/memory-log.js";
 import { endRequested, type Term } from "../../log/term.js";
 import { codeOf } from "../../mishaps.js";
-import { callable, delay, known, list, record, withMethods } from "../../option-checks.js";
+import { callable, delay, flag, known, list, record, withMethods } from "../../option-checks.js";
 import { exits } from "../../node/caller/exits.js";
 import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
@@ -63,6 +63,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
     "store",
     "tasks",
     "backlog",
+    "ignoreBacklog",
     "workstreams",
     "schedules",
     "machines",
@@ -74,6 +75,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
   const machines = machinesOf(options, processOfLog(on));
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog).table;
+  const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
   let term: Term | null = null;
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
@@ -86,6 +88,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
       leaseMs,
       store: options.store ?? {},
       backlog,
+      ignoreBacklog,
       isAmongReplicas: replica !== null,
     });
     setOwnHost(node, host.handlers);
