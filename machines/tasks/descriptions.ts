@@ -76,8 +76,10 @@ export interface TaskQueue {
   readonly type: string;
   readonly needs: Needs;
   readonly priority: number;
-  /** How many tasks wait in it. */
+  /** How many tasks wait in it for a worker. */
   readonly waiting: number;
+  /** How many further tasks like them are `limited`. Absent if there are none. */
+  readonly limited?: number;
   /** The id of its first task, and since when that waits, milliseconds since 1970. */
   readonly next: string;
   readonly sinceMs: number;

@@ -3,7 +3,16 @@ import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
 import type { PausedType, TaskDescription, TaskSummary, WorkerDescription } from "./descriptions.js";
-import { type GateWait, gateWaitOf, keyOfGate, limitAt, lineOf, linesAt } from "./limit-lines.js";
+import {
+  contendedLimitOf,
+  gateOf,
+  type GateWait,
+  gateWaitOf,
+  keyOfGate,
+  limitAt,
+  lineOf,
+  linesAt,
+} from "./limit-lines.js";
 import { findObstacle } from "./obstacles.js";
 import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
@@ -50,7 +59,7 @@ export function explain(board: Board, id: string): string {
         ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${board.nowMs - task.createdMs} ms ago`
         : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
     case "limited":
-      return explainPause(board, task) ?? explainLimit(board, task);
+      return explainPause(board, task) ?? explainLimit(board, task) + explainObstacle(board, task);
     case "waiting":
       return explainPause(board, task) ?? findObstacle(board, task)?.message ?? explainWait(board, task, stand);
     case "running":
@@ -84,6 +93,11 @@ function explainPause(board: Board, { type }: Task): string | null {
   return paused === undefined ? null : `${describePause(paused)}: it waits until the type is resumed`;
 }
 
+function explainObstacle(board: Board, task: Task): string {
+  const obstacle = findObstacle(board, task);
+  return obstacle === null ? "" : `; also, ${obstacle.message}`;
+}
+
 function explainGate(board: Board, task: Task, [gate, held]: GateWait): string {
   const limit = limitAt(task, gate);
   const waiting = linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
@@ -103,11 +117,18 @@ function explainLimit(board: Board, task: Task): string {
   if (wait !== undefined) return explainGate(board, task, wait);
   if (rateLimit !== null && board.get(throttledTable(rateLimit.key), id) !== undefined)
     return explainRateLimit(board, id, rateLimit);
-  if (limit === null) return "waits for others with its key";
+  if (limit === null || board.get(`limited ${limit.key}`, id) === undefined) return explainLimitAhead(board, task);
   const first = board.task(board.table(`limited ${limit.key}`).first() ?? id);
   const { max } = first.limit ?? limit;
   const whose = max === limit.max ? "" : `; that is the limit of task ${first.id}, which is ahead of this one`;
   return `${permitsOf(board, limit.key)} tasks with the key ${limit.key} run or are next, and ${max} may: it waits until one of them ends${whose}`;
+}
+
+/** For a task in the backlog, which is in no line yet and so has no turn. */
+function explainLimitAhead(board: Board, task: Task): string {
+  const limit = contendedLimitOf(board, task);
+  if (limit === undefined) return "waits for others with its key";
+  return explainGate(board, { ...task, fairKey: null }, [gateOf(limit), []]);
 }
 
 /** Tasks pass in order, so the limit of the first one applies. An earlier start counts for the period that it had. */

@@ -1,5 +1,5 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
-import { allLanes, blockingLimitOf, countIn } from "./backlog/lanes.js";
+import { allLanes, blockingLimitOf, countIn, type Lane } from "./backlog/lanes.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
 import { throttledTable } from "./rate-limits.js";
@@ -19,7 +19,10 @@ export function healthOf(board: Board): TasksHealth {
   const keys = Array.from(board.entries("allowances"), ([key]) => key);
   const throttled = keys.filter((key) => board.size(throttledTable(key)) > 0);
   const windows = throttled.length === 0 ? new Map<string, Window[]>() : windowsByKey(board);
-  const oldRates = throttled.flatMap((key) => findOldRate(board, key, windows.get(key) ?? []) ?? []);
+  const rated = lanesByRateKey(lanes);
+  const oldRates = throttled.flatMap(
+    (key) => findOldRate(board, key, windows.get(key) ?? [], rated.get(key) ?? []) ?? [],
+  );
   const stored = countIn(lanes);
   const heldUp = board.window === null ? [] : lanes.filter((lane) => blockingLimitOf(board, lane) !== undefined);
   return {
@@ -37,7 +40,7 @@ export function isNearlyFull({ unfinished, tasksMax }: TasksHealth): boolean {
 }
 
 /** The newest waiting task has the rate that is wanted now. */
-function findOldRate(board: Board, key: string, windows: readonly Window[]): OldRate | null {
+function findOldRate(board: Board, key: string, windows: readonly Window[], lanes: readonly Lane[]): OldRate | null {
   let [newestMs, newest, slowest]: [number, RateLimit | null, RateLimit | null] = [-Infinity, null, null];
   for (const [id] of board.entries(throttledTable(key))) {
     const { rateLimit, createdMs } = board.task(id);
@@ -45,13 +48,27 @@ function findOldRate(board: Board, key: string, windows: readonly Window[]): Old
     if (createdMs >= newestMs) [newestMs, newest] = [createdMs, rateLimit];
     if (slowest === null || isSlower(rateLimit, slowest)) slowest = rateLimit;
   }
+  for (const { newestRate } of lanes)
+    if (newestRate !== undefined && newestRate[1] >= newestMs) [newest, newestMs] = newestRate;
   if (newest === null || slowest === null) return null;
   const cause = isSlower(slowest, newest)
     ? `older tasks that wait keep ${rateText(slowest)}: let them finish, or cancel them and create them again`
     : oldWindows(newest, windows);
   if (cause === null) return null;
   const reason = `the rate limit ${key} is now ${rateText(newest)}, but ${cause}`;
-  return { key, waiting: board.size(throttledTable(key)), reason };
+  return { key, waiting: board.size(throttledTable(key)) + countIn(lanes), reason };
+}
+
+function lanesByRateKey(lanes: readonly Lane[]): ReadonlyMap<string, readonly Lane[]> {
+  const byKey = new Map<string, Lane[]>();
+  for (const lane of lanes) {
+    const key = lane.newestRate?.[0].key;
+    if (key === undefined) continue;
+    const same = byKey.get(key) ?? [];
+    same.push(lane);
+    byKey.set(key, same);
+  }
+  return byKey;
 }
 
 /** Old starts matter once they take half of the new limit. */

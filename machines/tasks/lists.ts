@@ -1,9 +1,9 @@
 /** Tasks, queues, blockers and workers, a page at a time. */
 import { bytesOfData } from "../state/plain-data.js";
+import { groupOf } from "./backlog/window.js";
 import type { Board } from "./board.js";
-import type { Demand } from "./crew.js";
-import type { PausedType, TaskQueue } from "./descriptions.js";
-import { describeWorker, explain, summaryOf } from "./explaining.js";
+import type { PausedType, TaskDescription, TaskQueue } from "./descriptions.js";
+import { describeTask, describeWorker, explain, summaryOf } from "./explaining.js";
 import { matching } from "./filters.js";
 import { findObstacle } from "./obstacles.js";
 import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "./requests.js";
@@ -17,16 +17,57 @@ export function listPaused(board: Board, request: PageWish): TaskAnswer {
   return { type: "type.listed", ...pageOf(board.paused.entries(), request, ([, paused]) => paused as PausedType) };
 }
 
+/** The tasks of a group, or those of it that wait for certain workers. */
+export interface QueueCount {
+  readonly group: string;
+  waiting: number;
+  limited: number;
+  readonly isUnrunnable: boolean;
+  describeFirst(): TaskDescription;
+}
+
+/** Limited tasks are in no queue yet. They count for the first queue of their group, or get an entry of their own. */
+export function countQueues(board: Board): QueueCount[] {
+  const groupOfTask = (id: string): string => groupOf(board.row(id)[0], board.row(id)[1]);
+  const countOf = (first: string, waiting: number): QueueCount => ({
+    group: groupOfTask(first),
+    waiting,
+    limited: 0,
+    isUnrunnable: findObstacle(board, board.task(first)) !== null,
+    describeFirst: () => describeTask(board, first),
+  });
+  const queues = Array.from(board.entries("queues"), ([id]) =>
+    countOf(board.tableOf("queue", id).first() ?? "", board.size(`queue ${id}`)),
+  );
+  const byGroup = firstOfEachGroup(queues);
+  for (const id of matching(board, { state: "limited" }, false)) {
+    let queue = byGroup.get(groupOfTask(id));
+    if (queue === undefined) {
+      queue = countOf(id, 0);
+      queues.push(queue);
+      byGroup.set(queue.group, queue);
+    }
+    queue.limited += 1;
+  }
+  return queues;
+}
+
+export function firstOfEachGroup(queues: readonly QueueCount[]): Map<string, QueueCount> {
+  return new Map(queues.toReversed().map((queue) => [queue.group, queue]));
+}
+
 /** First those that nobody can run, then the longest. */
-export function listQueues(board: Board, request: PageWish): TaskAnswer {
-  const queues = Array.from(board.entries("queues"), ([id, demand]) => ({
-    id,
-    waiting: board.size(`queue ${id}`),
-    isUnrunnable: findObstacle(board, demand as Demand) !== null,
-  })).toSorted((one, other) => Number(other.isUnrunnable) - Number(one.isUnrunnable) || other.waiting - one.waiting);
-  const page = pageOf(queues, request, ({ id, ...counted }): TaskQueue => {
-    const { id: next, type, needs, priority } = board.task(board.tableOf("queue", id).first() ?? "");
-    const { sinceMs } = board.stand(next);
+export function listQueues(board: Board, request: PageWish, queues = countQueues(board)): TaskAnswer {
+  const sorted = queues.toSorted(
+    (one, other) =>
+      Number(other.isUnrunnable) - Number(one.isUnrunnable) ||
+      other.waiting - one.waiting ||
+      other.limited - one.limited,
+  );
+  const page = pageOf(sorted, request, (queue): TaskQueue => {
+    const { waiting, limited, isUnrunnable } = queue;
+    const { id: next, type, needs, priority, sinceMs, explanation } = queue.describeFirst();
+    const counts = { waiting, ...(limited > 0 && { limited }) };
     return {
       type,
       needs,
@@ -34,8 +75,9 @@ export function listQueues(board: Board, request: PageWish): TaskAnswer {
       next,
       sinceMs,
       isPaused: board.isPaused(type),
-      explanation: explain(board, next),
-      ...counted,
+      explanation,
+      ...counts,
+      isUnrunnable,
     };
   });
   return { type: "queue.listed", ...page };

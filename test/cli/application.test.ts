@@ -194,8 +194,10 @@ test("backup and restore include the backlog, and reject a damaged or missing on
   {
     await using app = await start({ name: "queue", schema: "queue", parts });
     for (const id of ["a", "b", "c"]) await app.tasks.create({ id, type: "print", input: id });
-    expect(await cli("doctor --schema queue")).toContain("2 in the backlog");
     expect(await cli(`backup ${file} --schema queue`)).toContain("holds the backlog of 2 tasks");
+    await app.tasks.pause("fax");
+    for (const id of ["d", "e"]) await app.tasks.create({ id, type: "fax", limit: { key: "k", max: 1 } });
+    expect(await cli("doctor --schema queue")).toMatch(/3 waiting, 2 limited.* 3 in the backlog/);
   }
   expect(await cli(`restore ${file} --dir ${join(folder, "raft")}`, {})).toContain("which need PostgreSQL");
   expect(await cli(`restore ${file} --schema requeued`)).toMatch(/^exit 0/);

@@ -210,7 +210,7 @@ test("shows the host, barriers and elections, and leads from the board's counts 
   expect(await press("e")).toContain("shop.a leads reports");
   expect(await press(": b l return")).toMatch(/p +medium +no paper/);
   expect(await press(": b o return")).toMatch(/waiting +202.*unrunnable +202/s);
-  expect(await press("G return")).toMatch(/paint +gpu +201 +no worker/);
+  expect(await press("G return")).toMatch(/paint +gpu +201 +0 +no worker/);
   await press("return");
   expect(await press("G return")).toMatch(/from 201 \[1\].*t0 /s);
 });

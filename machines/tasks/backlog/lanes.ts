@@ -7,7 +7,7 @@
 import { isKeyed } from "../admission.js";
 import type { Board } from "../board.js";
 import { contendedLimitOf } from "../limit-lines.js";
-import type { TaskFilter } from "../requests.js";
+import type { RateLimit, TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { TaskState } from "../task.js";
 import { countLimited, windowOf } from "./room.js";
@@ -36,6 +36,8 @@ export interface Lane {
   readonly sinceMs: number;
   /** In an overflow, the terms of the first task if that had neither room nor a lane when it was last read. */
   readonly blocked?: TaskRow[1];
+  /** The `rateLimit` of the newest task, which may have raised it. */
+  readonly newestRate?: readonly [rateLimit: RateLimit, createdMs: number];
 }
 
 export const LANES = "backlog lanes";

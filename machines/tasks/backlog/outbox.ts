@@ -59,7 +59,8 @@ export function spill(board: Board, sort: LaneSort, task: Task, row: TaskRow): v
   const dueMs = dueMsOf(task);
   const lane = findLane(board, sort, row) ?? openLane(board, sort, row, dueMs);
   const wakeMs = sort === "delayed" ? dueMs : task.waitMs === null ? null : dueMs + task.waitMs;
-  setLane(board, { ...lane, count: lane.count + 1 });
+  const rate = sort === "due" && task.rateLimit !== null && { newestRate: [task.rateLimit, task.createdMs] as const };
+  setLane(board, { ...lane, ...rate, count: lane.count + 1 });
   board.set(OUTBOX, task.id, [board.token(), lane.number, wakeMs, row] satisfies OutboxRow);
   if (task.idempotencyKey !== null) board.set(KEYS, task.idempotencyKey, task.id);
   board.set(STATE, "bytes", numberOf(board, "bytes") + bytesOf(row));

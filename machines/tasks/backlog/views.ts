@@ -1,9 +1,9 @@
 /** Adds the tasks in the backlog to what the root tells of its own. */
 import { Board } from "../board.js";
-import type { TaskDescription, TaskQueue, TasksStats, TaskSummary } from "../descriptions.js";
+import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.js";
 import { describeTask } from "../explaining.js";
 import { matching } from "../filters.js";
-import { listQueues, listTasks, pageOf } from "../lists.js";
+import { countQueues, firstOfEachGroup, listQueues, listTasks } from "../lists.js";
 import { findObstacle } from "../obstacles.js";
 import type { PageWish, RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toTask } from "../rows.js";
@@ -95,50 +95,33 @@ export function statsWithBacklog(board: Board, own: TasksStats): TasksStats {
   return { ...own, tasks, unrunnable, longestWaitMs, backlog: countIn(lanes) };
 }
 
-/** Returns the lanes of waiting tasks by group. */
-function waitingGroups(board: Board): ReadonlyMap<string, readonly Lane[]> {
-  const groups = new Map<string, Lane[]>();
-  for (const lane of matchingLanes(board, { state: "waiting" })) {
-    const name = groupOf(lane.type, lane.terms);
-    const group = groups.get(name) ?? [];
-    group.push(lane);
-    groups.set(name, group);
-  }
-  return groups;
-}
-
-/** A group may have no queue at the root, and is then described by a row. */
+/** A group may have no task at the root, and is then described by a row: by a waiting one, if it has any. */
 export function headReadsOf(board: Board): readonly LaneRead[] {
-  const firsts = Array.from(waitingGroups(board).values(), (lanes) => lanes[0] as Lane);
-  return firsts.slice(0, HEADS_MAX).map(({ number, after }) => ({ lane: number, after, limit: 1 }));
+  const firsts = new Map<string, Lane>();
+  for (const state of ["waiting", "limited"] as const)
+    for (const lane of matchingLanes(board, { state })) {
+      const group = groupOf(lane.type, lane.terms);
+      if (!firsts.has(group)) firsts.set(group, lane);
+    }
+  return Array.from(firsts.values(), ({ number, after }) => ({ lane: number, after, limit: 1 })).slice(0, HEADS_MAX);
 }
 
 export function queuesWithBacklog(board: Board, request: PageWish): TaskAnswer {
-  const groups = new Map(waitingGroups(board));
-  if (groups.size === 0) return listQueues(board, request);
-  const withRows = (queue: TaskQueue, [type, terms]: TaskRow): TaskQueue => {
-    const name = groupOf(type, terms);
-    const waiting = queue.waiting + countIn(groups.get(name) ?? []);
-    groups.delete(name);
-    return { ...queue, waiting };
-  };
-  const queues = ownQueues(board).map((queue) => withRows(queue, board.row(queue.next)));
+  const queues = countQueues(board);
+  const byGroup = firstOfEachGroup(queues);
   for (const head of board.loaded?.heads ?? []) {
-    const { id: next, type, needs, priority, sinceMs, obstacle, explanation } = describeRow(board, head);
-    const flags = { isUnrunnable: obstacle !== null, isPaused: board.isPaused(type) };
-    const empty = { type, needs, priority, waiting: 0, next, sinceMs, ...flags, explanation };
-    const queue = withRows(empty, taskRowOf(board, head));
-    if (queue.waiting > 0) queues.push(queue);
+    const row = taskRowOf(board, head);
+    const group = groupOf(row[0], row[1]);
+    if (byGroup.has(group)) continue;
+    const isUnrunnable = findObstacle(board, toTask(head.id, row)) !== null;
+    const queue = { group, waiting: 0, limited: 0, isUnrunnable, describeFirst: () => describeRow(board, head) };
+    queues.push(queue);
+    byGroup.set(group, queue);
   }
-  queues.sort((one, other) => Number(other.isUnrunnable) - Number(one.isUnrunnable) || other.waiting - one.waiting);
-  return { type: "queue.listed", ...pageOf(queues, request, (queue) => queue) };
-}
-
-function ownQueues(board: Board): readonly TaskQueue[] {
-  const queues: TaskQueue[] = [];
-  for (;;) {
-    const page = listQueues(board, { offset: queues.length, limit: Infinity }) as Listed<"queue.listed">;
-    queues.push(...page.items);
-    if (!page.hasMore) return queues;
+  for (const lane of allLanes(board)) {
+    const [queue, state] = [byGroup.get(groupOf(lane.type, lane.terms)), stateOf(board, lane)];
+    if (queue !== undefined && state !== "delayed") queue[state] += lane.count;
   }
+  const filled = queues.filter(({ waiting, limited }) => waiting + limited > 0);
+  return listQueues(board, request, filled);
 }

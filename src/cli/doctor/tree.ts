@@ -74,10 +74,11 @@ async function checkServices(client: Endpoint, timeoutMs: number): Promise<reado
 
 async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
   const { workers, unrunnable, longestWaitMs, backlog = 0, tasks: counts } = await tasks(client).stats();
+  const limited = counts.limited === 0 ? "" : `${counts.limited} limited, `;
   const stored = backlog === 0 ? "" : `, ${backlog} in the backlog`;
   const services = judged(
     "services",
-    `the host answers; ${formatCounted(workers, "worker")}; tasks: ${counts.waiting} waiting, ${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
+    `the host answers; ${formatCounted(workers, "worker")}; tasks: ${counts.waiting} waiting, ${limited}${unrunnable} unrunnable, ${counts.dead} dead${stored}`,
     [unrunnable > 0, "warn", "start a worker with the handlers and capabilities that these tasks need"],
     [longestWaitMs > WAIT_MAX_MS, "warn", "a task has waited for more than a minute: add workers or slots"],
   );

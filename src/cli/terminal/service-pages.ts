@@ -116,12 +116,13 @@ function queues(visit: Visit): Page {
       TYPE: ({ type }) => type,
       NEEDS: ({ needs }) => needs.map(({ text }) => text).join(", "),
       WAITING: ({ waiting }) => waiting,
+      LIMITED: ({ limited = 0 }) => limited,
       WHY: ({ explanation }) => explanation,
     },
-    item: ({ type, next, isUnrunnable, isPaused }) => ({
+    item: ({ type, next, waiting, isUnrunnable, isPaused }) => ({
       tone: isUnrunnable ? "bad" : "plain",
       ...waysOf(visit, "task", next),
-      open: () => tasks(visit, { state: "waiting", type }),
+      open: () => tasks(visit, { state: waiting > 0 ? "waiting" : "limited", type }),
       actions: actionsOf(visit, [isPaused ? "task.resumeType" : "task.pauseType"], { type }),
       label: type,
     }),

@@ -181,7 +181,7 @@ export interface Tasks {
   values(id: string, wait?: HostWaitOptions): Promise<{ readonly input: unknown; readonly result: unknown }>;
   /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. Tasks in a backlog count as the newest. */
   list(options?: TaskListOptions, wait?: HostWaitOptions): Promise<readonly TaskSummary[]>;
-  /** Counts the waiting tasks by type and needs: first those that no worker can run, then the longest queues. */
+  /** Counts the waiting and the limited tasks by type and needs: first those that no worker can run, then the longest queues. */
   queues(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;
   /** Lists the blockers that workers have reported and that are still open, oldest first. */
   blockers(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly OpenBlocker[]>;

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, fromTask, operation, task } from "../../../src/app.js";
+import { checkTaskLimits } from "../../../src/cli/doctor/jobs.js";
 import type { RunningTask, Task, TaskOptions } from "../../../src/services.js";
 import { eventually } from "../../support/eventually.js";
 
@@ -79,6 +80,27 @@ export function queueConformance(start: StartQueue): void {
     expect(await list({ type: "mail" })).toHaveLength(2 * MANY);
     expect(await app.tasks.stats()).toMatchObject({ tasks: { waiting: MANY, delayed: MANY }, unrunnable: MANY });
     expect(await app.tasks.queues()).toMatchObject([{ type: "mail", waiting: MANY, next: ids[0], isUnrunnable: true }]);
+  });
+
+  it("counts and explains the tasks that wait for a limit", async () => {
+    const app = await open({ tasks: { mail: echo } });
+    const rated = (type: string, max: number) => ({ type, rateLimit: { key: "slow", max, perMs: HOUR_MS } });
+    await (
+      await createMany(app, rated("mail", 1))
+    )[0]?.result;
+    const raised = await createMany(app, rated("mail", 50), 3);
+    const last = (await createMany(app, { type: "print", limit: { key: "one", max: 1 } })).at(-1);
+    expect(await app.tasks.queues()).toMatchObject([
+      { type: "print", waiting: 1, limited: MANY - 1, isUnrunnable: true },
+      { type: "mail", waiting: 0, limited: MANY + 2, isUnrunnable: false },
+    ]);
+    expect((await app.tasks.explain(last?.id ?? "")).explanation).toMatch(/the key one.*no worker .* handles print/);
+    expect((await app.tasks.explain(raised[2]?.id ?? "")).explanation).toContain("the rate limit slow");
+    expect(await checkTaskLimits(app.node)).toMatchObject([
+      { found: `${MANY + 2} tasks wait behind an old rate limit` },
+    ]);
+    await createMany(app, rated("fax", 50), 3);
+    expect(await app.tasks.queues({ offset: 1, limit: 1 })).toMatchObject([{ type: "fax", waiting: 0, limited: 3 }]);
   });
 
   it("cancels, resolves, redrives and claims single tasks", async () => {

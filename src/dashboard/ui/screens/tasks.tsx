@@ -91,11 +91,12 @@ function Queues() {
       live={useSteady("queues", rangeOf("queues"))}
       empty="No task waits for a worker."
       columns={{
-        Type: ({ type }) => typeLink(type, "waiting"),
+        Type: ({ type, waiting }) => typeLink(type, waiting > 0 ? "waiting" : "limited"),
         Needs: ({ needs }) => <Labels of={needs} />,
-        Tasks: ({ waiting, isUnrunnable }) => (
+        Tasks: ({ waiting, limited, isUnrunnable }) => (
           <Badge tone={isUnrunnable ? "bad" : "warning"}>
             {count(waiting)} {isUnrunnable ? "cannot run" : "waiting"}
+            {limited !== undefined && `, ${count(limited)} limited`}
           </Badge>
         ),
         "Waiting for": ({ sinceMs }) => age(sinceMs),
