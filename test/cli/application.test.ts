@@ -1,10 +1,11 @@
 /** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
-import { rm, truncate } from "node:fs/promises";
+import files, { rm, truncate } from "node:fs/promises";
 import { mkdtempSync, rmSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "pg";
-import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, startApp } from "../../src/app.js";
 import { SECTIONS } from "../../src/cli/commands.js";
@@ -209,6 +210,22 @@ test("backup and restore include the backlog, and reject a damaged or missing on
   for (const command of [`backup ${file} --verify`, `restore ${file} --schema halved`])
     expect(await cli(command)).toContain("queue.backup.backlog is missing, and holds 2 tasks");
   expect(await cli(`restore ${file} --schema halved --partial`)).toMatch(/^exit 0/);
+});
+
+test("restore reads a backup once, and restores no backlog beside a log that it rejects", async () => {
+  const [plain, stored] = [join(folder, "plain.backup"), join(folder, "stored.backup")];
+  await (await start({ storage: `file:${join(folder, "plain")}` })).stop();
+  await cli(`backup ${plain} --dir ${join(folder, "plain")}`);
+  await cli(`backup ${stored}`);
+  const readFile = vi.spyOn(files, "readFile");
+  syncBuiltinESMExports();
+  onTestFinished(() => (readFile.mockRestore(), syncBuiltinESMExports()));
+  expect(await cli(`restore ${plain} --schema taken --log shop`)).toMatch(/^exit 0/);
+  expect(readFile.mock.calls.filter(([path]) => path === plain)).toHaveLength(1);
+  for (const name of ["", " --log shop"])
+    expect(await cli(`restore ${stored} --schema taken${name}`)).toContain("holds data, so nothing was restored");
+  expect(await cli(`restore ${stored} ${stored} --schema twice`)).toContain("both have a backlog");
+  await expect(sql("select from taken.task_backlog")).rejects.toThrow("does not exist");
 });
 
 test("backup and restore bring the tasks and keys of a folder into PostgreSQL, and into another schema", async () => {

@@ -9,16 +9,15 @@ import { rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
-import { type Lane, LANES } from "../../../machines/tasks/backlog/lanes.js";
 import { syncFolder } from "../../log/backup/atomic-file.js";
-import { loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
-import { beginOperation, type ProgressOptions } from "../../log/backup/progress.js";
+import type { LogImage } from "../../log/backup/image.js";
 import { textOf } from "../../mishaps.js";
 import { migrate } from "../../postgres/migrations.js";
 import { quotedSchema } from "../../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../postgres/session.js";
 import { BACKLOG_LEDGER } from "../../services/backlog/postgres-schema.js";
+import { countBacklog } from "../../services/host/backlog/missing-backlog.js";
 import { type Storage, withSession } from "../storage.js";
 
 interface Header {
@@ -108,16 +107,13 @@ export async function verifyBacklog(file: string, info: BackupInfo): Promise<num
 }
 
 /** The log counts the tasks in its backlog, so a backup knows that it needs the second file. @throws Error */
-export async function assertBacklogPresent(file: string, wait: ProgressOptions): Promise<void> {
-  if (existsSync(backlogFileOf(file))) return;
-  using operation = beginOperation("the check of a backup", { ...wait, onProgress: () => {} }, []);
-  // What follows this check reports a backup that cannot be read.
-  const backup = await loadBackup(file, operation).catch(() => null);
-  const lanes = Array.from(backup?.image.tables.entries(`tasks.${LANES}`) ?? [], ([, lane]) => lane as Lane);
-  const count = lanes.reduce((sum, lane) => sum + lane.count, 0);
+export function assertBacklogPresent(file: string, { tables }: LogImage): void {
+  const count = existsSync(backlogFileOf(file)) ? 0 : countBacklog(tables);
   if (count === 0) return;
   const missing = `${backlogFileOf(file)} is missing, and holds ${count} tasks of this backup`;
-  throw new Error(`${missing}; put it beside ${file}, or restore with --partial to give those tasks up`);
+  throw new Error(
+    `${missing}; put it beside ${file}, or restore with --partial to give those tasks up (a root without a backlog then needs the option ignoreBacklog)`,
+  );
 }
 
 /** Fills the empty tables in one transaction. Does nothing if an interrupted restore has filled them. */

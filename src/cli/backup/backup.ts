@@ -1,8 +1,9 @@
 /** `fractal-tree backup`: writes a copy of a running log to a file, or checks such a file. */
 import { DEFAULT_PREFIX } from "../../actors/state/log/names.js";
 import { backupLog, unknownLog } from "../../log/backup/backup.js";
-import { type BackupFileOptions, verifyBackup } from "../../log/backup/file.js";
+import { type BackupFileOptions, loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
+import { beginOperation, type ProgressOptions } from "../../log/backup/progress.js";
 import { JetStreamApi, type JetStreamConnection } from "../../log/jet-stream-api.js";
 import { jetStreamLog } from "../../nats.js";
 import { assertPath, assertToken } from "../../protocol/path.js";
@@ -82,8 +83,7 @@ export async function backup(args: readonly string[]): Promise<number> {
   return runOperation(flags, USAGE, async (wait) => {
     const { verify = false, overwrite = false } = flags;
     if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
-    const info = verify ? await verifyBackup(file, wait) : await take(flags, { ...wait, file, overwrite });
-    if (verify) await assertBacklogPresent(file, wait);
+    const info = verify ? await verifyFile(file, wait) : await take(flags, { ...wait, file, overwrite });
     const tasks = verify || storageIn(flags) !== undefined ? await verifyBacklog(file, info) : null;
     const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
     const lines = [describeFile(file, info, verify)];
@@ -92,6 +92,13 @@ export async function backup(args: readonly string[]): Promise<number> {
     console.log(flags.json === true ? JSON.stringify({ ok: true, file, ...info, backlog }) : lines.join("\n"));
     return 0;
   });
+}
+
+async function verifyFile(file: string, wait: ProgressOptions): Promise<BackupInfo> {
+  using operation = beginOperation("the check of a backup", wait, []);
+  const { info, image } = await loadBackup(file, operation);
+  assertBacklogPresent(file, image);
+  return info;
 }
 
 function describeFile(file: string, info: BackupInfo, wasVerified: boolean): string {

@@ -1,15 +1,13 @@
 /** `backup` and `restore` with `--storage`: the logs in a PostgreSQL schema. */
-import { existsSync } from "node:fs";
 import { backupLog } from "../../log/backup/backup.js";
-import { verifyBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
-import type { ProgressOptions } from "../../log/backup/progress.js";
+import type { RestoreHooks } from "../../log/backup/restore.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
 import { applicationName, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
 import type { TakeBackup } from "./actor-logs.js";
-import { backlogFileOf, restoreBacklog, verifyBacklog, withBacklog } from "./backlog-file.js";
+import { assertBacklogPresent, backlogFileOf, restoreBacklog, verifyBacklog, withBacklog } from "./backlog-file.js";
 import { rejectFlags } from "./shared.js";
 
 const QUERY_TIMEOUT_MS = 30_000;
@@ -40,39 +38,45 @@ export async function withStoredLogs<Result>(
   );
 }
 
-/**
- * Restores the backlogs beside the files. It comes before the logs, so that no root finds a log without its backlog.
- *
- * @throws UsageError if a backlog has tasks and the target is not PostgreSQL
- */
-export async function restoreBacklogs(
-  files: readonly string[],
-  target: { readonly storage: Storage | undefined; readonly log: string | undefined },
-  wait: ProgressOptions,
-  usage: string,
-): Promise<void> {
-  for (const file of files.filter((each) => existsSync(backlogFileOf(each)))) {
-    const info = await verifyBackup(file, wait);
-    const count = await verifyBacklog(file, info);
-    if (target.storage !== undefined) await restoreBacklog(target.storage, file, info, target.log ?? info.log);
-    else if (count !== 0)
-      throw new UsageError(`${backlogFileOf(file)} holds ${count} tasks, which need PostgreSQL; give --storage`, usage);
-  }
+export interface RestoreTarget {
+  readonly storage: Storage | undefined;
+  /** The name that `--log` gives the log. */
+  readonly log: string | undefined;
+  readonly partial: boolean;
 }
 
-/** Rejects a backup that the schema's application would never read, because its log has another name. @throws UsageError */
-export async function assertOwnLog(
-  storage: Storage,
-  files: readonly string[],
-  wait: ProgressOptions,
-  usage: string,
-): Promise<void> {
-  const name = await recordedName(storage, QUERY_TIMEOUT_MS);
-  if (name === null) return;
-  for (const file of files) {
-    const { log } = await verifyBackup(file, wait);
-    if (log === name) continue;
-    const owner = `the schema ${storage.schema} belongs to the application ${name}`;
-    throw new UsageError(`${file} holds the log ${log}, but ${owner}; give another --schema, or --log ${name}`, usage);
-  }
+/**
+ * Checks that each backup and its backlog fit the target. The backlog is restored before the logs, so that no root finds
+ * a log without it. The hooks throw UsageError or Error.
+ */
+export async function restoreHooksFor({ storage, log, partial }: RestoreTarget, usage: string): Promise<RestoreHooks> {
+  const owner = storage === undefined || log !== undefined ? null : await recordedName(storage, QUERY_TIMEOUT_MS);
+  let found: { readonly file: string; readonly info: BackupInfo } | undefined;
+  return {
+    check: async (file, { info, image }) => {
+      // The schema's application would never read a log with another name.
+      if (owner !== null && info.log !== owner) {
+        const conflict = `${file} holds the log ${info.log}, but the schema ${storage?.schema} belongs to the application ${owner}`;
+        throw new UsageError(`${conflict}; give another --schema, or --log ${owner}`, usage);
+      }
+      if (!partial) assertBacklogPresent(file, image);
+      const count = await verifyBacklog(file, info);
+      if (count === null || (count === 0 && storage === undefined)) return;
+      if (storage === undefined)
+        throw new UsageError(
+          `${backlogFileOf(file)} holds ${count} tasks, which need PostgreSQL; give --storage`,
+          usage,
+        );
+      if (found !== undefined)
+        throw new UsageError(
+          `${found.file} and ${file} both have a backlog; restore each into its own --schema`,
+          usage,
+        );
+      found = { file, info };
+    },
+    beforeWrite: async () => {
+      if (storage !== undefined && found !== undefined)
+        await restoreBacklog(storage, found.file, found.info, log ?? found.info.log);
+    },
+  };
 }

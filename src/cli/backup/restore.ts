@@ -1,19 +1,18 @@
 /** `fractal-tree restore`: loads backups into empty logs on JetStream or PostgreSQL, or into a new Raft folder. */
 import type { BackupInfo } from "../../log/backup/format.js";
-import { restoreLogs } from "../../log/backup/restore-logs.js";
-import { restoreLog, type RestoreOptions } from "../../log/backup/restore.js";
+import { restoreLogsWith } from "../../log/backup/restore-logs.js";
+import { type RestoreHooks, restoreLogWith, type RestoreOptions } from "../../log/backup/restore.js";
 import type { PartialSetOptions } from "../../log/backup/sets.js";
 import type { Log } from "../../log/log.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { jetStreamLog } from "../../nats.js";
-import { restoreRaftFolder } from "../../raft.js";
+import { restoreRaftFolderWith } from "../../raft/recovery/restore-folder.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
 import { integerVariable, present } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
-import { assertBacklogPresent } from "./backlog-file.js";
-import { assertOwnLog, logStorageOf, restoreBacklogs } from "./postgres.js";
+import { logStorageOf, restoreHooksFor } from "./postgres.js";
 import {
   CLUSTER_OPTIONS,
   clusterOptionsOf,
@@ -81,7 +80,7 @@ const OPTIONS = {
 };
 
 type Flags = ReturnType<typeof parseArguments<typeof OPTIONS>>["flags"];
-type Options = Omit<RestoreOptions, "log"> & PartialSetOptions;
+type Options = Omit<RestoreOptions, "log"> & PartialSetOptions & { readonly hooks: RestoreHooks };
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function restore(args: readonly string[]): Promise<number> {
@@ -100,10 +99,8 @@ export async function restore(args: readonly string[]): Promise<number> {
   const storage = logStorageOf(flags, Object.keys({ ...STREAM_OPTIONS, ...CLUSTER_OPTIONS }), USAGE);
   return runOperation(flags, USAGE, async (wait) => {
     const { dir } = flags;
-    const options = { ...wait, ...own };
-    if (storage !== undefined && flags.log === undefined) await assertOwnLog(storage, files, wait, USAGE);
-    if (flags.partial !== true) for (const file of files) await assertBacklogPresent(file, wait);
-    await restoreBacklogs(files, { storage, log: flags.log }, wait, USAGE);
+    const hooks = await restoreHooksFor({ storage, log: flags.log, partial: flags.partial === true }, USAGE);
+    const options = { ...wait, ...own, hooks };
     if (storage !== undefined) {
       const backups = await intoPostgres(files, storage, options);
       return print(flags, { backups }, backups.length > 1 ? [] : [startAdvice(flags.log ?? backups[0]?.log)]);
@@ -111,7 +108,7 @@ export async function restore(args: readonly string[]): Promise<number> {
     if (dir === undefined) return print(flags, { backups: await intoJetStream(files, flags, options) }, []);
     rejectFlags(flags, Object.keys(STREAM_OPTIONS), "with --dir", USAGE);
     if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which writes a Raft folder", USAGE);
-    const restored = await restoreRaftFolder(files, { ...options, ...clusterOptionsOf(flags), dir });
+    const restored = await restoreRaftFolderWith(hooks, files, { ...wait, ...own, ...clusterOptionsOf(flags), dir });
     return print(flags, restored, [describeStart(restored, dir)]);
   });
 }
@@ -144,11 +141,11 @@ async function intoJetStream(files: readonly string[], flags: Flags, options: Op
 async function intoLog(
   files: readonly string[],
   log: Log,
-  { name, partial = false, ...options }: Options,
+  { name, hooks, partial = false, ...options }: Options,
 ): Promise<readonly BackupInfo[]> {
-  if (name !== undefined) return [await restoreLog(files[0] as string, { ...options, log, name })];
+  if (name !== undefined) return [await restoreLogWith(hooks, files[0] as string, { ...options, log, name })];
   const ordered = catalogsLast(files);
-  const backups = await restoreLogs(ordered, { ...options, log, partial });
+  const backups = await restoreLogsWith(hooks, ordered, { ...options, log, partial });
   return files.map((file) => backups[ordered.indexOf(file)] as BackupInfo);
 }
 

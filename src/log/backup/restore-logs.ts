@@ -13,7 +13,16 @@ import type { BackupInfo } from "./format.js";
 import { replayLog } from "./image.js";
 import { beginOperation } from "./progress.js";
 import { clockSkewOf, markRecords, restoreRecords } from "./restore-records.js";
-import { type Destination, notEmpty, restoreImage, type RestoreOptions, signatureOf, stateOf } from "./restore.js";
+import {
+  type Destination,
+  NO_HOOKS,
+  notEmpty,
+  type RestoreHooks,
+  restoreImage,
+  type RestoreOptions,
+  signatureOf,
+  stateOf,
+} from "./restore.js";
 import { assertWholeSets, listLogs, type PartialSetOptions } from "./sets.js";
 import { Upload } from "./upload.js";
 
@@ -36,15 +45,24 @@ interface Source {
  * await restoreLogs(files, { log: memoryLog() });
  * ```
  */
-export async function restoreLogs(files: readonly string[], options: RestoreLogsOptions): Promise<BackupInfo[]> {
+export function restoreLogs(files: readonly string[], options: RestoreLogsOptions): Promise<BackupInfo[]> {
+  return restoreLogsWith(NO_HOOKS, files, options);
+}
+
+export async function restoreLogsWith(
+  hooks: RestoreHooks,
+  files: readonly string[],
+  options: RestoreLogsOptions,
+): Promise<BackupInfo[]> {
   using operation = beginOperation("the restore of the backups", options, ["log", "clockSkewMs", "partial"]);
   const destination = { log: withMethods("log", options.log, ["open"]), clockSkewMs: clockSkewOf(options), operation };
   if (list("files", files).length === 0) throw new InvalidOptionError("files", files, "at least one path");
-  const sources = await checkFiles(files, destination);
+  const sources = await checkFiles(files, destination, hooks);
   const backups = sources.map(({ info }) => info);
   assertWholeSets(backups, options);
   const ordered = sources.toSorted((one, other) => rankOf(one.info) - rankOf(other.info)); // RS5
   const pending = await checkTargets(ordered, destination);
+  await hooks.beforeWrite();
   // The restore of a single log begins with its mark anyway.
   for (const { info, place } of files.length > 1 ? pending.toReversed() : [])
     await new Upload(info.log, markRecords(place), operation).run(destination.log); // RS4
@@ -57,12 +75,17 @@ export async function restoreLogs(files: readonly string[], options: RestoreLogs
 }
 
 /** Keeps no rows, so that one backup at a time is in memory. @throws PayloadTooLargeError */
-async function checkFiles(files: readonly string[], { log, clockSkewMs, operation }: Destination): Promise<Source[]> {
+async function checkFiles(
+  files: readonly string[],
+  { log, clockSkewMs, operation }: Destination,
+  hooks: RestoreHooks,
+): Promise<Source[]> {
   const sources: Source[] = [];
   for (const file of files) {
     const { info, image } = await loadBackup(file, operation);
     const signature = signatureOf(info, clockSkewMs);
     restoreRecords(image, { place: BEGINNING, recordBytesMax: log.recordBytesMax, clockSkewMs, signature });
+    await hooks.check(file, { info, image });
     sources.push({ file, info });
   }
   return sources;

@@ -18,6 +18,16 @@ export interface RestoreOptions extends ProgressOptions, ClockSkewOptions {
   readonly name?: string;
 }
 
+/** Lets a caller check and restore what belongs to a backup, without reading the file again. */
+export interface RestoreHooks {
+  /** Called once for each file, before anything is written. It may reject the backup. */
+  check(file: string, backup: { readonly info: BackupInfo; readonly image: LogImage }): Promise<void>;
+  /** Called once, when all files and logs have passed their checks. */
+  beforeWrite(): Promise<void>;
+}
+
+export const NO_HOOKS: RestoreHooks = { check: async () => {}, beforeWrite: async () => {} };
+
 /** Where and how backups are restored, with the options checked. */
 export interface Destination {
   readonly log: Log;
@@ -42,13 +52,18 @@ export interface Destination {
  * await restoreLog("shop.backup", { log });
  * ```
  */
-export async function restoreLog(file: string, options: RestoreOptions): Promise<BackupInfo> {
+export function restoreLog(file: string, options: RestoreOptions): Promise<BackupInfo> {
+  return restoreLogWith(NO_HOOKS, file, options);
+}
+
+export async function restoreLogWith(hooks: RestoreHooks, file: string, options: RestoreOptions): Promise<BackupInfo> {
   using operation = beginOperation("the restore of a backup", options, ["log", "name", "clockSkewMs"]);
   const log = withMethods("log", options.log, ["open"]);
   const clockSkewMs = clockSkewOf(options);
   if (options.name !== undefined) assertPath("name", options.name);
   const loaded = await loadBackup(file, operation);
-  await restoreImage(options.name ?? loaded.info.log, loaded, { log, clockSkewMs, operation });
+  await hooks.check(file, loaded);
+  await restoreImage(options.name ?? loaded.info.log, loaded, { log, clockSkewMs, operation }, hooks);
   return loaded.info;
 }
 
@@ -57,14 +72,17 @@ export async function restoreImage(
   name: string,
   { info, image }: { readonly info: BackupInfo; readonly image: LogImage },
   { log, clockSkewMs, operation }: Destination,
+  hooks = NO_HOOKS,
 ): Promise<void> {
   const found = await replayLog(log, name, operation);
   const state = stateOf(found, info, clockSkewMs);
-  if (state === "restored") return;
+  if (state === "restored") return await hooks.beforeWrite();
   if (state !== "empty") throw notEmpty(name, state);
   const signature = signatureOf(info, clockSkewMs);
   const target = { place: found.place, recordBytesMax: log.recordBytesMax, clockSkewMs, signature };
-  await new Upload(name, restoreRecords(image, target), operation).run(log);
+  const records = restoreRecords(image, target);
+  await hooks.beforeWrite();
+  await new Upload(name, records, operation).run(log);
 }
 
 /**

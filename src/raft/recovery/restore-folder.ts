@@ -5,6 +5,7 @@ import { loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import { beginOperation, filePath, type ProgressOptions } from "../../log/backup/progress.js";
 import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-records.js";
+import { NO_HOOKS, type RestoreHooks } from "../../log/backup/restore.js";
 import { assertWholeSets, type PartialSetOptions } from "../../log/backup/sets.js";
 import { list } from "../../option-checks.js";
 import { assertPath } from "../../protocol/path.js";
@@ -57,7 +58,15 @@ export async function initRaftCluster(options: InitRaftOptions): Promise<Require
  * @throws RequestRefusedError with the reason `BACKUP_DAMAGED`, `BACKUP_INCOMPLETE`, `BACKUP_TOO_NEW`, `BACKUP_UNREADABLE` or `LOG_NOT_EMPTY`
  * @throws RaftMemberError, InvalidOptionError, InvalidPathError, WaitTimeoutError
  */
-export async function restoreRaftFolder(
+export function restoreRaftFolder(
+  files: string | readonly string[],
+  options: RestoreRaftOptions,
+): Promise<RestoredRaftFolder> {
+  return restoreRaftFolderWith(NO_HOOKS, files, options);
+}
+
+export async function restoreRaftFolderWith(
+  hooks: Pick<RestoreHooks, "check">,
   files: string | readonly string[],
   options: RestoreRaftOptions,
 ): Promise<RestoredRaftFolder> {
@@ -66,8 +75,11 @@ export async function restoreRaftFolder(
   const [settings, clockSkewMs] = [settingsOf(options), clockSkewOf(options)];
   if (options.name !== undefined) assertPath("name", options.name);
   const loaded = [];
-  for (const file of typeof files === "string" ? [files] : list("files", files))
-    loaded.push(await loadBackup(file, operation));
+  for (const file of typeof files === "string" ? [files] : list("files", files)) {
+    const backup = await loadBackup(file, operation);
+    await hooks.check(file, backup);
+    loaded.push(backup);
+  }
   if (options.name === undefined)
     assertWholeSets(
       loaded.map(({ info }) => info),
