@@ -1,9 +1,10 @@
 /** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
-import files, { rm, truncate } from "node:fs/promises";
-import { mkdtempSync, rmSync } from "node:fs";
+import files, { rm, truncate, writeFile } from "node:fs/promises";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { Client } from "pg";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMachine } from "xstate";
@@ -201,6 +202,19 @@ test("backup and restore include the backlog, and reject a damaged or missing on
     expect(await cli("doctor --schema queue")).toMatch(/3 waiting, 2 limited.* 3 in the backlog/);
   }
   expect(await cli(`restore ${file} --dir ${join(folder, "raft")}`, {})).toContain("which need PostgreSQL");
+  const text = gunzipSync(readFileSync(`${file}.backlog`)).toString();
+  for (const [changed, reason] of [
+    [text, "it is damaged, cut off or unpacked"],
+    [gzipSync(gzipSync(text)), "it is not the backup of a backlog"],
+    [gzipSync(text + text), "row 3 is damaged"],
+    [gzipSync(text.slice(0, -9)), "row 2 is damaged"],
+    [gzipSync(text.replace(/\n.*/, "")), "it has 1 rows, but was written with 2"],
+  ] as const) {
+    await writeFile(`${file}.backlog`, changed);
+    expect(await cli(`restore ${file} --schema requeued`)).toContain(`queue.backup.backlog cannot be used: ${reason}`);
+  }
+  await expect(sql("select from requeued.task_backlog")).rejects.toThrow("does not exist");
+  await writeFile(`${file}.backlog`, gzipSync(`\uFEFF${text.trimEnd().replaceAll("\n", "\r\n\r\n")}`));
   expect(await cli(`restore ${file} --schema requeued`)).toMatch(/^exit 0/);
   await using copy = await start({ name: "queue", schema: "requeued", tasks: { print: ({ input }) => input }, parts });
   expect(await Promise.all(["a", "b", "c"].map((id) => copy.tasks.result(id)))).toEqual(["a", "b", "c"]);

@@ -12,7 +12,7 @@ import { createGunzip, createGzip } from "node:zlib";
 import { syncFolder } from "../../log/backup/atomic-file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import type { LogImage } from "../../log/backup/image.js";
-import { textOf } from "../../mishaps.js";
+import { codeOf, textOf } from "../../mishaps.js";
 import { migrate } from "../../postgres/migrations.js";
 import { quotedSchema } from "../../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../../postgres/session.js";
@@ -25,9 +25,12 @@ interface Header {
   /** The checksum of the log's backup. */
   readonly backup: string;
   readonly flushed: number;
+  /** How many rows follow. The first files of this format lack it. */
+  readonly rows?: number;
 }
 
 const TABLES = ["task_backlog", "task_inbox"] as const;
+const ROW = new RegExp(`^(${TABLES.join("|")}) \\{[^{}]*\\}$`);
 const STATEMENT_TIMEOUT_MS = 600_000;
 const FETCHED_ROWS = 200;
 const INSERTED_BYTES = 1_048_576;
@@ -76,7 +79,9 @@ async function lockPosition(session: SqlSession, s: string, log: string): Promis
 }
 
 async function* linesOf(session: SqlSession, s: string, header: Header): AsyncIterable<string> {
-  yield `${JSON.stringify(header)}\n`;
+  const total = TABLES.map((table) => `(select count(*) from ${s}.${table})`).join(" + ");
+  const [count] = await queryJson<number>(session, `select (${total})::text as json`);
+  yield `${JSON.stringify({ ...header, rows: count })}\n`;
   for (const table of TABLES) {
     await session.query(`declare ${table} no scroll cursor for select to_json(t)::text as json from ${s}.${table} t`);
     for (;;) {
@@ -161,27 +166,48 @@ async function insertRows(session: SqlSession, s: string, lines: AsyncIterable<s
 /** Yields the header and then the rows. */
 async function* readLines(file: string, { checksum }: BackupInfo): AsyncGenerator<string, void> {
   const path = backlogFileOf(file);
-  const text = createGunzip().setEncoding("utf8");
-  // The loop gets the error.
-  pipeline(createReadStream(path), text).catch(() => {});
-  let [rest, isFirst] = ["", true];
+  let header: Header | undefined;
+  let count = 0;
   try {
-    for await (const chunk of text) {
-      const lines = (rest + String(chunk)).split("\n");
-      rest = lines.pop() ?? "";
-      if (isFirst && lines[0] !== undefined) checkHeader(JSON.parse(lines[0]) as Header, checksum);
-      isFirst &&= lines.length === 0;
-      yield* lines;
+    for await (const line of unpackLines(path)) {
+      if (header === undefined) header = parseHeader(line, checksum);
+      else if (ROW.test(line)) count += 1;
+      else throw new Error(`row ${count + 1} is damaged`);
+      yield line;
     }
-    if (isFirst) throw new Error("it is empty");
+    if (header === undefined) throw new Error("it is empty");
+    if (count !== (header.rows ?? count)) throw new Error(`it has ${count} rows, but was written with ${header.rows}`);
   } catch (error) {
-    throw new Error(`${path} cannot be used: ${textOf(error)}`, { cause: error });
+    const isGzipError = codeOf(error).startsWith("Z_");
+    const reason = isGzipError ? `it is damaged, cut off or unpacked (gzip: ${textOf(error)})` : textOf(error);
+    throw new Error(`${path} cannot be used: ${reason}`, { cause: error });
   }
 }
 
-function checkHeader({ format, backup }: Header, checksum: string): void {
-  if (format !== 1) throw new Error("a newer release has written it; update fractal-tree");
-  if (backup !== checksum) throw new Error("it belongs to another backup");
+/** Yields the lines that are not blank, whatever their line endings are. */
+async function* unpackLines(path: string): AsyncGenerator<string, void> {
+  const text = createGunzip().setEncoding("utf8");
+  // The loop gets the error.
+  pipeline(createReadStream(path), text).catch(() => {});
+  let rest = "";
+  for await (const chunk of text) {
+    const lines = (rest + String(chunk)).split(/[\r\n]/);
+    rest = lines.pop() ?? "";
+    yield* withoutBlanks(lines);
+  }
+  yield* withoutBlanks([rest]);
+}
+
+function withoutBlanks(lines: readonly string[]): readonly string[] {
+  return lines.map((line) => line.trim()).filter((line) => line !== "");
+}
+
+function parseHeader(line: string, checksum: string): Header {
+  if (!line.startsWith('{"format":')) throw new Error("it is not the backup of a backlog");
+  const header = JSON.parse(line) as Header;
+  if (header.format !== 1) throw new Error("a newer release has written it; update fractal-tree");
+  if (header.backup !== checksum) throw new Error("it belongs to another backup");
+  return header;
 }
 
 /** As `withSession`, which takes every error for one of PostgreSQL. Those of work given to `outside` stay as they are. */
