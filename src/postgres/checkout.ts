@@ -1,8 +1,8 @@
 /** Checks connections out of any pool so that no event of the database ends the process, and no silence lasts for ever. */
-import { whenAborted } from "../async/abort.js";
 import { StateManagerError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import type { SqlConnection, SqlPool, SqlSession } from "./session.js";
+import { within } from "./within.js";
 
 interface Emitter {
   on(event: string, listener: (subject: Emitter) => void): unknown;
@@ -82,27 +82,4 @@ export class Checkout implements SqlSession {
     this.connection.off("error", ignore);
     this.connection.release();
   }
-}
-
-/** Settles like `promise`, or rejects with the result of `giveUp` after `limitMs` or when the signal aborts. */
-function within<Value>(
-  promise: Promise<Value>,
-  limitMs: number,
-  signal: AbortSignal | undefined,
-  giveUp: () => Error,
-): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    let forgetSignal: (() => void) | undefined;
-    const stopWaiting = (): void => {
-      clearTimeout(timer);
-      forgetSignal?.();
-    };
-    const end = (): void => {
-      stopWaiting();
-      reject(giveUp());
-    };
-    const timer = setTimeout(end, limitMs).unref();
-    if (signal !== undefined) forgetSignal = whenAborted(signal, end);
-    promise.then(resolve, reject).then(stopWaiting, ignore);
-  });
 }

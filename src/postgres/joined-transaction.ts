@@ -7,14 +7,13 @@
  * JT3. The statements for one transaction run one at a time, in the order of the calls.
  */
 import { randomUUID } from "node:crypto";
-import { withDeadline } from "../async/deadline.js";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError, WrongStateError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
-import { realClock } from "../time/real-clock.js";
 import type { Database } from "./database.js";
 import { type DatabaseIdentity, IDENTITY } from "./identity.js";
 import type { Ledger } from "./migrations.js";
 import { queryJson, type SqlSession } from "./session.js";
+import { within } from "./within.js";
 
 export interface TransactionNeeds {
   /** By table, the privilege that the transaction's role must have. */
@@ -127,7 +126,7 @@ async function check(database: Database, session: SqlSession, needs: Transaction
     const rule = `of a role with usage on the schema ${database.schema} and ${needs.tables[table]} on its table ${table}`;
     throw rejection(rule, "got one of a role that lacks a privilege");
   }
-  if (!hasTables) await createTables(database, needs.ledger);
+  if (!hasTables) await withinMigration(database.include(needs.ledger));
   return marker;
 }
 
@@ -143,26 +142,20 @@ async function isSameDatabase(database: Database, other: DatabaseIdentity, hasTa
     own?.server === other.server && own.database === other.database;
   if (isSame(database.identity)) return true;
   try {
-    return isSame(await within(IDENTIFY_MS, database.identify()));
+    return isSame(await within(database.identify(), IDENTIFY_MS, undefined, notIdentified));
   } catch (error) {
     if (!(error instanceof WaitTimeoutError)) throw error;
     if (hasTables) return (database.identity ?? other).database === other.database;
-    return isSame(await within(MIGRATE_MS, database.identify()).catch(withoutConnection));
+    return isSame(await withinMigration(database.identify()));
   }
 }
 
-function createTables(database: Database, ledger: Ledger): Promise<void> {
-  return within(MIGRATE_MS, database.include(ledger)).catch(withoutConnection);
+function notIdentified(): Error {
+  return new WaitTimeoutError("a connection to PostgreSQL", IDENTIFY_MS);
 }
 
-function withoutConnection(error: unknown): never {
-  if (!(error instanceof WaitTimeoutError)) throw error;
-  throw new StateManagerError(
-    `the tables for the option transaction could not be created within ${MIGRATE_MS} ms`,
-    'check that the pool has a free connection, or run "fractal-tree migrate" once',
-  );
-}
-
-function within<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
-  return withDeadline({ timeoutMs }, { clock: realClock, what: "a connection to PostgreSQL" }, () => work);
+function withinMigration<Result>(work: Promise<Result>): Promise<Result> {
+  const problem = `the tables for the option transaction could not be created within ${MIGRATE_MS} ms`;
+  const remedy = 'check that the pool has a free connection, or run "fractal-tree migrate" once';
+  return within(work, MIGRATE_MS, undefined, () => new StateManagerError(problem, remedy));
 }

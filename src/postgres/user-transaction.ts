@@ -10,6 +10,7 @@ import { codeOf, propertyOf } from "../mishaps.js";
 import type { Checkout } from "./checkout.js";
 import type { Database } from "./database.js";
 import type { SqlSession } from "./session.js";
+import { within } from "./within.js";
 
 export interface UserTransaction {
   /** The limit for `userWrites`, in milliseconds. */
@@ -64,22 +65,13 @@ async function attempt(session: Checkout, transaction: UserTransaction, silenceM
      set local lock_timeout = ${Math.min(timeoutMs + 500, silenceMs)}; show role`,
   );
   const role = propertyOf([results].flat().at(-1)?.rows[0], "role");
-  await withinTime(userWrites(session.connection), timeoutMs);
+  const timedOut = (): Error => new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs);
+  await within(userWrites(session.connection), timeoutMs, undefined, timedOut);
   // The writes may have switched to a tenant's role, which has no privileges on the library's tables.
   if (typeof role === "string") await session.query("select set_config('role', $1, false)", [role]);
   const isWritten = await ownWrite(session).catch(falseIfLocked);
   await session.query(isWritten ? "commit" : "rollback");
   return { type: isWritten ? "committed" : "conflict" } as const;
-}
-
-function withinTime(writing: Promise<void>, timeoutMs: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => reject(new WaitTimeoutError("the end of your writes (writeTimeoutMs)", timeoutMs)),
-      timeoutMs,
-    );
-    writing.finally(() => clearTimeout(timer)).then(resolve, reject);
-  });
 }
 
 /** Another writer has held the library's row for the whole time, which is no fault of the application's writes. */
