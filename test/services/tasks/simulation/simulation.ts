@@ -1,32 +1,16 @@
 /** Boards, for `npm run simulate -- --tasks`. */
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
-import { hunt, ROOT, type Simulator } from "../../../simulation/mutations/hunt.js";
-import type { Simulation } from "../../../simulation/simulations.js";
+import { compiledSimulation } from "../../../simulation/compiled-simulation.js";
 import { BoardRun } from "./board-run.js";
 import { BOARD_MUTATIONS } from "./mutations.js";
 
-const WORKER = "test/services/tasks/simulation/seed-worker";
-const COMPILING = "--ignoreConfig --noCheck --module nodenext --target es2023".split(" ");
-
-const simulator: Simulator = {
-  copied: ["test/log/simulation", "test/linearizability", "test/services"],
-  program: `${WORKER}.js`,
-  prepare: async (cwd) =>
-    void (await promisify(execFile)(`${ROOT}/node_modules/.bin/tsc`, [...COMPILING, `${WORKER}.ts`], { cwd })),
-  isGood: async (seed) => (await BOARDS.tell(seed, 0)).isGood,
-};
-
-export const BOARDS: Simulation = {
+export const BOARDS = compiledSimulation({
   what: "boards whose tasks are created, claimed, failed and cancelled",
-  program: new URL("seed-worker.ts", import.meta.url),
-  compiled: `${WORKER}.js`,
+  folder: "test/services/tasks/simulation",
+  copied: ["test/log/simulation", "test/linearizability", "test/services"],
   mutations: BOARD_MUTATIONS,
-  runMutation: (mutation, options) => hunt(simulator, mutation, options),
-  tell: async (seed) => {
+  unit: "operations",
+  replay: async (seed) => {
     const run = new BoardRun(seed);
-    const { broken, calls } = await run.run();
-    const verdict = `seed ${seed}, ${calls} operations: ${broken[0]?.what ?? "broke nothing"}`;
-    return { isGood: broken.length === 0, text: [...run.journal, verdict].join("\n") };
+    return { ...(await run.run()), journal: run.journal };
   },
-};
+});
