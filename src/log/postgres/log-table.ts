@@ -9,12 +9,17 @@ export interface Position {
 }
 
 /** A log without any record has `first` 1 and `last` 0. */
-export interface Page {
+interface Head {
   readonly first: number;
   readonly last: number;
   /** The stamp that the reader's latest record has now; null if that record is gone. */
   readonly stamp: string | null;
-  readonly records: readonly (readonly [sequence: number, stamp: string, base64: string])[];
+}
+
+type StoredRecord = readonly [sequence: number, stamp: string, hex: string];
+
+export interface Page extends Head {
+  readonly records: readonly StoredRecord[];
 }
 
 const PAGE_RECORDS_MAX = 1_000;
@@ -57,23 +62,31 @@ export class LogTable {
     return before as Position;
   }
 
-  /** Reads the records after a sequence, up to a bound in bytes. */
+  /**
+   * Reads the records after a sequence, up to a bound in bytes. Each is a row, in hex: to escape and aggregate them as
+   * JSON costs the server five times as much.
+   */
   async read(after: number): Promise<Page> {
     const s = this.#database.schema;
-    const [page] = await this.#run<Page>(
-      `select json_build_object('first', coalesce(first, 1), 'last', coalesce(last, 0),
-         'stamp', case when last = $2 then stamp
-           when first <= $2 then (select stamp from ${s}.log_records where log = $1 and sequence = $2) end,
-         'records', case when last = $2 then '[]' else (
-           select coalesce(json_agg(json_build_array(sequence, stamp, encode(record, 'base64')) order by sequence), '[]')
-           from (select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
-                 from ${s}.log_records where log = $1 and sequence > greatest($2, first - 1)
-                   and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
-           where bytes_before < ${PAGE_BYTES}) end)::text as json, ${REQUIRE_PRIMARY}
-       from (select) as always left join ${s}.logs on name = $1`,
+    const rows = await this.#run<Head | StoredRecord>(
+      `with head as (
+         select coalesce(first, 1) as first, coalesce(last, 0) as last, stamp
+         from (select) as always left join ${s}.logs on name = $1)
+       select json_build_object('first', first, 'last', last, 'stamp', case when last = $2 then stamp
+           when first <= $2 then (select stamp from ${s}.log_records where log = $1 and sequence = $2) end)::text as json,
+         ${REQUIRE_PRIMARY}
+       from head
+       union all
+       select concat('[', sequence, ',', to_json(r.stamp), ',"', encode(record, 'hex'), '"]'), null
+       from head, lateral (
+         select *, sum(length(record)) over (order by sequence) - length(record) as bytes_before
+         from ${s}.log_records where last <> $2 and log = $1 and sequence > greatest($2, first - 1)
+           and sequence <= greatest($2, first - 1) + ${PAGE_RECORDS_MAX}) as r
+       where bytes_before < ${PAGE_BYTES}`,
       [after],
     );
-    return page as Page;
+    const records = rows.filter(isRecord).toSorted(([one], [other]) => one - other);
+    return { ...(rows.find((row) => !isRecord(row)) as Head), records };
   }
 
   /** Hides the records before a sequence, unless the log no longer has the record at `read`. `prune` deletes them. */
@@ -109,4 +122,8 @@ export class LogTable {
   #run<Row>(statement: string, values: readonly unknown[]): Promise<Row[]> {
     return this.#database.heartbeat(statement, [this.#name, ...values]);
   }
+}
+
+function isRecord(row: Head | StoredRecord): row is StoredRecord {
+  return Array.isArray(row);
 }

@@ -151,8 +151,8 @@ export class OpenPostgresLog implements OpenLog {
     if (this.#outage?.hasFailedWrites === false) this.#outage = null;
     if (!this.#mayDeliver || !this.#isStillStored(page)) return;
     if (this.#position === START && page.first > 1) this.#options.reader.shortened?.();
-    for (const [sequence, stamp, base64] of page.records) {
-      this.#deliver(Buffer.from(base64, "base64"), { sequence, stamp });
+    for (const [sequence, stamp, hex] of page.records) {
+      this.#deliver(Buffer.from(hex, "hex"), { sequence, stamp });
     }
     if (page.records.length > 0 && this.#position.sequence < page.last) this.#isBehind = true;
     else if (!this.#isCaughtUp && this.#mayDeliver) this.#catchUp();
