@@ -224,6 +224,73 @@ describe("the idle shards of several kinds", () => {
   });
 });
 
+describe("shards that are claimed together", () => {
+  const SHARDS = [0, 1, 2, 3];
+
+  /** Another host holds the shards of a new kind. */
+  async function heldElsewhere(name: string) {
+    const former = await open(name);
+    const held = await Promise.all(SHARDS.map((shard) => former.claim(shard)));
+    const { pool, statements } = countedPool(connectionString);
+    const kind = await open(name, { pool });
+    statements.length = 0;
+    return { held, kind, statements };
+  }
+
+  it("share one statement for their claims and one for their wake times", async () => {
+    const { held, kind, statements } = await heldElsewhere("together");
+    const sleepers = (shard: number) => [3, 1, 2].map((wakeAtMs) => actor(`${shard}\0${wakeAtMs}`, { wakeAtMs }));
+    for (const each of held)
+      await each.commit({ actors: sleepers(each.shard), counters: new Map([["sent", each.shard + 1]]) });
+    const shards = await Promise.all(SHARDS.map((shard) => kind.claim(shard)));
+    expect(shards.map(({ counters }) => counters.get("sent"))).toEqual([1, 2, 3, 4]);
+    expect(statements.splice(0)).toHaveLength(1);
+    const queries = [
+      { untilMs: 9, limit: 1 },
+      { untilMs: 2, limit: 9 },
+      { untilMs: 9, limit: 9, after: { id: "2\u00002", wakeAtMs: 2 } },
+      { untilMs: 0, limit: 9 },
+    ] as const;
+    const pages = await Promise.all(queries.map(async (query, place) => (await shards[place]?.wakeTimes(query)) ?? []));
+    expect(pages.map((page) => page.map(({ id }) => id.replace("\0", "/")))).toEqual([
+      ["0/1"],
+      ["1/1", "1/2"],
+      ["2/3"],
+      [],
+    ]);
+    expect(statements).toHaveLength(1);
+    expect(await Promise.all(held.map((each) => each.commit({})))).toEqual(SHARDS.map(() => FENCED));
+  });
+
+  it("do not wait for the one that has a commit in flight", async () => {
+    const { held, kind } = await heldElsewhere("busy");
+    const unblock = await blockCommits();
+    const committing = held[0]?.commit({ actors: [actor("a")], counters: new Map([["sent", 7]]) });
+    await untilWaiting(1);
+    const [busy, ...others] = SHARDS.map((shard) => kind.claim(shard));
+    await Promise.all(others);
+    await untilWaiting(2);
+    await unblock();
+    expect([await committing, (await busy)?.counters.get("sent")]).toEqual([COMMITTED, 7]);
+  });
+
+  it("leave a shard to its owner if its claim is aborted before it is sent", async () => {
+    const { held, kind } = await heldElsewhere("withdrawn");
+    const unwanted = new AbortController();
+    const claims = SHARDS.map((shard) => kind.claim(shard, shard === 1 ? { signal: unwanted.signal } : {}));
+    unwanted.abort();
+    const outcomes = await Promise.allSettled(claims);
+    expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "fulfilled", "fulfilled"]);
+    expect(await Promise.all(held.map((each) => each.commit({})))).toEqual([FENCED, COMMITTED, FENCED, FENCED]);
+  });
+
+  it("get different tokens if they are the same shard", async () => {
+    const { kind } = await heldElsewhere("twice");
+    const [first, second] = await Promise.all([kind.claim(0), kind.claim(0)]);
+    expect(second.token).toBeGreaterThan(first.token);
+  });
+});
+
 describe("the schema", () => {
   it("is shared with workflows, and is created only by migrate() if autoMigrate is off", async () => {
     await using runs = postgresState({ connectionString, schema: "shared" });

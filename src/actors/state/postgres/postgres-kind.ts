@@ -1,7 +1,6 @@
 /** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
 import { withDeadline } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
-import { GENERATION } from "../../../postgres/generation.js";
 import { GroupCommit } from "../../../postgres/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
 import { assertShard } from "../names.js";
@@ -21,12 +20,12 @@ import type {
 } from "../state.js";
 import { writeGroup } from "./commit-group.js";
 import { ACTOR_COLUMNS, actorOf, type ActorRow, SUMMARY_COLUMNS, summaryOf, type SummaryRow } from "./encoding.js";
-import { type ClaimRow, type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
+import { type KindConnection, PostgresShard, type QueuedCommit } from "./postgres-shard.js";
 import type { Announcement } from "./presence.js";
 import { count, deadLetters, page } from "./queries.js";
 import { readGroup } from "./read-group.js";
-import { LEDGER } from "./schema.js";
 import type { ShardChecks } from "./shard-checks.js";
+import { ShardClaims } from "./shard-claims.js";
 import type { Statements } from "./statements.js";
 
 export interface PostgresKindOptions {
@@ -57,6 +56,7 @@ export class PostgresKind implements KindStore {
   readonly isCentral = true;
   readonly valueBytesMax = 16_000_000;
   readonly #options: PostgresKindOptions;
+  readonly #claiming: ShardClaims;
   readonly #latest = new Map<number, PostgresShard>();
   /** That of the latest claim. */
   #connection: KindConnection | undefined;
@@ -66,16 +66,16 @@ export class PostgresKind implements KindStore {
     this.shards = options.shards;
     this.identity = options.identity;
     this.#options = options;
+    this.#claiming = new ShardClaims(options.sql, options.kind, options.lanes);
   }
 
   async claim(shard: number, options: StateWaitOptions = {}): Promise<ShardStore> {
     assertShard(shard, this.shards);
     const { sql, kind, clock } = this.#options;
-    const statement = `select json_build_array(${GENERATION}, ${sql.schema}.actors_claim($1, $2, $3)::json)::text as json`;
-    const rows = await withDeadline(options, { clock, what: `the claim of shard ${shard} of ${kind}` }, (deadline) =>
-      sql.rows(statement, [kind, shard, LEDGER.migrations.length], () => deadline.signal.throwIfAborted()),
+    const what = `the claim of shard ${shard} of ${kind}`;
+    const [generation, row] = await withDeadline(options, { clock, what }, (deadline) =>
+      this.#claiming.claim(shard, () => deadline.signal.throwIfAborted()),
     );
-    const [[generation, row]] = rows as [[string, ClaimRow | null]];
     if (row === null)
       throw new StateManagerError(`the actors in the schema ${sql.schema} have a newer format`, "update fractal-tree");
     if (this.#connection?.generation !== generation) this.#connection = this.#connect(generation);

@@ -132,13 +132,9 @@ export class PostgresShard implements ShardStore {
     after = { wakeAtMs: -Infinity, id: "" },
     limit,
   }: WakeQuery): Promise<readonly WakeTime[]> {
-    const { sql, kind } = this.#connection;
-    const rows = await sql.rows<readonly [string, number]>(
-      `select json_build_array(id, wake_at_ms)::text as json from ${sql.schema}.actors
-       where kind = $1 and shard = $2 and wake_at_ms <= $3 and (wake_at_ms, id) > ($4, $5)
-       order by wake_at_ms, id limit $6`,
-      [kind, this.shard, toTime(Math.floor(untilMs)), toTime(after.wakeAtMs), toText(after.id), toLimit(limit)],
-    );
+    const { checks, kind } = this.#connection;
+    const range = { untilMs: toTime(Math.floor(untilMs)), afterMs: toTime(after.wakeAtMs), afterId: after.id };
+    const rows = await checks.wakePage({ kind, shard: this.shard, ...range, limit });
     return rows.map(([id, wakeAtMs]) => ({ id: fromText(id), wakeAtMs }));
   }
 

@@ -1,9 +1,9 @@
 /**
- * The questions that idle shards ask, within one generation of the server. Their timers fire together, so those of all
- * kinds share a statement, and an idle host needs no more connections for more kinds or shards.
+ * The questions that idle and newly claimed shards ask, within one generation of the server. They ask at the same time,
+ * so those of all kinds share a statement, and a host needs no more connections for more kinds or shards.
  */
 import { GroupCommit } from "../../../postgres/group-commit.js";
-import { toJsonList } from "./encoding.js";
+import { toJsonList, toLimit } from "./encoding.js";
 import { PostReader } from "./post-reader.js";
 import type { Statements } from "./statements.js";
 
@@ -21,8 +21,20 @@ export interface ExpiryQuery {
   readonly now: number;
 }
 
+export interface WakePageQuery {
+  readonly kind: string;
+  readonly shard: number;
+  readonly untilMs: number;
+  readonly afterMs: number;
+  readonly afterId: string;
+  readonly limit: number;
+}
+
+export type WakePage = readonly (readonly [id: string, wakeAtMs: number])[];
+
 /** Of one statement. */
 const SHARDS_MAX = 1_000;
+const WAKE_TIMES_MAX = 16_384;
 
 export class ShardChecks {
   /** The statements of this generation. */
@@ -30,6 +42,7 @@ export class ShardChecks {
   readonly posts: PostReader;
   readonly #tokens: GroupCommit<TokenQuery, Tokens>;
   readonly #expiries: GroupCommit<ExpiryQuery, boolean>;
+  readonly #wakePages: GroupCommit<WakePageQuery, WakePage>;
 
   constructor(sql: Statements, lanes: number) {
     this.sql = sql;
@@ -44,6 +57,11 @@ export class ShardChecks {
       shareOf: () => 1 / SHARDS_MAX,
       write: (group) => this.#readExpiries(group),
     });
+    this.#wakePages = new GroupCommit({
+      lanes,
+      shareOf: ({ limit }) => limit / WAKE_TIMES_MAX,
+      write: (group) => this.#readWakePages(group),
+    });
   }
 
   /** Reads the current tokens of these shards. */
@@ -54,6 +72,11 @@ export class ShardChecks {
   /** Whether the claim holds and nothing in its shard has expired, so that `actors_expire` would do nothing. */
   hasNothingToExpire(query: ExpiryQuery): Promise<boolean> {
     return this.#expiries.add(query);
+  }
+
+  /** Reads the next wake times of a shard, in their order. */
+  wakePage(query: WakePageQuery): Promise<WakePage> {
+    return this.#wakePages.add(query);
   }
 
   #readTokens(group: readonly TokenQuery[]): Promise<readonly Tokens[]> {
@@ -73,6 +96,20 @@ export class ShardChecks {
       `(select token ${of("actor_shards")}) is not distinct from q.token
        and (least(${earliest.join(", ")}) <= q.now) is not true`,
     );
+  }
+
+  /** The limit is one constant for all, so that the planner knows how few rows it needs from the index. */
+  async #readWakePages(group: readonly WakePageQuery[]): Promise<readonly WakePage[]> {
+    const limit = toLimit(Math.max(...group.map((query) => query.limit)));
+    const pages = await this.#answerEach<WakePage>(
+      group,
+      'kind text, shard integer, "untilMs" bigint, "afterMs" bigint, "afterId" text',
+      `array_to_json(array(select json_build_array(id, wake_at_ms) from ${this.sql.schema}.actors
+         where kind = q.kind and shard = q.shard and wake_at_ms <= q."untilMs"
+           and (wake_at_ms, id) > (q."afterMs", q."afterId")
+         order by wake_at_ms, id limit ${limit ?? "all"}))`,
+    );
+    return pages.map((page, place) => page.slice(0, group[place]?.limit));
   }
 
   /** Evaluates `answer` for each query, whose fields are the `columns` of the row `q`. */
