@@ -23,7 +23,7 @@ import {
 } from "../option-checks.js";
 import type { SqlPool } from "../postgres/session.js";
 import { assertToken } from "../protocol/path.js";
-import { BACKLOG_OPTIONS, type BacklogOptions } from "../services/backlog/postgres-backlog.js";
+import { BACKLOG_OPTIONS, type BacklogOptions } from "../services/backlog/backlog-options.js";
 import type { HostingOptions } from "../services/host/hosting-options.js";
 import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
 import type { WorkOptions } from "../services/tasks/task-options.js";

@@ -1,5 +1,4 @@
 /** Opens the transport and the storage of an application, for each of the five set-ups. */
-import { logActors } from "../actors/state/log/log-actors.js";
 import { memoryLog } from "../log/memory-log.js";
 import { memoryTransport } from "../transport/memory.js";
 import type { AppStorage } from "./app-storage.js";
@@ -28,6 +27,7 @@ export async function openStorage(
   if (address.kind === "memory")
     return { transport, log: memoryLog({ clock }), actors: undefined, workflows: undefined };
   const { raftLog } = await import("../raft/raft-log.js");
+  const { logActors } = await import("../actors/state/log/log-actors.js");
   const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
   const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS, onWarning }));
   await log.ready({ signal });

@@ -2,24 +2,13 @@
 import type { BacklogLimits } from "../../../machines/tasks/backlog/contract.js";
 import { knownOptions, positiveInteger } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
+import { BACKLOG_OPTIONS, type BacklogOptions } from "./backlog-options.js";
 import { PostgresInbox } from "./postgres-inbox.js";
 import { BACKLOG_LEDGER } from "./postgres-schema.js";
 import { PostgresTable } from "./postgres-table.js";
 import { type TaskBacklog, withParts } from "../host/backlog/table.js";
 
-/** How much of the task queue the root keeps in memory. */
-export interface BacklogOptions {
-  /** How many waiting tasks of one type, priority and `needs` the root keeps; at times twice as many. @default 1_000 */
-  readonly windowSize?: number;
-  /** The same limit for their inputs, in bytes. @default 4_194_304 */
-  readonly windowBytes?: number;
-  /** How many combinations of `fairKey` and limits of one type take turns. Further ones wait in order. @default 10_000 */
-  readonly keysMax?: number;
-}
-
 export interface PostgresBacklogOptions extends DatabaseOptions, BacklogOptions {}
-
-export const BACKLOG_OPTIONS = ["windowSize", "windowBytes", "keysMax"];
 
 /**
  * Keeps the tasks that do not fit into the root's memory in PostgreSQL 12 or newer, through the `pg` package. Give it to
