@@ -142,7 +142,7 @@ afterAll(async () => {
 
 describe("the tarball", () => {
   it("holds the built code, the docs and the examples, and nothing else", () => {
-    const code = /^dist\/(?:dashboard\/|.*\.(?:js|d\.ts)$)|^examples\/|^package\.json$/;
+    const code = /^dist\/(?:dashboard\/|.*\.(?:js|d\.ts)$|.*\/package\.json$)|^examples\/|^package\.json$/;
     const texts = /^(?:docs\/.*\.(?:md|svg|png|schema\.json)|test\/scenarios\/.*\.txt|[A-Z]+\.md|LICENSE)$/;
     const strangers = packed.filter((path) => !code.test(path) && !texts.test(path));
     expect(strangers).toEqual([]);
