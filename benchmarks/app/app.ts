@@ -89,7 +89,7 @@ export const app: Bench = {
     "The transports are compared with 250 calls in flight in all, and a task's caller waits for its result. All replicas share the machine's cores, so more replicas add cost and no capacity.",
     "In the deploy, each of three replicas makes 100 events, 50 tasks and 5 workflow runs a second. A wait lasts until the event's answer, the task's result or the run's end.",
     "After a kill, events have resumed when the slowest event is answered. New tasks have resumed when tasks complete again; one that was given to the dead replica waits for its lease, as an interrupted task does. A stall lasts 5 s.",
-    "The idle rows are those of the most expensive of three replicas with three actor kinds. pg_stat_statements counts the statements, NOTIFY included.",
+    "The idle rows are those of the most expensive of three replicas with three actor kinds. They are measured for 20 s, from 35 s after the start: until then V8 still collects the garbage of the start. pg_stat_statements counts the statements, NOTIFY included. Bare pg is a process that only sends 17 empty statements a second.",
   ],
   stage: stageParts,
 };
