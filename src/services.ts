@@ -76,7 +76,7 @@ export type { ClaimedTask, FailTaskOptions, RunningTask } from "./services/tasks
 export type { TypedEntry, TypedStore, TypedVersion } from "./services/store/typed-store.js";
 export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
-export type { ListOptions, TaskListOptions, TaskSelection } from "./services/tasks/task-lists.js";
+export type { ListOptions, QueueListOptions, TaskListOptions, TaskSelection } from "./services/tasks/task-lists.js";
 export type { TrailOptions } from "./services/tasks/task-trail.js";
 export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
 export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";

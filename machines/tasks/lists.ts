@@ -57,8 +57,9 @@ export function firstOfEachGroup(queues: readonly QueueCount[]): Map<string, Que
 }
 
 /** First those that nobody can run, then the longest. */
-export function listQueues(board: Board, request: PageWish, queues = countQueues(board)): TaskAnswer {
-  const sorted = queues.toSorted(
+export function listQueues(board: Board, request: RequestOf<"queue.list">, queues = countQueues(board)): TaskAnswer {
+  const listed = queues.filter(({ waiting, limited }) => waiting > 0 || (limited > 0 && request.includeLimited));
+  const sorted = listed.toSorted(
     (one, other) =>
       Number(other.isUnrunnable) - Number(one.isUnrunnable) ||
       other.waiting - one.waiting ||

@@ -37,7 +37,7 @@ export const TASK_READINGS = {
   }),
 
   queues: reading(WINDOW, async ({ endpoint }, wanted) => {
-    const window = await readWindow(wanted, (range) => tasks(endpoint).queues(range));
+    const window = await readWindow(wanted, (range) => tasks(endpoint).queues({ ...range, includeLimited: true }));
     return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
   }),
 

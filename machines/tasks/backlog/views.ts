@@ -5,7 +5,7 @@ import { describeTask } from "../explaining.js";
 import { matching } from "../filters.js";
 import { countQueues, firstOfEachGroup, listQueues, listTasks } from "../lists.js";
 import { findObstacle } from "../obstacles.js";
-import type { PageWish, RequestOf, TaskAnswer } from "../requests.js";
+import type { RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toTask } from "../rows.js";
 import { type LaneRead, NO_CREATOR, type PageRead, type StoredRow } from "./contract.js";
 import { allLanes, blockingLimitOf, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
@@ -106,7 +106,7 @@ export function headReadsOf(board: Board): readonly LaneRead[] {
   return Array.from(firsts.values(), ({ number, after }) => ({ lane: number, after, limit: 1 })).slice(0, HEADS_MAX);
 }
 
-export function queuesWithBacklog(board: Board, request: PageWish): TaskAnswer {
+export function queuesWithBacklog(board: Board, request: RequestOf<"queue.list">): TaskAnswer {
   const queues = countQueues(board);
   const byGroup = firstOfEachGroup(queues);
   for (const head of board.loaded?.heads ?? []) {
@@ -122,6 +122,5 @@ export function queuesWithBacklog(board: Board, request: PageWish): TaskAnswer {
     const [queue, state] = [byGroup.get(groupOf(lane.type, lane.terms)), stateOf(board, lane)];
     if (queue !== undefined && state !== "delayed") queue[state] += lane.count;
   }
-  const filled = queues.filter(({ waiting, limited }) => waiting + limited > 0);
-  return listQueues(board, request, filled);
+  return listQueues(board, request, queues);
 }

@@ -15,7 +15,7 @@ import type { SqlSession } from "../../postgres/session.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { OpenBlocker } from "./task-blockers.js";
 import type { DeclaredTask, DeclaredTaskOptions } from "./task-definition.js";
-import type { BulkOptions, ListOptions, TaskListOptions, TaskSelection } from "./task-lists.js";
+import type { BulkOptions, ListOptions, QueueListOptions, TaskListOptions, TaskSelection } from "./task-lists.js";
 import type { TaskOptions, WorkOptions } from "./task-options.js";
 import type { TrailOptions } from "./task-trail.js";
 import type { Witness, WitnessOptions, WitnessSink } from "./task-witness.js";
@@ -181,8 +181,8 @@ export interface Tasks {
   values(id: string, wait?: HostWaitOptions): Promise<{ readonly input: unknown; readonly result: unknown }>;
   /** Lists tasks in order of creation. With a `state` that has ended, the order is that of their ends. Tasks in a backlog count as the newest. */
   list(options?: TaskListOptions, wait?: HostWaitOptions): Promise<readonly TaskSummary[]>;
-  /** Counts the waiting and the limited tasks by type and needs: first those that no worker can run, then the longest queues. */
-  queues(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;
+  /** Counts the waiting tasks by type and needs: first those that no worker can run, then the longest queues. */
+  queues(options?: QueueListOptions, wait?: HostWaitOptions): Promise<readonly TaskQueue[]>;
   /** Lists the blockers that workers have reported and that are still open, oldest first. */
   blockers(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly OpenBlocker[]>;
   /** Lists the registered workers, with their capabilities and load. */

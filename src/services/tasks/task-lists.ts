@@ -1,10 +1,10 @@
 /** Lists, read a page at a time, and bulk operations, decided a record at a time. */
-import type { TaskSummary } from "../../../machines/tasks/descriptions.js";
+import type { TaskQueue, TaskSummary } from "../../../machines/tasks/descriptions.js";
 import type { Page, PageWish, RequestOf, SweepRest, TaskFilter } from "../../../machines/tasks/requests.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
-import { callable, oneOf, positiveInteger } from "../../option-checks.js";
+import { callable, flag, oneOf, positiveInteger } from "../../option-checks.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { AnswerTo } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -35,6 +35,11 @@ export interface TaskListOptions extends ListOptions, TaskSelection {
   readonly order?: "oldest" | "newest" | undefined;
 }
 
+export interface QueueListOptions extends ListOptions {
+  /** Also lists the queues whose tasks are all `limited`, with `waiting: 0`. @default false */
+  readonly includeLimited?: boolean;
+}
+
 /** Options of `cancelMany` and `redriveMany`. */
 export interface BulkOptions {
   /** Called after each batch. `total` counts the matches at the start; fewer are handled if some end meanwhile. */
@@ -62,6 +67,19 @@ export async function listTasks(
   const filter = toFilter(options);
   return await collect(board, { offset, limit }, within, (page, until) =>
     board.ask<"task.listed">({ type, ...filter, ...page }, until),
+  );
+}
+
+export async function listQueues(
+  board: RemoteBoard,
+  options: QueueListOptions,
+  wait: HostWaitOptions | undefined,
+): Promise<readonly TaskQueue[]> {
+  const within = waitIn(options, ["includeLimited", "offset", "limit"], wait);
+  const { includeLimited = false, offset = 0, limit = 100 } = options;
+  const which = flag("includeLimited", includeLimited) && ({ includeLimited: true } as const);
+  return await collect(board, { offset, limit }, within, (page, until) =>
+    board.ask<"queue.listed">({ type: "queue.list", ...which, ...page }, until),
   );
 }
 

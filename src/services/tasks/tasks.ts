@@ -32,7 +32,9 @@ import {
   type BulkOptions,
   collect,
   type ListOptions,
+  listQueues,
   listTasks,
+  type QueueListOptions,
   SELECTION,
   sweep,
   type TaskListOptions,
@@ -247,10 +249,8 @@ class TasksOfNode implements Tasks {
     return listTasks(this.#board, options, wait);
   }
 
-  queues(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly TaskQueue[]> {
-    return collect(this.#board, options, wait, (page, until) =>
-      this.#board.ask<"queue.listed">({ type: "queue.list", ...page }, until),
-    );
+  queues(options: QueueListOptions = {}, wait?: HostWaitOptions): Promise<readonly TaskQueue[]> {
+    return listQueues(this.#board, options, wait);
   }
 
   async blockers(options: ListOptions = {}, wait?: HostWaitOptions): Promise<readonly OpenBlocker[]> {

@@ -90,7 +90,8 @@ export function queueConformance(start: StartQueue): void {
     )[0]?.result;
     const raised = await createMany(app, rated("mail", 50), 3);
     const last = (await createMany(app, { type: "print", limit: { key: "one", max: 1 } })).at(-1);
-    expect(await app.tasks.queues()).toMatchObject([
+    expect(await app.tasks.queues()).toMatchObject([{ type: "print", waiting: 1 }]);
+    expect(await app.tasks.queues({ includeLimited: true })).toMatchObject([
       { type: "print", waiting: 1, limited: MANY - 1, isUnrunnable: true },
       { type: "mail", waiting: 0, limited: MANY + 2, isUnrunnable: false },
     ]);
@@ -100,7 +101,9 @@ export function queueConformance(start: StartQueue): void {
       { found: `${MANY + 2} tasks wait behind an old rate limit` },
     ]);
     await createMany(app, rated("fax", 50), 3);
-    expect(await app.tasks.queues({ offset: 1, limit: 1 })).toMatchObject([{ type: "fax", waiting: 0, limited: 3 }]);
+    expect(await app.tasks.queues({ includeLimited: true, offset: 1, limit: 1 })).toMatchObject([
+      { type: "fax", waiting: 0, limited: 3 },
+    ]);
   });
 
   it("cancels, resolves, redrives and claims single tasks", async () => {
