@@ -29,6 +29,8 @@ export interface HostReport {
   /** False while the host drains or has failed: it is to get no shards. */
   readonly isEligible: boolean;
   readonly claims: readonly ShardClaim[];
+  /** Claims that the host has given up, and that no later claim is known to have followed. Older roots drop them. */
+  readonly released?: readonly ShardClaim[];
   readonly floors: readonly VersionFloor[];
 }
 

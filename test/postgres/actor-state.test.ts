@@ -52,6 +52,21 @@ const SERIALIZABLE = "-c default_transaction_isolation=serializable";
 describe("postgresActors", () => {
   conformsToActorState(() => postgresActors({ connectionString }));
 
+  it("returns a claim whose signal aborts after its statement was sent", async () => {
+    const kind = await open("late");
+    const before = await kind.claim(0);
+    const unblock = await blockCommits();
+    const commit = before.commit({ actors: [actor("a")] });
+    await untilWaiting(1);
+    const unwanted = new AbortController();
+    const claiming = kind.claim(0, { signal: unwanted.signal });
+    await untilWaiting(2);
+    unwanted.abort();
+    await unblock();
+    await commit;
+    expect((await claiming).token).toBeGreaterThan(before.token);
+  });
+
   it("prepares the history only with its table, and with privileges on it", async () => {
     const options = { schema: "audit", autoMigrate: false };
     await open("order", { schema: "audit" });

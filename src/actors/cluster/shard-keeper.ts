@@ -8,6 +8,7 @@
  * AK3. A shard is released only to an eligible host. The last host keeps its shards until it stops.
  * AK4. A claim in a database is confirmed once per lease. Another host may claim a shard and give it up unseen, and an
  *      idle owner would then never learn of the timers and messages that the other host stored.
+ * AK5. A host reports the claims in a database that it has given up, and an owner with an earlier claim confirms it at once.
  */
 import {
   type HostEntry,
@@ -25,6 +26,7 @@ import type { Shard, ShardEnd } from "../shard/ports.js";
 import type { KindStore, ShardStore } from "../state/state.js";
 import { recordDeparture } from "./departures.js";
 import { Membership } from "./membership.js";
+import { ReleasedClaims } from "./released-claims.js";
 import { ShardSlot } from "./shard-slot.js";
 import { StorageMonitor } from "./storage-monitor.js";
 
@@ -60,6 +62,8 @@ export class ShardKeeper {
   readonly #port: ShardKeeperPort;
   readonly #storage: StorageMonitor;
   readonly #setbacks = new Map<number, Setback>();
+  /** Null for a claim in memory or on a log, which reports its own end. */
+  readonly #released: ReleasedClaims | null;
   /** The versions that have written actors which this host cannot run, by shard. */
   readonly #tooNew = new Map<number, string>();
   /** When a lost shard was last logged as a warning, by cause. One outage ends all shards, and deserves one line. */
@@ -100,8 +104,9 @@ export class ShardKeeper {
       changed: () => this.refresh(),
       incident: (text) => port.incident(text),
     });
-    // A claim in memory or on a log reports its own end.
-    if (port.store.isCentral && !port.store.isVolatile) this.#confirmLater();
+    const isDatabase = port.store.isCentral && !port.store.isVolatile;
+    this.#released = isDatabase ? new ReleasedClaims() : null;
+    if (isDatabase) this.#confirmLater();
   }
 
   /** Why the host's process is not ready; empty if it is. */
@@ -193,7 +198,8 @@ export class ShardKeeper {
     );
     const needed = Array.from(this.#tooNew, ([shard, floor]): VersionFloor => [floor, [shard]]);
     const floors = [...this.#floors, ...needed];
-    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
+    const held = { claims, ...this.#released?.report, floors };
+    return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, ...held };
   }
 
   #isMoving(): boolean {
@@ -231,6 +237,10 @@ export class ShardKeeper {
     if (JSON.stringify(floors) !== JSON.stringify(this.#floors)) this.membership.renew();
     this.#floors = floors;
     for (let shard = 0; shard < shards; shard++) this.#reviewShard(shard);
+    for (const [shard, token] of hosts.flatMap(({ released = [] }) => released)) {
+      this.slots.get(shard)?.confirmIfBefore(token); // AK5
+    }
+    this.#released?.prune(hosts, shards);
     this.#port.listed(hosts);
   }
 
@@ -278,6 +288,10 @@ export class ShardKeeper {
       letsPromisesFinish: () => this.#port.letsPromisesFinish(),
       opened: (claim) => {
         this.#storage.opened(claim);
+        this.refresh();
+      },
+      released: (token) => {
+        this.#released?.add(shard, token); // AK5
         this.refresh();
       },
     });

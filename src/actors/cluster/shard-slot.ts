@@ -1,4 +1,5 @@
 /** One shard on one host, from the start of its claim until the claim is released. */
+import { unlessAborted } from "../../async/abort.js";
 import { textOf } from "../../mishaps.js";
 import type { Clock } from "../../time/clock.js";
 import type { Shard, ShardEnd } from "../shard/ports.js";
@@ -13,6 +14,8 @@ export interface ShardSlotPort {
   letsPromisesFinish(): boolean;
   /** The claim has been granted. */
   opened(claim: ShardStore): void;
+  /** The claim has been given up. For one that was granted too late to be used, that may be after the slot's end. */
+  released(token: number): void;
 }
 
 export interface OpenShard {
@@ -33,6 +36,8 @@ export class ShardSlot {
   readonly #port: ShardSlotPort;
   #open: OpenShard | null = null;
   #isFinishing = false;
+  /** The highest token that has led to a confirmation. */
+  #confirmedAfter = 0;
 
   constructor(number: number, port: ShardSlotPort) {
     this.#port = port;
@@ -44,6 +49,7 @@ export class ShardSlot {
       const shardEnd = await shard.ended;
       this.#giveUp();
       watches.close();
+      port.released(this.token as number);
       return shardEnd;
     });
   }
@@ -51,6 +57,13 @@ export class ShardSlot {
   /** Null before the claim is granted, and once the shard is closing. */
   get open(): OpenShard | null {
     return this.isClosing ? null : this.#open;
+  }
+
+  /** Asks the storage whether the claim holds, once for each later token. Tokens can fall when a database loses commits. */
+  confirmIfBefore(token: number): void {
+    if (token <= Math.max(this.token ?? Infinity, this.#confirmedAfter)) return;
+    this.#confirmedAfter = token;
+    this.open?.shard.confirm();
   }
 
   /** Commits what the shard has accepted, and releases it. */
@@ -82,18 +95,26 @@ export class ShardSlot {
 
   /** Resolves with null if the shard is open. */
   async #claim(number: number, port: ShardSlotPort): Promise<ShardEnd | null> {
+    const { signal } = this.#unwanted;
+    const claiming = (async () => await port.store.claim(number, { signal }))();
     let claim: ShardStore | undefined;
     try {
-      claim = await port.store.claim(number, { signal: this.#unwanted.signal });
-      this.#unwanted.signal.throwIfAborted();
+      claim = await unlessAborted(claiming, signal);
+      signal.throwIfAborted();
       const shard = port.start(claim);
       this.#open = { shard, watches: new WatchSessions(shard, port.clock), generation: claim.generation };
     } catch (error) {
-      await claim?.release();
+      if (claim === undefined) claiming.then((late) => this.#release(late)).catch(() => {});
+      else await this.#release(claim);
       return { cause: this.isClosing ? "closed" : "failed", reason: textOf(error) };
     }
     this.token = claim.token;
     port.opened(claim);
     return null;
+  }
+
+  async #release(unused: ShardStore): Promise<void> {
+    await unused.release();
+    this.#port.released(unused.token);
   }
 }

@@ -62,7 +62,8 @@ export interface KindStore {
   readonly valueBytesMax: number;
   /**
    * Makes the caller the shard's only writer (AST2). Memory and PostgreSQL take the shard from its owner at once. A log
-   * waits until an owner in another process has released the shard or has fallen silent.
+   * waits until an owner in another process has released the shard or has fallen silent. PostgreSQL ignores `signal` once
+   * the statement is sent, because the caller must learn that it has taken the shard.
    */
   claim(shard: number, options?: StateWaitOptions): Promise<ShardStore>;
   /**

@@ -53,6 +53,7 @@ const SHARDS_MAX = 65_536;
 export function toHostReport(input: unknown): HostReport {
   const { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors } =
     (input ?? {}) as HostReport;
+  const { released } = (input ?? {}) as HostReport;
   const isValid =
     [boot, identity, version].every(isText) &&
     [isVolatile, isCentral, isEligible].every((flag) => typeof flag === "boolean") &&
@@ -61,10 +62,13 @@ export function toHostReport(input: unknown): HostReport {
     isUint(shards) &&
     shards >= 1 &&
     shards <= SHARDS_MAX &&
-    isListOf(claims, (claim) => isListOf(claim, isUint) && claim.length === 2) &&
+    [claims, released ?? []].every((list) =>
+      isListOf(list, (claim) => isListOf(claim, isUint) && claim.length === 2),
+    ) &&
     isListOf(floors, (floor) => Array.isArray(floor) && isText(floor[0]) && isListOf(floor[1], isUint));
   if (!isValid) throw new InvalidInput("the input is not the report of an actor host");
-  return { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
+  const report = { boot, epoch, identity, isVolatile, isCentral, shards, version, leaseMs, isEligible, claims, floors };
+  return released ? { ...report, released } : report;
 }
 
 function isListOf(value: unknown, isItem: (item: unknown) => boolean): value is readonly unknown[] {

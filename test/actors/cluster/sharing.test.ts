@@ -132,6 +132,30 @@ describe("an idle host on a database", () => {
     await cluster.world.run(100);
     expect(cluster.shares("a")).toEqual([SHARDS]);
   });
+
+  // The owner learned of it up to a lease later, and claimed its shards again when the placement had long been settled.
+  it("claims a shard again at once when a claim that another host has given up arrives after its own", async () => {
+    const cluster = new Cluster();
+    const store = await cluster.state.open("list");
+    const claimedBy: string[] = [];
+    const hostWithDelay = (name: string, delayMs: number) => {
+      const claim = async (shard: number) => {
+        await sleep(cluster.world.clock, delayMs);
+        claimedBy[shard] = name;
+        return Object.assign(await store.claim(shard), { ended: new Promise<void>(() => {}) });
+      };
+      const state = { ...cluster.state, open: async () => ({ ...store, isVolatile: false, claim }) };
+      return cluster.host(name, [listKind], { state, leaseMs: 10_000 });
+    };
+    await hostWithDelay("slow", 1_000);
+    await hostWithDelay("fast", 1);
+    await cluster.world.run(1_500);
+    expect(claimedBy.filter((name) => name === "fast")).toHaveLength(SHARDS / 2);
+    expect(cluster.shares("slow", "fast")).toEqual([SHARDS / 2, SHARDS / 2]);
+    claimedBy.length = 0;
+    await cluster.world.run(20_000);
+    expect(claimedBy).toEqual([]);
+  });
 });
 
 describe("a frozen host", () => {

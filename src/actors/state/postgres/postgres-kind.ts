@@ -1,5 +1,6 @@
 /** One kind in PostgreSQL. The commits of its shards share statements, and so do their reads. */
-import { withDeadline } from "../../../async/deadline.js";
+import { whenAborted } from "../../../async/abort.js";
+import { deadlineOf } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
 import { GroupCommit } from "../../../postgres/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
@@ -69,13 +70,18 @@ export class PostgresKind implements KindStore {
     this.#claiming = new ShardClaims(options.sql, options.kind, options.lanes);
   }
 
-  async claim(shard: number, options: StateWaitOptions = {}): Promise<ShardStore> {
+  async claim(shard: number, { signal, ...limit }: StateWaitOptions = {}): Promise<ShardStore> {
     assertShard(shard, this.shards);
+    signal?.throwIfAborted();
     const { sql, kind, clock } = this.#options;
-    const what = `the claim of shard ${shard} of ${kind}`;
-    const [generation, row] = await withDeadline(options, { clock, what }, (deadline) =>
-      this.#claiming.claim(shard, () => deadline.signal.throwIfAborted()),
-    );
+    using deadline = deadlineOf(limit, { clock, what: `the claim of shard ${shard} of ${kind}` });
+    const ignoreSignal = signal && whenAborted(signal, () => deadline.end(signal.reason));
+    const onSend = (): void => {
+      signal?.throwIfAborted();
+      deadline.signal.throwIfAborted();
+      ignoreSignal?.();
+    };
+    const [generation, row] = await deadline.race(this.#claiming.claim(shard, onSend)).finally(ignoreSignal);
     if (row === null)
       throw new StateManagerError(`the actors in the schema ${sql.schema} have a newer format`, "update fractal-tree");
     if (this.#connection?.generation !== generation) this.#connection = this.#connect(generation);
