@@ -108,6 +108,19 @@ function runTasks({ app }: Process): Promise<unknown> {
   return Promise.all(IDS.map(async (_, n) => (await app.tasks.create(double, n)).result));
 }
 
+/** Creates a task every `gapMs` while a replica stops, and returns the longest time until a result. */
+async function longestTaskDuringStop(fleet: Fleet, caller: Process, stopping: Process, gapMs: number): Promise<number> {
+  const { clock } = fleet.world;
+  const waits: Promise<number>[] = [];
+  for (let n = 0; n < 30; n++) {
+    const startedMs = clock.now();
+    waits.push(caller.app.tasks.create(double, n).then(({ result }) => result.then(() => clock.now() - startedMs)));
+    if (n === 10) void stopping.app.stop();
+    await fleet.world.run(gapMs);
+  }
+  return Math.max(...(await fleet.within(10_000, Promise.all(waits))));
+}
+
 it("resumes events and new tasks within 8 s after the root's replica is killed", async () => {
   const fleet = new Fleet();
   const [root, caller] = await fleet.startThree();
@@ -189,6 +202,13 @@ it("moves the root once in a rolling deploy, and pauses no call for a second", a
     await fleet.within(1_000, stopping);
   }
   expect(fleet.roots.map(({ name }) => name)).toEqual([old[0].host.name, fresh[0]?.host.name]);
+});
+
+// The old root waited for the retries of its notices, and the new one paused for 500 ms after its first notice had failed.
+it("delivers the notices that a stopping root leaves behind as soon as the replicas have joined the next", async () => {
+  const fleet = new Fleet();
+  const [root, caller] = await fleet.startThree();
+  expect(await longestTaskDuringStop(fleet, caller, root, 3)).toBeLessThan(400);
 });
 
 it.each([

@@ -75,6 +75,9 @@ const REPLICA_LENGTHENING_MAX = 1.2;
 /** How often a host that can hear nobody looks whether it can again, milliseconds. */
 const DEAF_MS = 100;
 
+/** The messenger repeats its calls itself. One that waited for the node's retry would hold up the stop of the host. */
+const ONCE = { retry: { maxAttempts: 1 } } as const;
+
 const UNSURE: Unsure = Object.freeze({ status: "unsure" });
 const REPEATABLE: ReadonlySet<string> = new Set(["TERM_OVER", "LOG_BUSY", "BACKLOG_UNAVAILABLE"]);
 
@@ -111,7 +114,7 @@ export class Host {
       },
       // An idempotent call to its own node would hold up that node's stop, waiting for a successor.
       call: (path, operation, telling, options) =>
-        node.call(path, operation, telling, path === node.path ? { ...options, idempotent: false } : options),
+        node.call(path, operation, telling, { ...options, ...(path === node.path ? { idempotent: false } : ONCE) }),
     });
     this.#pushes = new StorePushes(this.#messenger, port.store);
     this.#schedules = new ScheduleReports(node);

@@ -46,7 +46,9 @@ interface Recipient {
 }
 
 const CALL: CallOptions = { timeoutMs: 5_000, idempotent: true, onOverload: "wait" };
-const REPEAT_NOTICE_MS = 500;
+/** The pause after a failed call, in milliseconds. The first calls of a new host fail until its clients have joined it. */
+const PAUSE_MIN_MS = 20;
+const PAUSE_MAX_MS = 500;
 
 /** What the pushes in one call take together, and the notices. A larger one travels alone. */
 const CALL_BYTES_MAX = 131_072;
@@ -106,8 +108,12 @@ export class Messenger {
     recipient.isBusy = true;
     // What the same turn has decided goes together.
     await Promise.resolve();
+    const { clock } = this.#port;
+    let failingSinceMs: number | null = null;
     while (recipient.notices.length + recipient.pushes.size > 0 && this.#isAwaited(recipient)) {
-      if (!(await this.#tell(recipient))) await sleep(this.#port.clock, REPEAT_NOTICE_MS);
+      failingSinceMs ??= clock.now();
+      if (await this.#tell(recipient)) failingSinceMs = null;
+      else await sleep(clock, pauseAfter(clock.now() - failingSinceMs));
     }
     recipient.isBusy = false;
   }
@@ -130,6 +136,11 @@ export class Messenger {
   #isAwaited(recipient: Recipient): boolean {
     return this.#port.isOpen && this.#recipients.get(recipient.lease) === recipient;
   }
+}
+
+/** A quarter of the time for which calls have failed, so a client that is back waits only that much longer. */
+function pauseAfter(failingMs: number): number {
+  return Math.min(Math.max(PAUSE_MIN_MS, Math.round(failingMs / 4)), PAUSE_MAX_MS);
 }
 
 /** As many as fit into one message, one at least. */
