@@ -211,6 +211,15 @@ it("delivers the notices that a stopping root leaves behind as soon as the repli
   expect(await longestTaskDuringStop(fleet, caller, root, 3)).toBeLessThan(400);
 });
 
+// The root could not deliver them, so they waited for the replica's next renewal.
+it("gives back the tasks that were assigned to a replica just before it began to drain", async () => {
+  const fleet = new Fleet();
+  const [, caller, stopping] = await fleet.startThree();
+  await fleet.within(1_000, Promise.all([1, 2, 3].map(() => caller.app.tasks.create({ type: "slow" }))));
+  await fleet.world.run(100);
+  expect(await longestTaskDuringStop(fleet, caller, stopping, 1)).toBeLessThan(400);
+});
+
 it.each([
   { tasks: 0, withinMs: 5_000 },
   { tasks: 3, withinMs: 10_000 },

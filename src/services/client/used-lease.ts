@@ -170,6 +170,11 @@ export class UsedLease {
     }
   }
 
+  /** Renews the lease now. The answer has the notices that the host cannot deliver to a node that takes no commands. */
+  async fetchNotices(): Promise<void> {
+    if (this.state !== "lost") await this.#renew();
+  }
+
   /** Its users are to end what they do. Resolves when they have given all back, or the signal aborts. */
   async retire(reason: Error, signal: AbortSignal): Promise<void> {
     this.#abort.abort(reason);

@@ -83,6 +83,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   #pause: Timer | null = null;
   #end: { readonly reason: Error; readonly done: Promise<void> } | null = null;
   #undrain = (): void => {};
+  #isNodeDraining = false;
   #idle = (): void => {};
 
   constructor(crew: Crew, wish: WorkerWish, handlers: Readonly<Record<string, TaskHandler>>) {
@@ -109,7 +110,11 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
 
   /** Has an orderly stop of the node wait for the running handlers, before it aborts their signals. */
   finishOnStop(): void {
-    if (this.#end === null) this.#undrain = onDrain(this.#crew.board.node, () => this.close());
+    if (this.#end !== null) return;
+    this.#undrain = onDrain(this.#crew.board.node, () => {
+      this.#isNodeDraining = true;
+      return this.close();
+    });
   }
 
   async update(
@@ -300,6 +305,8 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     for (const waiter of this.#waiters) waiter.reject(reason);
     this.#waiters.clear();
     await this.#line?.propose({ type: "worker.unregister", worker: this.id }).catch(unlessOver);
+    // A draining node rejects the call with the last assignments, which would wait for its next renewal (TW2).
+    if (this.#isNodeDraining) await this.#line?.lease.fetchNotices();
     if (this.running > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
     this.#undrain();
     this.#unkeep();
