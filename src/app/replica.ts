@@ -57,7 +57,7 @@ export class Replica implements App {
     const hints = storage.findDead === undefined ? null : new DeathHints(storage.findDead, this.node.clock);
     hints?.attach(this.node);
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
-    const succession = isShared ? new Succession(this.node, options) : null;
+    const succession = isShared ? new Succession(this.node, storage.transport, options) : null;
     this.#candidate = createCandidate(options, storage, { hints, replica: succession });
     this.ended = this.node.ended.then(async (reason) => {
       const { root } = this.#candidate;

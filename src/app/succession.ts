@@ -6,7 +6,9 @@ import { deadlineOf } from "../async/deadline.js";
 import type { Node } from "../node/node.js";
 import { contract, operation } from "../node/options/contract.js";
 import { lastToken } from "../protocol/path.js";
+import { endSubject } from "../protocol/subjects.js";
 import type { HostingReplica } from "../services/host/hosting.js";
+import type { Transport } from "../transport/transport.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 
 const replicaContract = contract("ft-replica", 1, {
@@ -19,9 +21,12 @@ const ANSWER_MS = 500;
 
 export class Succession implements HostingReplica {
   readonly id: string;
+  readonly onRootEnd: HostingReplica["onRootEnd"];
   #successor = "";
 
-  constructor(member: Node, { canBeRoot }: ResolvedAppOptions) {
+  constructor(member: Node, transport: Transport, { name, address, canBeRoot }: ResolvedAppOptions) {
+    const isLogPolled = address.kind === "postgres";
+    this.onRootEnd = isLogPolled ? (listener) => transport.subscribe(endSubject(transport, name), listener) : null;
     const sinceMs = member.clock.now();
     this.id = lastToken(member.path);
     member.serve(replicaContract, { candidateForMs: () => (canBeRoot ? member.clock.now() - sinceMs : null) });

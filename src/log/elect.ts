@@ -86,6 +86,11 @@ export function elect(name: string, options: ElectOptions): Election {
   return election;
 }
 
+/** Makes a candidate read its log now, for example at the news that the leader has resigned. Some backends only poll. */
+export function checkLog(election: Election): void {
+  if (election instanceof RunningElection) election.checkLog();
+}
+
 /** Validates the option that both kinds of election have. @throws InvalidOptionError */
 export function drainTimeoutOf({ drainTimeoutMs = 10_000 }: Pick<ElectOptions, "drainTimeoutMs">): number {
   return delayOrNone("drainTimeoutMs", drainTimeoutMs);
@@ -121,6 +126,10 @@ class RunningElection implements Election {
   endWith(signal: AbortSignal, drainTimeoutMs: number): void {
     if (signal.aborted) this.#closing = Promise.resolve();
     else this.#forgetSignal = onAbort(signal, () => this.#drain(drainTimeoutMs));
+  }
+
+  checkLog(): void {
+    this.#member?.checkLog();
   }
 
   get leader(): Leader | null {

@@ -117,6 +117,10 @@ export class Member implements LogReader {
     this.#candidate.outranked(term);
   }
 
+  checkLog(): void {
+    if (!this.#isStale) this.#log.check();
+  }
+
   decide<Result>(decide: Decide<Result>): Promise<Result> {
     if (this.#holder !== null && this.isHolder) return this.#holder.decisions.decide(decide);
     return Promise.reject(new TermOverError(this.#options.name, "notStarted"));

@@ -40,6 +40,15 @@ it("runs the shop, and closes its connections", async () => {
   await expectNoConnection();
 });
 
+it("hands the root to a standby without waiting for its next poll of the log", async () => {
+  // A standby then polls every 20 minutes.
+  const options = { name: "shop", storage, schema: "handover", failoverMs: 100_000_000 };
+  await using first = await startApp(options);
+  await using second = await startApp(options);
+  await first.stop();
+  await eventually(() => expect(second.isRoot).toBe(true));
+});
+
 it("leaves a passed pool open, with every connection returned", async () => {
   const pool = new Pool({ connectionString: storage, max: 4 });
   expect(await runShopTwice({ storage: pool, schema: "pooled" })).toEqual([]);

@@ -7,7 +7,7 @@ import { createStore } from "../../../machines/store/store.js";
 import { tasksMachine } from "../../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
-import { elect, type Election } from "../../log/elect.js";
+import { checkLog, elect, type Election } from "../../log/elect.js";
 import type { Log } from "../../log/log.js";
 import { processOfLog } from "../../log/memory-log.js";
 import { endRequested, type Term } from "../../log/term.js";
@@ -18,6 +18,7 @@ import type { Node, NodeExtension } from "../../node/node.js";
 import type { NodeOptions } from "../../node/options/options.js";
 import { onAbort } from "../../shared-listeners.js";
 import { timetable } from "../../timetable/timetable.js";
+import type { Subscription } from "../../transport/transport.js";
 import { partsOf } from "./backlog/table.js";
 import { Host } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
@@ -34,6 +35,8 @@ export interface HostingReplica {
   readonly id: string;
   /** The id of the replica that is to lead when this root has stopped; empty for any. */
   successor(): string;
+  /** Calls back when a root announces its end, which follows its resignation. Null if the log pushes its records. */
+  readonly onRootEnd: ((listener: () => void) => Subscription) | null;
 }
 
 /**
@@ -80,7 +83,8 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
   const begin = async (node: Node, signal: AbortSignal): Promise<void> => {
     const candidacy = { clock: node.clock, ...(replica && { id: replica.id }) };
     const election = "open" in on ? elect(node.path, { log: on, ...candidacy }) : null;
-    term = election === null ? (on as Term) : await firstTerm(election, signal);
+    const rootEnds = election && replica?.onRootEnd?.(() => checkLog(election));
+    term = election === null ? (on as Term) : await firstTerm(election, signal).finally(() => rootEnds?.unsubscribe());
     const host = new Host({
       node,
       term,
