@@ -102,7 +102,7 @@ function* keysOf(board: Board, table: string): Iterable<string> {
   for (const [key] of board.entries(table)) yield key;
 }
 
-export function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {
+function pageOf<Id, Item>(ids: Iterable<Id>, { offset, limit }: PageWish, describe: (id: Id) => Item | null) {
   const items: Item[] = [];
   let [place, bytes] = [0, 0];
   for (const id of ids) {
