@@ -331,6 +331,11 @@ export const TOPICS: readonly Topic[] = [
             "many sleeping, the host's memory",
             { "a tenth of them": "few sleeping, the host's memory" },
           ],
+          [
+            "An actor invokes a task, from the event to the applied result",
+            "invoking a task, 256 in flight, to the applied result",
+            { DBOS: "DBOS, 256 in flight, to the applied result" },
+          ],
           ["100,000 messages to one actor", "long backlog, messages to one actor, rate"],
           [
             "The host's peak memory during those messages",
