@@ -183,8 +183,8 @@ function checkHosted({ actors = [], tasks = {}, workflows = {}, schedules = {} }
 }
 
 function emitWarning(fields: object, message: string): void {
-  const { event = "app" } = fields as { readonly event?: string };
-  process.emitWarning(message, { type: WARNING_NAME, code: event });
+  const { event = "app", err } = fields as { readonly event?: string; readonly err?: Error };
+  process.emitWarning(message, { type: WARNING_NAME, code: event, detail: err?.stack });
 }
 
 const PROCESS_WARNINGS: Logger = { debug: () => {}, info: () => {}, warn: emitWarning, error: emitWarning };

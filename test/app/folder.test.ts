@@ -79,6 +79,16 @@ it("keeps running although its logger throws", async () => {
   expect(await app.ended).toBe("stopped");
 });
 
+it("prints the stack of a failed handler if it has no logger", async () => {
+  using warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const error = new Error("out of paper");
+  await using app = await startApp({ name: "shop", storage, tasks: { print: () => Promise.reject(error) } });
+  const { result } = await app.tasks.create({ type: "print", retry: { maxAttempts: 1 } });
+  await expect(result).rejects.toThrow("out of paper");
+  const options = expect.objectContaining({ code: "task.failed", detail: error.stack });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("out of paper"), options);
+});
+
 const tasks = double.handler(() => 0);
 
 it.each<[object, RegExp]>([
