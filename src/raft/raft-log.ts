@@ -38,7 +38,8 @@ const WARNING_TIMEOUTS = 16;
  * Makes this process a member of those that keep a tree's logs by Raft. What was answered is on the disks of a majority. With a
  * folder alone it is a durable log that needs no server.
  *
- * What is wrong with the folder is found later, as a `RaftMemberError`: `elect`, `hosting` and `ready()` throw it.
+ * What is wrong with the folder is found later, as a `RaftMemberError`: `elect` and `ready()` throw it, and with `hosting`
+ * it is the `cause` of the failed start.
  *
  * @throws InvalidOptionError, InvalidPathError
  * @example

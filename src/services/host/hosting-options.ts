@@ -15,8 +15,8 @@ import type { TaskBacklog } from "./backlog/table.js";
 export interface HostingOptions {
   /**
    * How long a silent process keeps its locks and tasks, in milliseconds. A longer lease tolerates longer stalls and
-   * outages, but others wait longer for what a dead process held. @default the log's: 10_000 in memory, 30_000 on
-   * JetStream
+   * outages, but others wait longer for what a dead process held. @default the log's: 10_000, or 30_000 on
+   * JetStream and with Raft's preset "wan"
    */
   readonly leaseMs?: number;
   /** Limits of the locks, and what they do in a deadlock. */

@@ -38,7 +38,8 @@ export interface HandoffOptions extends Partial<
 const VERSION = "1.0.0";
 
 /**
- * Messages by which agents give work to each other. All of its functions throw HandoffValidationError.
+ * Messages by which agents give work to each other. Its functions throw HandoffValidationError for an invalid
+ * message, and InvalidOptionError for an unknown option.
  *
  * @example
  * ```ts
