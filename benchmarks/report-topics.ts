@@ -22,7 +22,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "app",
         method:
-          "Each replica of `startApp` is a process that also makes calls, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and the job queues are tuned for throughput. All replicas share the machine's cores, so the rows with 5 and 10 replicas show what more replicas cost, not what more machines gain. It takes about five minutes, and `--part NAME` runs one part.",
+          "Each replica of `startApp` is a process that also makes calls, on PostgreSQL alone unless a row names NATS. Each alternative also has two processes, and the job queues are tuned for throughput. All replicas share the machine's cores, so the rows with 5 and 10 replicas show what more replicas cost, not what more machines gain. It takes about seven minutes, and `--part NAME` runs one part.",
         figures: [
           ["Workflow steps, 2 replicas", "startApp, workflow steps", { DBOS: "DBOS, workflow steps" }],
           [
@@ -56,6 +56,14 @@ export const TOPICS: readonly Topic[] = [
             { "of a standby": "standby killed, interrupted task runs again" },
           ],
           ["SQL statements of the busiest idle replica", "idle, statements"],
+          [
+            "Its share of a core",
+            "idle, CPU",
+            {
+              "the cheapest replica": "idle, CPU of the cheapest replica",
+              "polls with bare pg": "idle, CPU of bare pg",
+            },
+          ],
           [
             "From process start to the first answer",
             "PostgreSQL, first answer",
@@ -94,7 +102,7 @@ export const TOPICS: readonly Topic[] = [
       {
         name: "backlog",
         method:
-          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. It takes up to four minutes, and `--part NAME` runs one part.",
+          "One replica enqueues empty tasks and then runs them, so they pass through the backlog in PostgreSQL. CPU time is that of Node and PostgreSQL together. The large backlog has a million tasks, or ten million with `--long`, and the small one 100,000. It takes about six minutes, and `--part NAME` runs one part.",
         figures: [
           [
             "CPU time to enqueue and run a task",
