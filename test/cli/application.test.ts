@@ -242,6 +242,21 @@ test("restore reads a backup once, and restores no backlog beside a log that it 
   await expect(sql("select from taken.task_backlog")).rejects.toThrow("does not exist");
 });
 
+// Each backup took the unused backlog for that of its log, so restore rejected the second one.
+test("backup and restore move several logs of a migrated schema whose backlog is unused", async () => {
+  const file = (name: string): string => join(folder, `${name}.backup`);
+  await cli(`backup ${file("seed")}`);
+  await rm(`${file("seed")}.backlog`);
+  await cli("migrate --schema bare");
+  for (const log of ["one", "two"]) {
+    expect(await cli(`restore ${file("seed")} --schema bare --log ${log}`)).toMatch(/^exit 0/);
+    expect(await cli(`backup ${file(log)} --schema bare --log ${log}`)).toMatch(/^exit 0/);
+  }
+  expect(await cli(`restore ${file("one")} ${file("two")} --schema bare_copy`)).toMatch(/^exit 0/);
+  await sql("insert into bare.task_inbox (id, task) values ('a', 'b')");
+  expect(await cli(`backup ${file("posted")} --schema bare --log one`)).toContain("holds the backlog of 1 tasks");
+});
+
 test("backup and restore bring the tasks and keys of a folder into PostgreSQL, and into another schema", async () => {
   const [dir, first, second] = ["data", "first.backup", "second.backup"].map((name) => join(folder, name));
   {

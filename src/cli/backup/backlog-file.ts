@@ -69,11 +69,13 @@ async function lockPosition(session: SqlSession, s: string, log: string): Promis
   const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
   if (exists !== true) return undefined;
   await session.query(`begin isolation level repeatable read; savepoint locked; lock table ${table} in share mode`);
-  const [[owner, flushed] = [log, 0]] = await queryJson<[string, number]>(
+  const [position] = await queryJson<[string, number]>(
     session,
     `select json_build_array(log, flushed)::text as json from ${table}`,
   );
-  if (owner === log) return flushed;
+  if (position?.[0] === log) return position[1];
+  // Until a root opens the backlog, it belongs to no log, but transactions may have added tasks.
+  if (position === undefined && (await session.query(`select from ${s}.task_inbox limit 1`)).rows.length > 0) return 0;
   await session.query("rollback");
   return undefined;
 }
