@@ -36,8 +36,14 @@ export const TASK_READINGS = {
     return { ...mapped(window, withActions), total: (wanted.type ?? wanted.capability) === undefined ? inState : null };
   }),
 
-  queues: reading(WINDOW, async ({ endpoint }, wanted) => {
-    const window = await readWindow(wanted, (range) => tasks(endpoint).queues({ ...range, includeLimited: true }));
+  queues: reading(WINDOW, async (source, wanted) => {
+    const { limited } = (await statsOf(source)).tasks;
+    const list = (range: Range) => tasks(source.endpoint).queues({ ...range, includeLimited: true });
+    const window = await source.memo.get(
+      ["queues", wanted],
+      () => readWindow(wanted, list),
+      () => limited / TASKS_PER_MS,
+    );
     return mapped(window, (queue) => ({ ...queue, needs: labelsOf(queue.needs) }));
   }),
 

@@ -140,6 +140,19 @@ test("the board's counts and lists agree in every state", async () => {
     });
 });
 
+// The root looks at every limited task to count the queues, and did so at each refresh of each viewer.
+test("queues with many limited tasks are read seldom", async () => {
+  const { world, a, read } = await stage();
+  const create = () => tasks(a).create({ type: "mail", limit: { key: "k", max: 1 } });
+  const limited = async () => (await read("queues", {})).items[0]?.limited;
+  await world.settle(Promise.all(upTo(10_001).map(create)));
+  expect(await limited()).toBe(10_000);
+  await world.settle(create());
+  expect(await limited()).toBe(10_000);
+  await world.run(600);
+  expect(await limited()).toBe(10_001);
+});
+
 test("an action without effect says why", async () => {
   const { world, a, act } = await stage();
   await world.settle(tasks(a).create({ id: "x", type: "paint" }));
