@@ -109,11 +109,13 @@ async function injectFaults(world: World): Promise<void> {
 /** Reads again until the rules hold, because work may complete between two reads of one count. */
 async function audit({ fleet, postgres, folder }: World): Promise<string[]> {
   for (const untilMs = performance.now() + SETTLE_MS; ; await sleep(2_000)) {
+    // A reading of a long run can itself take longer than the time to settle.
+    const isLast = performance.now() > untilMs;
     const stored = (await fleet.askOne("readStored")) as Stored;
     const effects = await queryOnce<Effect>(postgres, "select run, step, execution from effects");
     const violations = checkApp(readJournals<AppEvent>(folder), stored, effects);
     const mayHeal = violations.some((text) => /^(?:lost|doubled: the message)/.test(text));
-    if (!mayHeal || performance.now() > untilMs) return violations;
+    if (!mayHeal || isLast) return violations;
   }
 }
 
