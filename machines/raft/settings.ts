@@ -3,7 +3,7 @@
 export interface RaftSettings {
   /** From one heartbeat of a leader to the next, milliseconds. @default 50 */
   readonly heartbeatMs: number;
-  /** A follower that hears no leader for a random time between this and `electionMaxMs` campaigns, milliseconds. @default 150 */
+  /** A follower starts an election after a random time between this and `electionMaxMs` without a message from a leader, in milliseconds. @default 150 */
   readonly electionMinMs: number;
   /** Also how long a leader goes on without hearing a majority, milliseconds. @default 300 */
   readonly electionMaxMs: number;

@@ -60,7 +60,7 @@ export interface NodeExtension {
    * @default nothing
    */
   readonly extend?: (node: Node) => void;
-  /** Who measures the node: `prometheusMetrics()`, `openTelemetryTraces()`, your own, or several. Nodes may share one. @default nobody */
+  /** The telemetry that measures the node: `prometheusMetrics()`, `openTelemetryTraces()`, your own, or several. Nodes may share one. @default none */
   readonly telemetry?: Telemetry | readonly Telemetry[];
 }
 

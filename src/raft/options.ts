@@ -52,7 +52,7 @@ export interface RaftLogOptions extends Partial<RaftSettings> {
   readonly leaseMs?: number;
   /** The write-ahead log is rewritten when it has grown by so many bytes, and to twice its size. @default 8_388_608 */
   readonly checkpointBytes?: number;
-  /** Told when there has been no leader for seconds, of members that are refused, and of the own failure. @default a warning of the process */
+  /** Receives a warning when there has been no leader for seconds, when another member is rejected, and when this member fails. @default a warning of the process */
   readonly onWarning?: (warning: Error) => void;
   /** The source of time and timers, which tests replace with a virtual clock. @default the process's real time */
   readonly clock?: Clock;

@@ -7,7 +7,7 @@ import type { SqlSession, UserWrite } from "./state/state-manager.js";
 
 /** What every change of a run takes. `timeoutMs` and `signal` end the wait: the change may still be written. */
 export interface ChangeOptions extends Attribution, WaitOptions {
-  /** Refused unless the run is at this version. @default any */
+  /** The change is rejected unless the run is at this version. @default any */
   readonly expectedVersion?: number;
   /**
    * Your own writes, which commit with the change. If one fails, the call rejects with its error and changes nothing.

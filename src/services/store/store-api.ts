@@ -14,7 +14,7 @@ export interface PutOptions extends HostWaitOptions {
    * @default false
    */
   readonly isLeased?: boolean;
-  /** Of the lock under which it is written: refused (`STALE_TOKEN`) once the key was written under a greater one. @default none */
+  /** The fencing token of the lock that the writer holds. The write is rejected (`STALE_TOKEN`) once the key was written with a greater token. @default none */
   readonly token?: number;
 }
 
