@@ -40,6 +40,8 @@ function kindOf({ actorKind, sendToActor }: Release, isLast: boolean, started: (
 it.for([
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["current", "13405a03"],
+  ["13405a03", "current"],
 ] as const)("actors that %s wrote go on in %s", async ([writer, reader]) => {
   const state = memoryActors();
   const row = async (id: string) => {

@@ -1,16 +1,18 @@
-/** The previous release knows no history. It shares a storage with this one, and backs it up, without harm to it. */
+/** Release 13405a03 knows no history. It shares a storage with this one, and backs it up, without harm to it. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { ActorState } from "../../src/actors.js";
 import type { Release } from "./entry-points.js";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 import { finishHistory, withOrders, writeHistory } from "./stored-history.js";
 
 let current: Release;
 let previous: Release;
-beforeAll(async () => void ([current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)])));
+beforeAll(
+  async () => void ([current, previous] = await Promise.all([loadRelease("current"), loadRelease("13405a03")])),
+);
 afterAll(stopPostgres);
 
 async function rollBackAndForth(stateOf: (api: Release) => ActorState): Promise<unknown[]> {
@@ -34,7 +36,7 @@ async function rollBackAndForth(stateOf: (api: Release) => ActorState): Promise<
   return revisions;
 }
 
-test("in PostgreSQL, the steps of the previous release only leave gaps", async () => {
+test("in PostgreSQL, the steps of release 13405a03 only leave gaps", async () => {
   await using data = await dataFolder();
   await writeDump(data.path, async (connectionString) => {
     expect(await rollBackAndForth((api) => api.postgresActors({ connectionString, shards: 1 }))).toEqual([
@@ -45,12 +47,12 @@ test("in PostgreSQL, the steps of the previous release only leave gaps", async (
   });
 });
 
-test("in a log, the steps of the previous release only leave gaps", async () => {
+test("in a log, the steps of release 13405a03 only leave gaps", async () => {
   const log = current.memoryLog();
   expect(await rollBackAndForth((api) => api.logActors(log, { shards: 1 }))).toEqual([[2], [1, 3], [2]]);
 });
 
-test.for(["current", PREVIOUS])("a backup and restore by %s keep the history", async (release) => {
+test.for(["current", "13405a03"])("a backup and restore by %s keep the history", async (release) => {
   const { backupLog, restoreLog } = await loadRelease(release);
   await using data = await dataFolder();
   const [source, target] = [current.memoryLog(), current.memoryLog()];

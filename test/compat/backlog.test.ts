@@ -1,14 +1,14 @@
-/** A root of the previous release knows no backlog. It shares a log until a task has gone there, and then stands back. */
+/** A root of release 13405a03 knows no backlog. It shares a log until a task has gone there, and then stands back. */
 import { afterAll, expect, test } from "vitest";
 import { stopPostgres, writeDump } from "./postgres-dumps.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 import { dataFolder } from "./stored-formats.js";
 import { withQueue } from "./stored-backlog.js";
 
 afterAll(stopPostgres);
 
-test("the previous release leads while the queue is short, and not once the backlog has a task", async () => {
-  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease(PREVIOUS)]);
+test("release 13405a03 leads while the queue is short, and not once the backlog has a task", async () => {
+  const [current, previous] = await Promise.all([loadRelease("current"), loadRelease("13405a03")]);
   await using data = await dataFolder();
   await writeDump(data.path, async (connectionString) => {
     const runInPrevious = async (): Promise<unknown> => {

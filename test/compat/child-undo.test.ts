@@ -1,13 +1,13 @@
-/** The previous release beside a run that this one has stopped for the failed undo of a child. */
+/** Release 13405a03 beside a run that this one has stopped for the failed undo of a child. */
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, memoryLog, memoryTransport } from "../../src/index.js";
 import { hosting } from "../../src/services.js";
 import { sequential, type StepDefinition, storeState, workflows } from "../../src/workflows.js";
 import { WAIT } from "./expectations.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 
 async function stoppedRun(fields: Partial<StepDefinition>) {
-  const previous = await loadRelease(PREVIOUS);
+  const previous = await loadRelease("13405a03");
   const root = createNode({ path: "shop", transport: memoryTransport(), ...hosting(memoryLog()) });
   const oldNode = previous.createNode({ path: "old", transport: previous.memoryTransport() });
   await Promise.all([root.start(), oldNode.start()]);
@@ -32,7 +32,7 @@ async function stoppedRun(fields: Partial<StepDefinition>) {
   };
 }
 
-it("the previous release rejects a re-run of that run, and finishes its undo in order", async () => {
+it("release 13405a03 rejects a re-run of that run, and finishes its undo in order", async () => {
   const { id, old, undone } = await stoppedRun({});
   await expect(old.rerun(id)).rejects.toThrow("call retryUndo()");
   await old.retryUndo(id);
@@ -40,7 +40,7 @@ it("the previous release rejects a re-run of that run, and finishes its undo in 
   expect(undone).toEqual(["refund", "close"]);
 });
 
-it("the previous release does not load the run if it would run the undo of the parent's step instead", async () => {
+it("release 13405a03 does not load the run if it would run the undo of the parent's step instead", async () => {
   const { id, old } = await stoppedRun({ undo: "close" });
   await expect(old.get(id)).rejects.toThrow("format 3");
   expect(await old.list({ ids: [id] })).toMatchObject([{ undo: "failed" }]);

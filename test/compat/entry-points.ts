@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as actors from "../../src/actors.js";
+import type * as app from "../../src/app.js";
 import type * as core from "../../src/index.js";
 import type * as nats from "../../src/nats.js";
 import type * as postgres from "../../src/postgres.js";
@@ -16,13 +17,14 @@ export type Release = typeof core &
   typeof services &
   typeof workflows &
   typeof actors &
-  typeof postgres;
+  typeof postgres &
+  typeof app;
 
 /** The module URLs of a built checkout. */
 export function entryPointsOf(checkout: string): readonly string[] {
-  const names = ["index", "nats", "raft", "services", "workflows", "actors"];
-  if (existsSync(join(checkout, "dist/src/postgres.js"))) names.push("postgres");
-  return names.map((name) => pathToFileURL(join(checkout, `dist/src/${name}.js`)).href);
+  const names = ["index", "nats", "raft", "services", "workflows", "actors", "postgres", "app"];
+  const files = names.map((name) => join(checkout, `dist/src/${name}.js`));
+  return files.filter((file) => existsSync(file)).map((file) => pathToFileURL(file).href);
 }
 
 export async function importAll(urls: readonly string[]): Promise<Release> {

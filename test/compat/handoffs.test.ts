@@ -1,14 +1,14 @@
-/** Actors that invoke tasks, beside a root of the previous release. The actors' simulation has hosts of that release. */
+/** Actors that invoke tasks, beside a root of release 13405a03. The actors' simulation has hosts of that release. */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, actors, fromTask } from "../../src/actors.js";
 import { createNode, operation } from "../../src/index.js";
 import { task } from "../../src/services.js";
 import { WAIT } from "./expectations.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 
 it("a host says that the root is too old for fromTask", async () => {
-  const previous = await loadRelease(PREVIOUS);
+  const previous = await loadRelease("13405a03");
   const transport = previous.memoryTransport();
   await using root = previous.createNode({ path: "shop", transport, ...previous.hosting(previous.memoryLog()) });
   await using node = createNode({ path: "shop.a", transport });

@@ -1,12 +1,12 @@
-/** A host of the previous release gets requests that it cannot serve. It must neither ignore a filter nor stay silent. */
+/** A host of release 13405a03 gets requests that it cannot serve. It must neither ignore a filter nor stay silent. */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { memoryActors } from "../../src/actors/state/memory.js";
 import { PATIENCE_MS } from "../support/patience.js";
-import { loadRelease, PREVIOUS } from "./releases.js";
+import { loadRelease } from "./releases.js";
 
-it("a host of the previous release rejects the new calls clearly, and takes part in migrateAll", async () => {
-  const [old, current] = await Promise.all([loadRelease(PREVIOUS), loadRelease("current")]);
+it("a host of release 13405a03 rejects the new calls clearly, and takes part in migrateAll", async () => {
+  const [old, current] = await Promise.all([loadRelease("13405a03"), loadRelease("current")]);
   const [transport, state] = [current.memoryTransport(), memoryActors()];
   const kindOf = (version: string) =>
     old.actorKind("door", createMachine({ version, initial: "shut", states: { shut: {} } }));

@@ -47,6 +47,7 @@ beforeAll(async () => {
     extends: "../tsconfig.json",
     compilerOptions: { noEmit: false, rootDir: ".", outDir: COMPILED },
     include: ["**/*.ts"],
+    exclude: ["chat/page"],
   };
   await writeFile(join(folder, "tsconfig.json"), JSON.stringify(config));
   typeErrors = await promisify(execFile)(join(ROOT, "node_modules/.bin/tsc"), ["-p", folder]).then(
@@ -137,4 +138,12 @@ test("order-service charges an order, tracks its parcel and refunds it", async (
   expect((await fetch(`${url}/orders/a`, { method: "DELETE" })).status).toBe(200);
   await service.printed(/\/refunds .*cents: 500/s);
   await service.ended("SIGTERM");
+});
+
+test("chat starts on a folder, gives a session and stops", async () => {
+  const port = String(await freePort());
+  const chat = start("chat/server", { PORT: port, DATABASE_URL: `file:${await folderWith()}` });
+  const url = await chat.printed(/http:\S+/);
+  expect(await (await fetch(`${url}/session`, { method: "POST" })).json()).toHaveProperty("id");
+  await chat.ended("SIGTERM");
 });

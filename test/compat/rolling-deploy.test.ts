@@ -60,12 +60,12 @@ test("from fb408a5 and back, the lock stays exclusive, and no write or task is l
   await expectLocksAndTasks(audit);
 });
 
-test(`from ${PREVIOUS} and back, each actor event, timer and message and each tick also takes effect once`, async () => {
+test.for([PREVIOUS, "13405a03"])("from %s and back, each event, timer, message and tick counts once", async (name) => {
   await using server = await startNatsServer({ jetstream: true });
   await using postgres = await startPostgres(await findPostgres());
   await using shared = await temporaryFolder();
   const settings = { servers: server.url, folder: shared.folder, database: postgres.connectionString };
-  const running = await upgradeAndRollBack(PREVIOUS, settings);
+  const running = await upgradeAndRollBack(name, settings);
   await using audit = await startAudit(server.url, shared.folder);
   await expectEachTickOnce(audit);
   await expectEachOrderOnce(audit);

@@ -11,6 +11,7 @@ import type { Release } from "./entry-points.js";
 import { TIMER_MS } from "./expectations.js";
 import { loadDump, writeDump } from "./postgres-dumps.js";
 import { finishActors, writeActors } from "./stored-actors.js";
+import { appInFolder, appInPostgres } from "./stored-app.js";
 import { finishRuns, writeRuns } from "./stored-runs.js";
 import { finishSagas, writeSagas } from "./stored-sagas.js";
 import { finishSchedules, SCHEDULES_LOG, writeSchedules } from "./stored-schedules.js";
@@ -222,6 +223,8 @@ export const STORED_FORMATS: Readonly<Record<string, StoredFormat>> = {
   "schedules-jetstream": schedulesOn(withJetStream),
   "sagas-postgres": sagasInPostgres,
   backups,
+  "app-folder": appInFolder,
+  "app-postgres": appInPostgres,
 };
 
 /** When and where a frozen archive was written; it holds this as `origin.json`. */

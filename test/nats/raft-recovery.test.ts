@@ -14,7 +14,7 @@ import {
   recoverRaftCluster,
   restoreRaftFolder,
 } from "../../src/raft.js";
-import { loadRelease, PREVIOUS } from "../compat/releases.js";
+import { loadRelease } from "../compat/releases.js";
 import { eventually } from "../support/eventually.js";
 import { scratchFolder } from "../raft/folders.js";
 import { get, put } from "../raft/kit.js";
@@ -170,9 +170,9 @@ it("repeats a recovery that was interrupted after it had copied the old data", a
   expect(await lead(start("main", { members: ["main"] }), get)).toBe("kept");
 });
 
-it("shares a restored log without a cluster id with members of the previous release", async () => {
+it("shares a restored log without a cluster id with members of release 13405a03", async () => {
   const { path, start, transport, warnings } = setUp();
-  const previous = await loadRelease(PREVIOUS);
+  const previous = await loadRelease("13405a03");
   const options = { members: ["main"], transport, silenceMs: 3_000, onWarning: () => {} };
   const old = (member: string, dir = member) => previous.raftLog({ ...options, member, dir: path(dir) });
   const replaced = [old("main", "old-main"), old("b", "old-b")] as const;
@@ -190,7 +190,7 @@ it("shares a restored log without a cluster id with members of the previous rele
   await main.add("c");
   expect(await stale.status()).toMatchObject({ leader: null });
 
-  // The previous release knows no histories, and would take the replaced member's word that main has lost its disk.
+  // Release 13405a03 knows no histories, and would take the replaced member's word that main has lost its disk.
   await Promise.all([stale.close(), main.close()]);
   await using rolledBack = old("main");
   await rolledBack.ready();

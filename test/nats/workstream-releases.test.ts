@@ -28,6 +28,8 @@ it.each([
   ["fb408a5", "current"],
   ["current", PREVIOUS],
   [PREVIOUS, "current"],
+  ["current", "13405a03"],
+  ["13405a03", "current"],
 ])("a group of a %s root passes files to and from a %s worker", async (rootRelease, nodeRelease) => {
   const [{ root, node }, target] = [await mixedTree(rootRelease, nodeRelease), await folderWith({ "logs/x": "" })];
   await Promise.all([root.work({ a: append, c: append }), node.work({ b: append, d: append })]);

@@ -1,0 +1,61 @@
+/** Replicas of the previous release are replaced one by one, and then rolled back, while the application is in use. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { expect, onTestFinished, test } from "vitest";
+import { PATIENCE_MS } from "../support/patience.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+import { modulesOf, PREVIOUS } from "./releases.js";
+
+const PROGRAM = new URL("deployed-replica.mjs", import.meta.url);
+
+interface Report {
+  readonly effect: string;
+  readonly order: string;
+}
+
+test(`from ${PREVIOUS} and back, each order is charged, packed, confirmed and finished once`, async () => {
+  await using postgres = await startPostgres(await findPostgres());
+  const reports: Report[] = [];
+  const ordersWith = (effect: string): string[] =>
+    reports.filter((report) => report.effect === effect).map(({ order }) => order);
+  const ticks = (): number => ordersWith("email").filter((order) => order === "tick").length;
+
+  let started = 0;
+  async function launch(release: string) {
+    const id = `replica${++started}`;
+    const modules = await modulesOf(release);
+    const settings = { id, modules, database: postgres.connectionString, patienceMs: PATIENCE_MS };
+    const child = fork(PROGRAM, [JSON.stringify(settings)], { execArgv: [] });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    child.on("message", (report: Report) => reports.push(report));
+    const closed = once(child, "close");
+    const placed = (): number => ordersWith("placed").filter((order) => order.startsWith(`${id}-`)).length;
+    return {
+      async works() {
+        const [placedBefore, ticksBefore] = [placed(), ticks()];
+        await expect.poll(() => child.exitCode ?? (placed() > placedBefore && ticks() > ticksBefore)).toBe(true);
+      },
+      async stop() {
+        child.kill("SIGTERM");
+        expect(await closed).toEqual([0, null]);
+      },
+    };
+  }
+
+  // Whichever replica is the root, each release leads while the other one runs beside it.
+  const running = [await launch(PREVIOUS)];
+  for (const release of ["current", "current", PREVIOUS, PREVIOUS]) {
+    await running.at(-1)?.works();
+    running.push(await launch(release));
+    await Promise.all(running.map((replica) => replica.works()));
+    await running.shift()?.stop();
+  }
+
+  const placed = new Set(ordersWith("placed"));
+  for (const effect of ["charge", "pack", "email", "done"]) {
+    const seen = (): string[] => ordersWith(effect).filter((order) => placed.has(order));
+    await expect.poll(() => new Set(seen()).size).toBe(placed.size);
+    expect({ effect, orders: seen().toSorted() }).toEqual({ effect, orders: [...placed].toSorted() });
+  }
+  await running.shift()?.stop();
+});
