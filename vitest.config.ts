@@ -1,23 +1,10 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { globSync } from "tinyglobby";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { builtSources } from "./test/support/built-sources.js";
 import { PATIENCE_MS, PATIENTLY } from "./test/support/patience.js";
-
-/** Checks of a release: smoke runs of the benchmarks, mutation runs, demos, examples, installations and upgrades. */
-const RELEASE = [
-  "test/compat/without-stacks.test.ts",
-  "test/benchmarks/smoke.test.ts",
-  "test/**/mutation-runs.test.ts",
-  "test/cli/{actors-demo,agreement,consensus-demo,demo,tasks,workflow}.test.ts",
-  "test/examples/**/*.test.ts",
-  "test/gateway/page.test.ts",
-  "test/{nats,postgres}/app.test.ts",
-  "test/postgres/{backlog,dead-replicas,orms}.test.ts",
-  "test/cli/application.test.ts",
-  "test/compat/{actor-history,backlog,older-actor-hosts,previous-examples,rolling-deploy,stored-data,surface}.test.ts",
-  "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
-];
+import { COMPATIBILITY, FEW_SEEDS, RELEASE, SEEDED, SLOW } from "./test/support/suites.js";
 
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
@@ -35,17 +22,24 @@ const TEST_LIMIT_MS = 3 * PATIENCE_MS;
 /** A project without a number of its own uses that of the run, which `--maxWorkers` can set. */
 const SHARED_WORKERS = 0;
 
-const VIRTUAL_TIME: TestProjectInlineConfiguration = {
-  extends: true,
-  test: {
-    name: "virtual time",
-    maxWorkers: SHARED_WORKERS,
-    include: ["test/**/*.test.ts"],
-    exclude: [...REAL, ...RELEASE],
-    setupFiles: "test/support/seed-math-random.ts",
-    isolate: false, // nothing of ours is global, and to load the modules anew for each file took half of the time
-  },
-};
+const EVERY_FILE = ["test/**/*.test.ts"];
+
+const SETUP_FILES = ["test/support/seed.ts", "test/support/process-warnings.ts"];
+
+function virtualTime(include: string[], exclude: string[] = [], options = {}): TestProjectInlineConfiguration {
+  return {
+    extends: true,
+    test: {
+      name: "virtual time",
+      maxWorkers: SHARED_WORKERS,
+      include,
+      exclude: [...REAL, ...RELEASE, ...exclude],
+      setupFiles: "test/support/seed-math-random.ts",
+      isolate: false, // nothing of ours is global, and to load the modules anew for each file took half of the time
+      ...options,
+    },
+  };
+}
 
 /** The comparisons with plain XState actors again, with the oldest supported XState. The alias reaches only the sources, not `dist`. */
 const OLDEST_XSTATE: TestProjectInlineConfiguration = {
@@ -54,7 +48,7 @@ const OLDEST_XSTATE: TestProjectInlineConfiguration = {
   test: {
     name: "oldest XState",
     include: ["test/{actors/shard,machine-node}/differential.test.ts", "test/machine-node/rejected-events.test.ts"],
-    setupFiles: ["test/support/seed.ts", "test/support/seed-math-random.ts"],
+    setupFiles: [...SETUP_FILES, "test/support/seed-math-random.ts"],
     testTimeout: TEST_LIMIT_MS,
     isolate: false,
     fileParallelism: false,
@@ -75,19 +69,31 @@ function realTime(include: string[], exclude: string[] = []): TestProjectInlineC
   };
 }
 
+/** The files that both `SLOW` and `REAL` name. */
+function slowInRealTime(): string[] {
+  const real = new Set(globSync(REAL, { cwd: import.meta.dirname }));
+  return globSync(SLOW, { cwd: import.meta.dirname }).filter((file) => real.has(file));
+}
+
 function built(project: TestProjectInlineConfiguration): TestProjectInlineConfiguration {
   return { ...project, plugins: [builtSources()] };
 }
 
 /** The npm scripts build the package and select one of these with `--mode`. */
 const SUITES: Record<string, TestProjectInlineConfiguration[]> = {
-  main: [built(VIRTUAL_TIME), built(realTime(REAL, RELEASE))],
-  fast: [built(VIRTUAL_TIME)],
+  main: [
+    virtualTime(EVERY_FILE, [...SLOW, ...SEEDED]),
+    virtualTime(SEEDED, [], { name: "few seeds", env: FEW_SEEDS }),
+    realTime(REAL, [...SLOW, ...COMPATIBILITY, ...RELEASE]),
+  ].map(built),
+  slow: [virtualTime([...SLOW, ...SEEDED]), realTime([...slowInRealTime(), ...COMPATIBILITY], RELEASE)].map(built),
+  fast: [built(virtualTime(EVERY_FILE))],
+  servers: [built(realTime(REAL, RELEASE))],
   release: [built(realTime(RELEASE)), OLDEST_XSTATE],
 };
 
 /** Without a mode, vitest runs any file that is named, against the sources. */
-const ALL = [VIRTUAL_TIME, realTime([...REAL, ...RELEASE])];
+const ALL = [virtualTime(EVERY_FILE), realTime([...REAL, ...RELEASE])];
 
 export default defineConfig(({ mode }) => {
   if (mode === "fast") process.env["TEST_WITHOUT_SERVERS"] = "1";
@@ -103,11 +109,10 @@ export default defineConfig(({ mode }) => {
       maxWorkers: availableParallelism() * (mode === "fast" ? 1 : 2),
       globalSetup: "test/support/provide-programs.ts",
       runner: "test/support/skipping-runner.ts",
-      setupFiles: "test/support/seed.ts",
+      setupFiles: SETUP_FILES,
+      silent: "passed-only",
       // `.ci/run` adds up the reports of all its runs.
-      reporters: reports
-        ? ["default", ["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }]]
-        : ["default"],
+      reporters: reports ? ["dot", ["json", { outputFile: join(reports, `${mode}-${process.pid}.json`) }]] : ["dot"],
       // Node loads the built package itself, as it does for users: that is faster, too, which long simulations need.
       server: { deps: { external: [/\/dist\/(?:src|machines)\//] } },
       projects: SUITES[mode] ?? ALL,

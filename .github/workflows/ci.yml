@@ -15,7 +15,7 @@ concurrency:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
@@ -27,8 +27,21 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
+      - run: .ci/run
+
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nats-server postgresql tmux
       - name: Build a current nats-server, which Ubuntu does not package
         run: |
           go install github.com/nats-io/nats-server/v2@latest
           echo "NATS_SERVER_CURRENT=$(go env GOPATH)/bin/nats-server" >> "$GITHUB_ENV"
-      - run: .ci/run
+      - run: npm ci
+      - run: npm run test:release

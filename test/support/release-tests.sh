@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `npm run test:release`: the tests that `npm test` leaves out, the NATS tests against a current nats-server, and the fast
+# `npm run test:release`: the tests that `.ci/run` leaves out, the NATS tests against a current nats-server, and the fast
 # tests on the reference version of Node. Every part runs, even if an earlier one fails.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

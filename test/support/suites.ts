@@ -1,0 +1,47 @@
+/** Which suite each test file belongs to. A file that no list names runs in `npm test`. */
+
+/** `npm run test:slow`: files that take more than about eight seconds. */
+export const SLOW = [
+  "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
+  "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
+  "test/dashboard/{inspector,machines,nodes,services}.test.ts",
+  "test/{machine-node/rejected-events,machines/{coordination-paths,supervisor-properties}}.test.ts",
+  "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,generated-paths,half-open}.test.ts",
+  "test/nats/{jet-stream-*,outage,overload,permissions,processes/*,raft-log,raft-recovery,schedules}.test.ts",
+  "test/nats/{server-errors,services,versions,watch,workflow-features,workstream*}.test.ts",
+  "test/node/{detection,generated-paths,unacknowledged}.test.ts",
+  "test/package/{docstrings,required-programs,site}.test.ts",
+  "test/postgres/{actor-state,log,settings,transport,workflows}.test.ts",
+  "test/{actors,pools,raft,services,services/tasks,workflows}/simulation/simulation.test.ts",
+  "test/services/{faults,schedules/schedules,store-watch,tasks/{flow-control,late-result}}.test.ts",
+  "test/simulation/{clients/simulation,determinism,rollouts,routes/{capacity,simulation}}.test.ts",
+  "test/supervision/{scale,separate-{children,exits,load-errors,processes}}.test.ts",
+  "test/{protocol/payload,workflows/{features/saga-simulation,store},workstreams/merge-recovery}.test.ts",
+];
+
+/** Long seeded runs. `npm test` runs them with `FEW_SEEDS`, and `npm run test:slow` with all their seeds. */
+export const SEEDED = [
+  "test/{actors/shard,machine-node}/differential.test.ts",
+  "test/{fuzz/hostile-input,services/schedules/simulation,simulation/seeds-*}.test.ts",
+  "test/machines/{barriers,conflicts,tasks,workstreams}/properties.test.ts",
+];
+
+export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
+
+/** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
+export const COMPATIBILITY = [
+  "test/compat/{actor-history,backlog,older-actor-hosts,rolling-app,rolling-deploy,stored-data,surface}.test.ts",
+];
+
+/** `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
+export const RELEASE = [
+  "test/benchmarks/smoke.test.ts",
+  "test/**/mutation-runs.test.ts",
+  "test/cli/{actors-demo,agreement,application,consensus-demo,demo,tasks,workflow}.test.ts",
+  "test/compat/{previous-examples,without-stacks}.test.ts",
+  "test/examples/**/*.test.ts",
+  "test/gateway/page.test.ts",
+  "test/{nats,postgres}/app.test.ts",
+  "test/postgres/{backlog,dead-replicas,orms}.test.ts",
+  "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
+];
