@@ -69,7 +69,7 @@ it.for([
   await using second = await host(writer, false);
   await second.isWorking;
   const marks = (await row("sender")).retries.flatMap(({ interruptions }) => interruptions?.hosts ?? []);
-  expect(marks).toHaveLength(writer === "current" ? 1 : 0);
+  expect(marks).toHaveLength(writer === "13405a03" ? 0 : 1);
   const fence = await (await state.open("job")).claim(0);
   await second.node.stop();
   await fence.release();
@@ -79,7 +79,7 @@ it.for([
   await last.jobs.until("sender", "worked", WAIT);
   await last.jobs.until("receiver", ({ context }) => context["booked"] === 2, WAIT);
   const { context } = await last.jobs.send("sender", { type: "look" });
-  // The previous release loads a stopped child as an active one.
-  expect(context).toMatchObject({ kid: { id: "kid" }, status: reader === "current" ? "stopped" : "active" });
+  // Release 13405a03 loads a stopped child as an active one.
+  expect(context).toMatchObject({ kid: { id: "kid" }, status: reader === "13405a03" ? "active" : "stopped" });
   expect(await last.jobs.deadLetters()).toEqual([]);
 });
