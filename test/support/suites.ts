@@ -1,11 +1,12 @@
 /** Which suite each test file belongs to. A file that no list names runs in `npm test`. */
 
-/** `npm run test:slow`: files that take more than about eight seconds. */
+/** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
   "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
   "test/dashboard/{inspector,machines,nodes,services}.test.ts",
-  "test/{machine-node/rejected-events,machines/{coordination-paths,supervisor-properties}}.test.ts",
+  "test/{log/simulation/simulation,machine-node/rejected-events}.test.ts",
+  "test/machines/{coordination-paths,supervisor-properties,{conflicts,tasks}/properties}.test.ts",
   "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,generated-paths,half-open}.test.ts",
   "test/nats/{jet-stream-*,outage,overload,permissions,processes/*,raft-log,raft-recovery,schedules}.test.ts",
   "test/nats/{server-errors,services,versions,watch,workflow-features,workstream*}.test.ts",
@@ -23,7 +24,7 @@ export const SLOW = [
 export const SEEDED = [
   "test/{actors/shard,machine-node}/differential.test.ts",
   "test/{fuzz/hostile-input,services/schedules/simulation,simulation/seeds-*}.test.ts",
-  "test/machines/{barriers,conflicts,tasks,workstreams}/properties.test.ts",
+  "test/machines/{barriers,workstreams}/properties.test.ts",
 ];
 
 export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
