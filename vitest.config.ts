@@ -9,6 +9,7 @@ import { COMPATIBILITY, FEW_SEEDS, RELEASE, SEEDED, SLOW } from "./test/support/
 /** Tests that run processes, servers or connections, or replace the process's timers. They wait for events, so that they bear all others beside them. */
 const REAL = [
   "test/{benchmarks,cli,compat,dashboard,gateway,nats,postgres}/**/*.test.ts",
+  "test/chaos/app/short-run.test.ts",
   "test/package/{pino,required-programs,site}.test.ts",
   "test/supervision/separate-*.test.ts",
   "test/telemetry/traces.test.ts",

@@ -4,7 +4,8 @@ import { compilePrograms } from "../support/programs.js";
 import { type ActorChaosOptions, runActorChaos } from "./actors/run.js";
 import { ACTOR_ENGINES } from "./actors/servers.js";
 import { type AgreementOptions, runAgreement } from "./agreement/run.js";
-import { type AppChaosOptions, runAppChaos } from "./app/run.js";
+import { isClean, printJudgement, runSeeds } from "./app/command.js";
+import { STORAGES, type StorageKind } from "./app/plan.js";
 import { type DeploysOptions, runDeploys } from "./deploys/run.js";
 import type { Pace } from "./plan.js";
 import { explain, toReport, toText } from "./report.js";
@@ -18,7 +19,11 @@ const USAGE = `Usage: npm run chaos -- [--agreement | --raft | --memory | --depl
   --deploys N   so many rolling deploys of a pool of four under 1,000 calls a second, instead of faults
   --direct      with --deploys: the pool is a direct pool, and its root is killed twice meanwhile
   --actors      durable actors on four hosts, in postgres (the default) or jetstream; accounts for every event and timer
-  --app         three replicas of startApp on PostgreSQL alone; accounts for every event, task, workflow run and lock
+  --app         replicas of startApp under faults and an operator; judges the application's promises 1 to 9
+  --seeds N     with --app: so many seeds in a row, counting up from --seed
+  --storage S   with --app: postgres or folder (default: the seed chooses)
+  --library DIR with --app: the replicas use the built package in this folder, such as an earlier release
+  --judge DIR   with --app: judges the journals of an earlier run again, and runs nothing
   --minutes N   how long there are faults (default 5)
   --seed N      of the faults and of the tree's settings (default: a random one); load and timing differ in each run
   --fast        shorter limits than the library's default options, and more faults
@@ -31,13 +36,14 @@ class UsageError extends Error {}
 
 async function main(args: readonly string[]): Promise<void> {
   const { actors, app, deploys, direct, engine, minutes, seed, pace, keeps, json } = parse(args);
+  if (app?.journals !== undefined) return conclude(isClean(printJudgement(app.journals, json)));
   if (deploys !== null) return await deploy({ deploys, direct }, json);
   console.error(`chaos: seed ${seed}, ${minutes} minutes`);
   const tell = (line: string): void => console.error(`chaos: ${line}`);
-  await using programs = await compilePrograms();
   const forMs = minutes * 60_000;
+  if (app !== null) return conclude(await runSeeds({ ...app, seed, forMs, pace, keeps, json, tell }));
+  await using programs = await compilePrograms();
   if (actors !== null) return await account({ engine: actors, programs: programs.folder, seed, forMs, tell }, json);
-  if (app) return await audit({ programs: programs.folder, seed, forMs, pace, keeps, tell }, json);
   if (engine !== null) return await agree({ engine, programs: programs.folder, seed, forMs, tell }, json);
   const result = await runChaos({ programs: programs.folder, seed, forMs, pace, middles: 3, leaves: 4, keeps, tell });
   const report = toReport(result);
@@ -70,14 +76,9 @@ async function account(
   else process.exitCode = 1;
 }
 
-async function audit(options: AppChaosOptions, json: boolean): Promise<void> {
-  const { folder, violations, ...facts } = await runAppChaos(options);
-  const report = { ok: violations.length === 0, seed: options.seed, ...facts, violations: violations.length };
-  console.log(json ? JSON.stringify(report) : inspect(report, { depth: 3 }));
-  if (!report.ok || options.keeps) console.error(`chaos: the journals are in ${folder}`);
-  if (report.ok) return console.error("chaos: nothing was lost or doubled, and the lock never had two holders");
-  console.error(violations.slice(0, 20).join("\n"));
-  process.exitCode = 1;
+function conclude(isOk: boolean): void {
+  if (isOk) console.error("chaos: every promise held");
+  else process.exitCode = 1;
 }
 
 async function deploy(plan: Pick<DeploysOptions, "deploys" | "direct">, json: boolean): Promise<void> {
@@ -97,6 +98,10 @@ function parse(args: readonly string[]) {
         actors: { type: "boolean" },
         agreement: { type: "boolean" },
         app: { type: "boolean" },
+        seeds: { type: "string" },
+        storage: { type: "string" },
+        library: { type: "string" },
+        judge: { type: "string" },
         raft: { type: "boolean" },
         memory: { type: "boolean" },
         deploys: { type: "string" },
@@ -116,11 +121,15 @@ function parse(args: readonly string[]) {
       json = false,
     } = values;
     if (values.direct === true && values.deploys === undefined) throw new UsageError("--direct needs --deploys");
+    const { seeds, storage, library, judge: journals } = values;
+    if (values.app !== true && (seeds ?? storage ?? library ?? journals) !== undefined)
+      throw new UsageError("--seeds, --storage, --library and --judge need --app");
+    const app = { seeds: positive("--seeds", seeds ?? "1"), storage: storageKind(storage), library, journals };
     const pace: Pace = fast ? "fast" : "default";
     const other = (["raft", "memory"] as const).find((name) => values[name]);
     return {
       actors: values.actors === true ? actorEngine(positionals) : null,
-      app: values.app === true,
+      app: values.app === true ? app : null,
       engine: other ?? (values.agreement === true ? ("jetstream" as const) : null),
       deploys: values.deploys === undefined ? null : positive("--deploys", values.deploys),
       direct: values.direct === true,
@@ -139,6 +148,13 @@ function actorEngine(given: readonly string[]): ActorChaosOptions["engine"] {
   const engine = ACTOR_ENGINES.find((name) => name === (given.join(" ") || "postgres"));
   if (engine === undefined) throw new UsageError(`--actors takes ${ACTOR_ENGINES.join(" or ")}`);
   return engine;
+}
+
+function storageKind(given: string | undefined): StorageKind | null {
+  if (given === undefined) return null;
+  const kind = STORAGES.find((name) => name === given);
+  if (kind === undefined) throw new UsageError(`--storage takes ${STORAGES.join(" or ")}`);
+  return kind;
 }
 
 function positive(option: string, given: string): number {

@@ -20,9 +20,9 @@ const REQUIRE =
 const DEMO_PROGRAMS = ["*-process", "worker", "digester"].map((name) => `dist/src/cli/demos/**/${name}.js`);
 
 /** Modules that find files next to themselves keep looking in the real package, but demos start bundled programs. */
-function keepLocations(folder: string): Plugin {
+function keepLocations(folder: string, root: string): Plugin {
   const urlOf = (path: string): URL =>
-    pathToFileURL(path.includes("/cli/demos/") ? join(folder, relative(ROOT, path)) : path);
+    pathToFileURL(path.includes("/cli/demos/") ? join(folder, relative(root, path)) : path);
   return {
     name: "keep-locations",
     setup(bundler) {
@@ -36,17 +36,17 @@ function keepLocations(folder: string): Plugin {
 }
 
 /** Writes the bundle and a manifest to `folder`, so that `fractal-tree` resolves to the bundle for programs in it. */
-export async function bundlePackage(folder: string): Promise<void> {
-  await cp(join(ROOT, "package.json"), join(folder, "package.json"));
-  const { exports, bin } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as Record<string, object>;
+export async function bundlePackage(folder: string, root: string = ROOT): Promise<void> {
+  await cp(join(root, "package.json"), join(folder, "package.json"));
+  const { exports, bin } = JSON.parse(await readFile(join(root, "package.json"), "utf8")) as Record<string, object>;
   const entryPoints = JSON.stringify([exports, bin]).match(/dist\/[\w/-]+\.js\b/g) ?? [];
-  await bundle([...entryPoints, ...DEMO_PROGRAMS], folder);
+  await bundle([...entryPoints, ...DEMO_PROGRAMS], folder, root);
 }
 
-/** Bundles files of this checkout, each to the same relative path in `folder`. */
-export async function bundle(entryPoints: string[], folder: string): Promise<void> {
+/** Bundles files of the checkout at `root`, each to the same relative path in `folder`. */
+export async function bundle(entryPoints: string[], folder: string, root: string = ROOT): Promise<void> {
   await build({
-    absWorkingDir: ROOT,
+    absWorkingDir: root,
     entryPoints,
     outbase: ".",
     outdir: folder,
@@ -58,6 +58,6 @@ export async function bundle(entryPoints: string[], folder: string): Promise<voi
     target: "node20",
     external: EXTERNAL,
     banner: { js: REQUIRE },
-    plugins: [keepLocations(folder)],
+    plugins: [keepLocations(folder, root)],
   });
 }

@@ -25,13 +25,16 @@ export interface Programs extends AsyncDisposable {
   readonly folder: string;
 }
 
-/** Inside the package, so that programs find its dependencies. They get `fractal-tree` as a bundle. */
-export async function compilePrograms(): Promise<Programs> {
+/**
+ * Inside the package, so that programs find its dependencies. They get `fractal-tree` as a bundle of the built package
+ * at `library`.
+ */
+export async function compilePrograms(library: string = PACKAGE): Promise<Programs> {
   const cache = join(PACKAGE, ".vitest-cache");
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, "programs-"));
   transpile(PACKAGE, folder);
-  await Promise.all([bundlePackage(folder), bundle(SOURCE_PROGRAMS, folder)]);
+  await Promise.all([bundlePackage(folder, library), bundle(SOURCE_PROGRAMS, folder)]);
   return { folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
 }
 

@@ -3,6 +3,7 @@
 /** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
   "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
+  "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
   "test/dashboard/{inspector,machines,nodes,services}.test.ts",
   "test/{log/simulation/simulation,machine-node/rejected-events}.test.ts",

@@ -1,17 +1,28 @@
-/** The application of the chaos run: accounts that send each event on to a ledger, one task and one workflow. */
+/** The application of the chaos run: accounts that send each event on to a ledger, purchases, tasks and workflows. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { actorKind, type AppOptions, operation, sendToActor, task } from "fractal-tree/app";
+import { actorKind, type App, type AppOptions, sendToActor } from "fractal-tree/app";
+import type { RunningTask } from "fractal-tree/services";
 import { resultOf, sequential, type StepContext } from "fractal-tree/workflows";
 import { assign, setup } from "xstate";
 import type { ProcessJournal } from "../process-journal.js";
+import { Executions } from "./executions.js";
+import type { AppPlan, Release } from "./plan.js";
+import { dispatch, hold, payment, type Purchase, release, shipping, type WorkInput } from "./purchase.js";
 import { type AppEvent, STEPS } from "./records.js";
 
-export const ACTORS = Array.from({ length: 16 }, (_, place) => `a${place}`);
+export const ACTORS = Array.from({ length: 6 }, (_, place) => `a${place}`);
 export const EFFECTS_TABLE = "create table effects (run text, step text, execution text)";
 /** Each transaction of the load adds its id, so this table tells which have committed. */
 export const COMMITS_TABLE = "create table commits (id text)";
 /** Long enough that most faults interrupt a handler. */
 const WORK_MAX_MS = 600;
+
+const UNDO_MAX_MS = 1_000;
+const OBSERVE_MS = 10_000;
+
+export const TASK_TYPES = ["job", "mail", "reminder"] as const;
+/** The name of the schedule, and the type of its tasks. */
+export const TICK = "tick";
 
 const types = { context: {} as { ids: string[] }, events: {} as { type: "add"; actor: string; id: string } };
 
@@ -42,32 +53,83 @@ export const account = actorKind(
   }),
 );
 
-export const job = task("job", operation<null, number>());
-
 export const order = {
   name: "order",
   steps: sequential(...STEPS),
   output: Object.fromEntries(STEPS.map((step) => [step, resultOf(step)])),
 };
 
-/** The handlers ignore their signals, so a replica that wakes from a freeze reports results that must not count. */
-export function hostedBy(
-  replica: string,
-  journal: ProcessJournal<AppEvent>,
-): Pick<AppOptions, "actors" | "tasks" | "workflows"> {
-  let executions = 0;
+export interface Host {
+  readonly id: string;
+  readonly plan: AppPlan;
+  readonly journal: ProcessJournal<AppEvent>;
+  readonly purchase: Purchase;
+  /** Handlers run only after the start, when the application exists. */
+  readonly app: () => App;
+}
+
+/** Returns the options that only workers have. */
+export function hostedBy(host: Host, { valueBytesMax, everyMs }: Release): Partial<AppOptions> {
+  const { id, plan, journal, purchase } = host;
+  const executions = new Executions(id, journal);
+  return {
+    actors: [account, ledger, purchase],
+    tasks: handlersOf(host, executions),
+    workflows: { definitions: [order, shipping], executors: executorsOf(host, executions) },
+    schedules: { [TICK]: { everyMs, task: { type: TICK } } },
+    parts: {
+      services: { tasks: { ...plan.tasks, valueBytesMax } },
+      tasks: { slots: plan.slots },
+      ...(plan.storage === "postgres" && { backlog: plan.backlog }),
+    },
+  };
+}
+
+function handlersOf(host: Host, executions: Executions): NonNullable<AppOptions["tasks"]> {
+  const handle = ({ id, input, token, signal }: RunningTask): Promise<string> => {
+    const { work, behaviour } = (input as WorkInput | null) ?? { work: id, behaviour: { forMs: 0 } };
+    return executions.run({ work, id, token }, behaviour, signal);
+  };
+  return {
+    ...Object.fromEntries([...TASK_TYPES, TICK].map((type) => [type, handle])),
+    ...payment.handler(async (task) => {
+      const execution = await handle(task);
+      observe(host, task.input.work, host.app().tasks.result(task.id, { timeoutMs: OBSERVE_MS }));
+      return execution;
+    }),
+  };
+}
+
+function executorsOf(host: Host, executions: Executions) {
+  // An order's steps ignore their signals, so a replica that wakes from a freeze reports results that must not count.
   const execute = async ({ runId: id, stepId: step, write }: StepContext): Promise<string> => {
-    const execution = `${replica}#${++executions}`;
-    journal.write({ type: "executed", id, step, execution });
-    write({ text: "insert into effects values ($1, $2, $3)", values: [id, step, execution] });
+    const execution = executions.nextName();
+    host.journal.write({ type: "executed", id, step, execution });
+    if (host.plan.storage === "postgres")
+      write({ text: "insert into effects values ($1, $2, $3)", values: [id, step, execution] });
     return await sleep(Math.random() * WORK_MAX_MS, execution);
   };
   return {
-    actors: [account, ledger],
-    tasks: job.handler(async ({ id, token }) => {
-      journal.write({ type: "handled", id, token });
-      return await sleep(Math.random() * WORK_MAX_MS, token);
+    ...Object.fromEntries(STEPS.map((step) => [step, execute])),
+    ...hold.implement(async ({ input: work, runId: id, signal }) => {
+      await executions.run({ work, id, step: "hold" }, { forMs: 50 }, signal);
+      return work;
     }),
-    workflows: { definitions: [order], executors: Object.fromEntries(STEPS.map((step) => [step, execute])) },
+    ...release.implement(({ input: work, runId: id, signal }) =>
+      executions.run({ work, id, step: "release" }, { forMs: Math.random() * UNDO_MAX_MS }, signal),
+    ),
+    ...dispatch.implement(async ({ input: { work, behaviour }, runId: id, signal }) => {
+      const execution = await executions.run({ work, id, step: "dispatch" }, behaviour, signal);
+      observe(host, work, host.app().workflows.result(id, { timeoutMs: OBSERVE_MS }));
+      return execution;
+    }),
   };
+}
+
+/** Records a time by which the work of a visit had certainly completed. Without it, the rules assume nothing. */
+function observe({ journal }: Host, work: string, result: Promise<unknown>): void {
+  result.then(
+    () => journal.write({ type: "settled", work }),
+    () => {},
+  );
 }

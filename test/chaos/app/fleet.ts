@@ -1,41 +1,39 @@
-/** The replicas of the application's chaos run, and the faults that can be injected into them. */
+/** The replicas of the application's chaos run. They start one at a time, so the records tell which started last. */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { PATIENCE_MS } from "../../support/patience.js";
 import { within } from "../../support/within.js";
-import { nextMessage } from "../actors/fleet.js";
-import { readJournals } from "../process-journal.js";
+import { type ProcessJournal, readJournals } from "../process-journal.js";
+import { between, pick, type Random, type Release, RELEASES, type Role } from "./plan.js";
 import { type AppEvent, recordsOf } from "./records.js";
-import type { Command, ReplicaSettings } from "./replica.js";
+import type { Answer, Command, ReplicaSettings } from "./replica.js";
 
-export interface FleetOptions extends Omit<ReplicaSettings, "id"> {
+export interface FleetOptions extends Pick<ReplicaSettings, "plan" | "storage" | "folder"> {
   /** Folder of the compiled programs. */
   readonly programs: string;
-  readonly random: () => number;
+  readonly random: Random;
+  readonly journal: ProcessJournal<AppEvent>;
 }
 
 export type Victim = "root" | "standby";
 
 interface Replica {
   readonly id: string;
+  readonly role: Role;
   readonly child: ChildProcess;
 }
 
-const REPLICAS = 3;
-/** How long a start, a stop or an answer may take, in milliseconds. */
-const PATIENCE_MS = 120_000;
-const RESTART_MAX_MS = 4_000;
-
-/** Each fault resolves when all replicas run again. A method rejects if a wait reaches its limit. */
+/** A method rejects if a wait reaches its limit. A replica that ends by itself is recorded as a failure. */
 export class Fleet implements Disposable {
-  /** Replicas that have ended by themselves, or not in order. */
-  readonly errors: string[] = [];
   readonly #options: FleetOptions;
   readonly #children = new Set<ChildProcess>();
-  /** The oldest first. */
+  /** Those that have started and were not told to end, the oldest first. */
   #replicas: readonly Replica[] = [];
   #count = 0;
+  #requests = 0;
+  #isLoaded = false;
   readonly #killAll = (): void => this.#children.forEach((child) => child.kill("SIGKILL"));
 
   constructor(options: FleetOptions) {
@@ -43,38 +41,80 @@ export class Fleet implements Disposable {
     process.once("exit", this.#killAll);
   }
 
-  async start(): Promise<void> {
-    await Promise.all(Array.from({ length: REPLICAS }, () => this.#start()));
-    await this.askOne("createActors");
+  /** Starts the replicas that the plan has and that do not run. Each worker gets any release. */
+  async fill(): Promise<void> {
+    const running = this.#replicas.map(({ role }) => role);
+    for (const role of this.#options.plan.roles) {
+      if (running.includes(role)) running.splice(running.indexOf(role), 1);
+      else await this.add(role);
+    }
+  }
+
+  async add(role: Role, release: Release = pick(this.#options.random, RELEASES)): Promise<string> {
+    const { journal } = this.#options;
+    const replica = this.#spawn(role, role === "worker" ? release : null);
+    await within(PATIENCE_MS, `the start of ${replica.id}`, answerOf(replica, 0));
+    journal.write({ type: "ready", replica: replica.id });
+    this.#replicas = [...this.#replicas, replica];
+    if (this.#isLoaded) await this.#ask(replica, "startLoad");
+    return replica.id;
+  }
+
+  async startLoad(): Promise<void> {
+    this.#isLoaded = true;
     await this.askAll("startLoad");
   }
 
-  async askAll(command: Command): Promise<void> {
-    await Promise.all(this.#replicas.map((replica) => ask(replica, command)));
+  async stopLoad(): Promise<void> {
+    this.#isLoaded = false;
+    await this.askAll("stopLoad");
   }
 
-  askOne(command: Command): Promise<unknown> {
-    return ask(this.#replicas[0] as Replica, command);
+  async askAll(command: Command, limitMs?: number): Promise<void> {
+    await Promise.all(this.#replicas.map((replica) => this.#ask(replica, command, limitMs)));
   }
 
-  async kill(victim: Victim): Promise<void> {
-    await this.#end(this.#find(victim), "SIGKILL");
-    await sleep(this.#options.random() * RESTART_MAX_MS);
-    await ask(await this.#start(), "startLoad");
+  /** Does not use the seed, because callers run beside the faults and would change their sequence. */
+  async askAny(command: Command): Promise<unknown> {
+    if (this.#replicas.length === 0) throw new Error("no replica runs");
+    return await this.#ask(pick(Math.random, this.#replicas), command);
   }
 
-  /** Two of three freezes outlast the replica's leases. */
-  async freeze(victim: Victim): Promise<void> {
-    const { child } = this.#find(victim);
-    child.kill("SIGSTOP");
-    await sleep((0.5 + 1.5 * this.#options.random()) * this.#options.failoverMs);
-    child.kill("SIGCONT");
+  /** While the root is being elected, or without a standby, any replica stands in. */
+  find(victim: Victim): string {
+    const logged = recordsOf(readJournals<AppEvent>(this.#options.folder), "logged");
+    const root = logged.findLast(({ event }) => event === "app.leading")?.process;
+    const matching = this.#replicas.filter(({ id }) => (id === root) === (victim === "root"));
+    return pick(this.#options.random, matching.length > 0 ? matching : this.#replicas).id;
   }
 
+  async freeze(id: string, forMs: number): Promise<void> {
+    const child = this.#replicas.find((replica) => replica.id === id)?.child;
+    child?.kill("SIGSTOP");
+    await sleep(forMs);
+    child?.kill("SIGCONT");
+  }
+
+  async end(id: string, signal: NodeJS.Signals): Promise<void> {
+    const child = this.#replicas.find((replica) => replica.id === id)?.child;
+    this.#forget(id);
+    if (child?.kill(signal)) await within(PATIENCE_MS, `the end of ${id} after ${signal}`, once(child, "exit"));
+  }
+
+  /** Also kills the processes that have not finished their start or their stop. */
+  async endAll(signal: NodeJS.Signals): Promise<void> {
+    await Promise.all(this.#replicas.map(({ id }) => this.end(id, signal)));
+    const exits = [...this.#children].map((child) => once(child, "exit"));
+    this.#killAll();
+    await Promise.all(exits);
+  }
+
+  /** Replaces the replicas one by one. */
   async deploy(): Promise<void> {
-    for (const old of this.#replicas) {
-      await ask(await this.#start(), "startLoad");
-      await this.#end(old, "SIGTERM");
+    const release = pick(this.#options.random, RELEASES);
+    for (const { id, role } of this.#replicas) {
+      await this.add(role, release);
+      await this.end(id, "SIGTERM");
     }
   }
 
@@ -83,40 +123,44 @@ export class Fleet implements Disposable {
     this.#killAll();
   }
 
-  /** While the root is being elected, any replica stands in for it. */
-  #find(victim: Victim): Replica {
-    const logged = recordsOf(readJournals<AppEvent>(this.#options.folder), "logged");
-    const root = logged.findLast(({ event }) => event === "app.leading")?.process;
-    const matching = this.#replicas.filter(({ id }) => (id === root) === (victim === "root"));
-    const choice = matching.length > 0 ? matching : this.#replicas;
-    return choice[Math.floor(this.#options.random() * choice.length)] as Replica;
-  }
-
-  async #start(): Promise<Replica> {
-    const { programs, storage, failoverMs, folder } = this.#options;
+  #spawn(role: Role, release: Release | null): Replica {
+    const { programs, plan, storage, folder, random, journal } = this.#options;
     const id = `r${++this.#count}`;
-    const settings: ReplicaSettings = { id, storage, failoverMs, folder };
+    const settings: ReplicaSettings = { id, plan, release, seed: between(random, 1, 1e9), storage, folder };
+    journal.write({ type: "spawned", replica: id, release });
     const child = fork(join(programs, "test/chaos/app/replica.js"), [JSON.stringify(settings)], { execArgv: [] });
     this.#children.add(child);
     child.once("exit", (code) => {
       this.#children.delete(child);
-      if (code !== null && code !== 0) this.errors.push(`${id} ended with the exit code ${code}`);
+      this.#forget(id);
+      journal.write({ type: "gone", replica: id });
+      if (code !== null && code !== 0)
+        journal.write({ type: "failed", what: `${id} ended with the exit code ${code}` });
     });
-    await within(PATIENCE_MS, `the start of ${id}`, nextMessage(child, "replica"));
-    const replica = { id, child };
-    this.#replicas = [...this.#replicas, replica];
-    return replica;
+    return { id, role, child };
   }
 
-  async #end(replica: Replica, signal: NodeJS.Signals): Promise<void> {
-    const { id, child } = replica;
-    this.#replicas = this.#replicas.filter((each) => each !== replica);
-    if (child.kill(signal)) await within(PATIENCE_MS, `the end of ${id} after ${signal}`, once(child, "exit"));
+  #forget(id: string): void {
+    this.#replicas = this.#replicas.filter((replica) => replica.id !== id);
+  }
+
+  #ask(replica: Replica, command: Command, limitMs = PATIENCE_MS): Promise<unknown> {
+    const number = ++this.#requests;
+    const answer = answerOf(replica, number);
+    replica.child.send({ number, command }, () => {});
+    return within(limitMs, `${command} at ${replica.id}`, answer);
   }
 }
 
-async function ask({ id, child }: Replica, command: Command): Promise<unknown> {
-  const answer = nextMessage<{ readonly value: unknown }>(child, "replica");
-  child.send(command, () => {});
-  return (await within(PATIENCE_MS, `${command} at ${id}`, answer)).value;
+function answerOf({ id, child }: Replica, number: number): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const gone = (): void => reject(new Error(`${id} ended without an answer`));
+    const receive = (answer: Answer): void => {
+      if (answer.number !== number) return;
+      child.off("message", receive).off("exit", gone);
+      if (answer.error === undefined) resolve(answer.value);
+      else reject(new Error(`${id}: ${answer.error}`));
+    };
+    child.on("message", receive).once("exit", gone);
+  });
 }

@@ -1,48 +1,165 @@
-/** What the replicas of the application's chaos run write into their journals, and what is stored at its end. */
+/** What the processes of the application's chaos run write into their journals. The rules read nothing else. */
 import type { Journaled } from "../process-journal.js";
+import type { AppPlan, Release } from "./plan.js";
 
-export const WORK = ["event", "task", "run"] as const;
+export const WORK = ["event", "run"] as const;
 export type Work = (typeof WORK)[number];
 
 export const STEPS = ["reserve", "charge", "ship"] as const;
 
-export type AppEvent =
+/** The task type that the operator pauses. */
+export const PAUSED_TYPE = "mail";
+
+/** What a handler or an executor does. Times are on the clock of the journals. */
+export interface Behaviour {
+  readonly forMs: number;
+  readonly ignoresSignal?: boolean;
+  /** Until this time, it throws at its end. */
+  readonly failsUntilMs?: number;
+  /** Until this time, it blocks the event loop instead of waiting. */
+  readonly blocksUntilMs?: number;
+}
+
+/** One call of `tasks.create`, with its repetitions. */
+export interface TaskSpec {
+  /** Unlike that of any other call. The handler finds it in its input. */
+  readonly work: string;
+  readonly taskType: string;
+  readonly behaviour: Behaviour;
+  /** An id or idempotency key that other calls use too. */
+  readonly sharedId?: string;
+  /** The key of `replace` or `debounce`. */
+  readonly replaces?: string;
+  /** The key of its concurrency limit. */
+  readonly limitKey?: string;
+  /** Whether that limit is 1, and all its tasks have one `fairKey` and no priority that counts. */
+  readonly isOrdered?: boolean;
+  /** Names tasks of one type that differ only in their priority. */
+  readonly campaign?: string;
+  readonly priority?: number;
+  readonly dueMs?: number;
+  readonly timeoutMs?: number;
+  readonly inTransaction?: boolean;
+}
+
+/** The states in which a purchase waits. Those that end in `Bare` have neither `onError` nor `after`. */
+export const WAITS = ["task", "taskBare", "run", "runBare", "post"] as const;
+
+/** One stay of a purchase in a state that waits. Its id is the `work` of its task or run. */
+export interface Visit {
+  readonly id: string;
+  readonly actor: string;
+  readonly waitsFor: (typeof WAITS)[number];
+  readonly behaviour: Behaviour;
+  /** The delay of the state's `after`. */
+  readonly limitMs: number;
+  /** A time before the step that entered the state. */
+  readonly sentMs: number;
+}
+
+export type Cause = "done" | "error" | "timeout" | "event";
+
+export type Action =
+  | "retryAll"
+  | "resumeAll"
+  | "cancelTask"
+  | "deleteActor"
+  | "pauseType"
+  | "resumeType"
+  | "declareSchedule"
+  | "removeSchedule";
+
+type DriverEvent =
+  | { readonly type: "planned"; readonly plan: AppPlan }
+  | { readonly type: "fault" | "recovered" | "stalled"; readonly what: string }
+  /** A web replica has no release. */
+  | { readonly type: "spawned"; readonly replica: string; readonly release: Release | null }
+  | { readonly type: "ready" | "gone"; readonly replica: string }
+  | { readonly type: "backingUp" | "backedUp" | "restoring"; readonly how: string }
+  /** Written once after the faults, and once after the restore. */
+  | { readonly type: "read"; readonly stored: Stored };
+
+type CallerEvent =
   /** Written before the call, which may take effect from then on. */
   | { readonly type: "submitted" | "acknowledged"; readonly work: Work; readonly id: string }
-  /** A transaction is about to write a task, an event and a row of the table of commits, all with this id. */
-  | { readonly type: "begun"; readonly id: string }
-  /** After a burst of tasks, the backlog had this many. */
-  | { readonly type: "backlog"; readonly count: number }
-  /** A task's handler has started. It returns its fencing token. */
-  | { readonly type: "handled"; readonly id: string; readonly token: number }
-  /** A step's executor has started. It returns `execution`, which is unique, and writes it into the table of effects. */
-  | { readonly type: "executed"; readonly id: string; readonly step: string; readonly execution: string }
-  /** The result of a task or the output of a run, as its creator received it. */
+  | { readonly type: "creating"; readonly spec: TaskSpec }
+  /** `create` has resolved. In a transaction, the task exists only after the commit. */
+  | { readonly type: "created"; readonly work: string; readonly id: string; readonly isNew: boolean }
+  /** A transaction writes its id into the table of commits, and posts an event with that id to an account. */
+  | { readonly type: "begun" | "committing" | "committed"; readonly id: string }
+  /** The output of a run, as its creator received it. */
   | { readonly type: "result"; readonly id: string; readonly value: unknown }
+  /** A caller has learned that a task or run has completed. */
+  | { readonly type: "settled"; readonly work: string }
+  /** What `explain` said about a task that had not started some seconds after it was due. */
+  | { readonly type: "explained"; readonly work: string; readonly explanation: string }
   | { readonly type: "granted"; readonly token: number; readonly calledMs: number }
   /** The replica read the clock, `sinceMs`, and then found that it holds the lock. */
   | { readonly type: "holding"; readonly token: number; readonly sinceMs: number }
-  /** A call was rejected with this code, and is repeated. */
-  | { readonly type: "repeated"; readonly code: string }
+  /** A write through the root has succeeded. Each replica tries several in a second. */
+  | { readonly type: "beat" }
+  /** The largest input that the queue takes, by the limit of a release; null if it exceeds them all. */
+  | { readonly type: "sawLimit"; readonly valueBytesMax: number | null; readonly calledMs: number }
+  | { readonly type: "sawSchedule"; readonly everyMs: number | null; readonly calledMs: number }
+  | { readonly type: "operating"; readonly action: Action; readonly target: string }
+  | { readonly type: "operated"; readonly action: Action; readonly target: string; readonly calledMs: number }
+  /** A call was rejected with this code. */
+  | { readonly type: "rejected"; readonly code: string }
   | { readonly type: "logged"; readonly event: string; readonly message: string }
-  | { readonly type: "fault" | "failed"; readonly what: string };
+  | { readonly type: "failed"; readonly what: string };
 
+type HostEvent =
+  /** A handler, or the executor of a purchase's `step`, has started. It returns `execution`, which is unique. */
+  | {
+      readonly type: "started";
+      readonly execution: string;
+      readonly work: string;
+      readonly id: string;
+      readonly step?: "hold" | "dispatch" | "release";
+      readonly token?: number;
+    }
+  | { readonly type: "ended"; readonly execution: string; readonly outcome: "returned" | "failed" | "aborted" }
+  | { readonly type: "aborted"; readonly execution: string; readonly reason: string }
+  /** An order's executor has started. It returns `execution`, and writes it into the table of effects. */
+  | { readonly type: "executed"; readonly id: string; readonly step: string; readonly execution: string }
+  /** Written after the step's commit, so a crash may lose it. The clock showed `steppedMs` during the step. */
+  | { readonly type: "entered"; readonly visit: Visit; readonly steppedMs: number }
+  | { readonly type: "left"; readonly visit: Visit; readonly steppedMs: number; readonly cause: Cause };
+
+export type AppEvent = DriverEvent | CallerEvent | HostEvent;
 export type AppRecord = Journaled<AppEvent>;
+export type RecordOf<Type extends AppEvent["type"]> = AppRecord & { readonly type: Type };
 
 export interface Outcome {
   readonly state: string;
   readonly value: unknown;
 }
 
-/** What one replica reads after the faults. Tasks and runs that do not exist are left out. */
+export interface StoredTask extends Outcome {
+  readonly interruptions: number;
+  readonly explanation: string;
+}
+
+/** A purchase that is still in a state that waits. */
+export interface WaitingActor {
+  readonly id: string;
+  readonly visit: string;
+  /** What `explain` says about the actor and about its task or run. */
+  readonly why: string;
+}
+
+/** What one replica reads when the work has ended. Tasks and runs that do not exist are left out. */
 export interface Stored {
   /** The ids of the events that the accounts have applied, and of the notes that they have sent to the ledgers. */
   readonly events: readonly string[];
   readonly notes: readonly string[];
-  readonly tasks: Readonly<Record<string, Outcome>>;
+  readonly tasks: Readonly<Record<string, StoredTask>>;
   readonly runs: Readonly<Record<string, Outcome>>;
+  readonly waiting: readonly WaitingActor[];
   /** The ids in the table of commits. */
   readonly committed: readonly string[];
+  /** Null without PostgreSQL. */
+  readonly effects: readonly Effect[] | null;
   /** The tasks that the root counts in the backlog, and the rows of the backlog and its inbox. */
   readonly backlog: { readonly counted: number; readonly rows: number };
 }
@@ -57,8 +174,8 @@ export interface Effect {
 export function recordsOf<Type extends AppEvent["type"]>(
   records: readonly AppRecord[],
   type: Type,
-): readonly (AppRecord & { readonly type: Type })[] {
-  return records.filter((record): record is AppRecord & { readonly type: Type } => record.type === type);
+): readonly RecordOf<Type>[] {
+  return records.filter((record): record is RecordOf<Type> => record.type === type);
 }
 
 export function idsOf(records: readonly AppRecord[], type: "submitted" | "acknowledged", work: Work): string[] {

@@ -1,61 +1,100 @@
-/** One process of the application's chaos run: a replica on PostgreSQL alone, which also makes calls. */
+/** One process of the application's chaos run: a replica, which also makes calls and acts for the operator. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { startApp, stopOnSignals } from "fractal-tree/app";
+import { type App, startApp, stopOnSignals } from "fractal-tree/app";
+import { seededRandom } from "fractal-tree/testing";
 import { ProcessJournal, readJournals } from "../process-journal.js";
-import { account, ACTORS, hostedBy, ledger } from "./application.js";
-import { Load } from "./load.js";
-import type { AppEvent } from "./records.js";
+import { account, ACTORS, type Host, hostedBy, ledger } from "./application.js";
+import { Caller } from "./caller.js";
+import { beat, probe, startLoad } from "./load.js";
+import { lookAtSettings, operate } from "./operator.js";
+import type { AppPlan, Release } from "./plan.js";
+import { startPurchaseLoad } from "./purchase-load.js";
+import { purchaseKind } from "./purchase.js";
+import type { Action, AppEvent } from "./records.js";
 import { readStored } from "./stored.js";
+import { createBlocking, startTaskLoad } from "./task-load.js";
 
 export interface ReplicaSettings {
   /** Unlike that of any other process of the run. */
   readonly id: string;
+  readonly plan: AppPlan;
+  /** Null for a web replica. */
+  readonly release: Release | null;
+  /** The seed of its calls. */
+  readonly seed: number;
   readonly storage: string;
-  readonly failoverMs: number;
   /** Where the journals are. */
   readonly folder: string;
 }
 
-export type Command = keyof typeof COMMANDS;
+export type Command = keyof typeof COMMANDS | Action;
+
+export interface Answer {
+  /** Repeats the number of the request. The answer with the number 0 says that the replica has started. */
+  readonly number: number;
+  readonly value?: unknown;
+  readonly error?: string;
+}
 
 /** How long a deploy waits for the replica's own calls. It is short, so that a stop meets running work. */
 const DRAIN_MS = 200;
-/** Every task must still be there for the final count. */
-const RETENTION = { endedMax: 1_000_000, endedMs: 86_400_000 };
-/** So small that a burst of tasks reaches the backlog. */
-const WINDOW_SIZE = 2;
+const LOOK_MS = 2_500;
 
 process.on("disconnect", () => process.exit());
 
-const { id, storage, failoverMs, folder } = JSON.parse(process.argv[2] ?? "") as ReplicaSettings;
+const { id, plan, release, seed, storage, folder } = JSON.parse(process.argv[2] ?? "") as ReplicaSettings;
 const journal = new ProcessJournal<AppEvent>(folder, id);
+const host: Host = { id, plan, journal, purchase: purchaseKind(journal), app: () => app };
 
 function log(fields: object, message: string): void {
   journal.write({ type: "logged", event: (fields as { readonly event?: string }).event ?? "", message });
 }
 
-const app = await startApp({
+const app: App = await startApp({
   name: "shop",
   storage,
-  failoverMs,
-  ...hostedBy(id, journal),
+  failoverMs: plan.failoverMs,
+  // So short that a stop aborts the long handlers.
+  shutdownTimeoutMs: plan.failoverMs,
+  ...(release && hostedBy(host, release)),
   logger: { debug: () => {}, info: log, warn: log, error: log },
-  parts: { services: { tasks: RETENTION }, backlog: { windowSize: WINDOW_SIZE } },
 });
-const load = new Load(app, id, journal, storage);
+const caller = new Caller(host, storage, seededRandom(seed));
 
 const COMMANDS = {
   createActors: async () => {
-    await Promise.all(ACTORS.map((actor) => app.actors.of(account).create(actor)));
-    await Promise.all(ACTORS.map((actor) => app.actors.of(ledger).create(actor)));
+    await Promise.all(ACTORS.map((actor) => caller.repeat(() => app.actors.of(account).create(actor))));
+    await Promise.all(ACTORS.map((actor) => caller.repeat(() => app.actors.of(ledger).create(actor))));
   },
-  startLoad: () => load.start(),
-  stopLoad: () => load.stop(),
-  probe: () => load.probe(),
-  readStored: () => readStored(app, storage, readJournals<AppEvent>(folder)),
+  startLoad: () => {
+    startLoad(caller);
+    startTaskLoad(caller);
+    startPurchaseLoad(caller);
+    void caller.every(LOOK_MS, () => lookAtSettings(caller));
+  },
+  stopLoad: () => caller.stop(),
+  probe: () => probe(caller),
+  block: () => caller.track(createBlocking(caller)),
+  lookAtSettings: () => caller.track(lookAtSettings(caller)),
+  readStored: () => caller.repeat(() => readStored(caller, readJournals<AppEvent>(folder))),
 };
 
-process.on("message", async (command: Command) => process.send?.({ value: await COMMANDS[command]() }));
-stopOnSignals(app, { before: () => Promise.race([load.stop(), sleep(DRAIN_MS)]).then(() => load.abandon()) });
-process.send?.({});
+async function obey(command: Command): Promise<unknown> {
+  if (command in COMMANDS) return await COMMANDS[command as keyof typeof COMMANDS]();
+  return await caller.track(operate(caller, command as Action));
+}
+
+function answer(message: Answer): void {
+  process.send?.(message);
+}
+
+process.on("message", ({ number, command }: { number: number; command: Command }) => {
+  obey(command).then(
+    (value) => answer({ number, value }),
+    (error: unknown) => answer({ number, error: String(error) }),
+  );
+});
+stopOnSignals(app, { before: () => Promise.race([caller.stop(), sleep(DRAIN_MS)]).then(() => caller.abandon()) });
+void beat(caller, id);
+answer({ number: 0 });
 process.exit((await app.ended) === "stopped" ? 0 : 1);

@@ -1,143 +1,163 @@
 /**
- * Three replicas of `startApp` on PostgreSQL alone, under a light load of events, tasks, workflow runs and a lock.
- * Some tasks pass through the backlog, and some work is part of a transaction that commits or rolls back.
- * Replicas are killed, frozen and replaced, and the database crashes. `check.ts` has the rules that must hold at the end.
+ * One chaos run of an application. Replicas work under faults while an operator acts and takes a backup. When the work
+ * has ended, the run reads what is stored, restores the backup, and reads again. `judge.ts` judges the records.
  *
- * Every wait has a limit, so a run always ends with a verdict. A wait that reaches its limit fails the run.
+ * Every wait has a limit, so a run always ends with a verdict. A wait that reaches its limit is recorded as a stall.
  */
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom } from "fractal-tree/testing";
-import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
-import { queryOnce } from "../../support/postgres-replica.js";
-import type { Pace } from "../plan.js";
+import { PATIENCE_MS } from "../../support/patience.js";
 import { ProcessJournal, readJournals } from "../process-journal.js";
-import { COMMITS_TABLE, EFFECTS_TABLE } from "./application.js";
-import { checkApp, groupBy, repeated } from "./check.js";
+import { sharedNowMs } from "../records.js";
+import { CALM_MS } from "./calm.js";
+import { faultsOf, type Target } from "./faults.js";
 import { Fleet } from "./fleet.js";
-import { type AppEvent, type AppRecord, type Effect, idsOf, recordsOf, type Stored } from "./records.js";
+import { unfinishedIn } from "./judge.js";
+import { between, pick, planOf, type PlanOptions, shuffled } from "./plan.js";
+import type { Action, AppEvent, Stored } from "./records.js";
+import { Database, Folder } from "./storage.js";
 
-export interface AppChaosOptions {
+export interface AppChaosOptions extends PlanOptions {
   /** Folder of the compiled programs. */
   readonly programs: string;
-  readonly seed: number;
-  /** How long there are faults, in milliseconds. Each kind of fault happens once in any case. */
+  /** How long new faults begin, in milliseconds. */
   readonly forMs: number;
-  readonly pace: Pace;
-  /** Keeps the journals although every rule held. */
-  readonly keeps: boolean;
   readonly tell: (line: string) => void;
 }
 
-export interface AppChaosResult extends ReturnType<typeof countsOf> {
-  readonly violations: readonly string[];
-  /** Where the journals are, if they were kept. */
+interface World extends Target, Pick<AppChaosOptions, "forMs" | "tell"> {
   readonly folder: string;
+  readonly journal: ProcessJournal<AppEvent>;
 }
 
-interface World extends AppChaosOptions {
-  readonly fleet: Fleet;
-  readonly postgres: Postgres;
-  readonly folder: string;
-  readonly random: () => number;
-}
+/** The share of faults after which the application gets time to work undisturbed. The others pile up. */
+const RESTED = 0.5;
+const OPERATOR_PAUSE_MAX_MS = 4_000;
+const RESUME_MS = 60_000;
+const READ_PAUSE_MS = 1_500;
+/** In the order in which the manual gives them. */
+const REMEDIES: readonly Action[] = ["resumeType", "retryAll", "resumeAll"];
+const USUAL_ACTIONS: readonly Action[] = [...REMEDIES, "cancelTask", "deleteActor"];
+const ACTIONS: readonly Action[] = [...USUAL_ACTIONS, ...USUAL_ACTIONS, "pauseType", "resumeType"];
 
-const FAILOVER_MS: Readonly<Record<Pace, number>> = { default: 10_000, fast: 3_000 };
-const DOWN_MAX_MS = 4_000;
-const PAUSE_MAX_MS = 3_000;
-/** The share of faults after which all work must resume before the next fault. The others pile up. */
-const PROBED = 0.6;
-/** How long the work of killed replicas, for which no caller waits, may take at the end, in milliseconds. */
-const SETTLE_MS = 60_000;
-
-const crashDatabase = ({ postgres, random }: World): Promise<void> => postgres.restart(random() * DOWN_MAX_MS);
-
-const FAULTS = Object.entries<(world: World) => Promise<unknown>>({
-  killRoot: ({ fleet }) => fleet.kill("root"),
-  crashDatabase,
-  freezeRoot: ({ fleet }) => fleet.freeze("root"),
-  rollingDeploy: ({ fleet }) => fleet.deploy(),
-  killStandby: ({ fleet }) => fleet.kill("standby"),
-  freezeStandby: ({ fleet }) => fleet.freeze("standby"),
-  crashDatabaseWhileFrozen: (world) =>
-    Promise.all([
-      world.fleet.freeze(world.random() < 0.5 ? "root" : "standby"),
-      sleep(world.random() * PAUSE_MAX_MS).then(() => crashDatabase(world)),
-    ]),
-});
-
-export async function runAppChaos(options: AppChaosOptions): Promise<AppChaosResult> {
-  const { programs, seed, pace, keeps } = options;
-  const folder = await mkdtemp(join(tmpdir(), "fractal-tree-app-chaos-"));
+/** Resolves with the folder that has the journals of the run. */
+export async function runAppChaos(options: AppChaosOptions): Promise<string> {
+  const { programs, seed, forMs, tell } = options;
+  const folder = await mkdtemp(join(tmpdir(), `fractal-tree-app-chaos-${seed}-`));
   const random = seededRandom(seed);
-  await using postgres = await startPostgres(await findPostgres());
-  await queryOnce(postgres, EFFECTS_TABLE);
-  await queryOnce(postgres, COMMITS_TABLE);
-  const storage = postgres.connectionString;
-  using fleet = new Fleet({ programs, storage, failoverMs: FAILOVER_MS[pace], folder, random });
-  const world = { ...options, fleet, postgres, folder, random };
-  const failed = (error: unknown): string[] => [`failed: ${String(error)}`];
-  const stalled = await injectFaults(world).then(() => [], failed);
-  const broken = await audit(world).catch(failed);
-  const violations = [...fleet.errors.flatMap(failed), ...stalled, ...broken];
-  const counts = countsOf(readJournals<AppEvent>(folder));
-  if (violations.length === 0 && !keeps) await rm(folder, { recursive: true });
-  return { ...counts, violations, folder };
+  const plan = planOf(options, random);
+  const journal = new ProcessJournal<AppEvent>(folder, "driver");
+  journal.write({ type: "planned", plan });
+  tell(JSON.stringify(plan));
+  await using storage =
+    plan.storage === "postgres" ? await Database.start(folder) : new Folder(programs, folder, random);
+  using fleet = new Fleet({ programs, plan, storage: storage.address, folder, random, journal });
+  const world = { plan, fleet, storage, random, forMs, tell, folder, journal };
+  try {
+    await work(world);
+    await settle(world);
+    await restore(world);
+  } catch (error) {
+    journal.write({ type: "stalled", what: String(error) });
+  }
+  await fleet.endAll("SIGKILL");
+  return folder;
+}
+
+async function work(world: World): Promise<void> {
+  const { fleet, tell } = world;
+  await fleet.fill();
+  await fleet.askAny("createActors");
+  await fleet.startLoad();
+  const over = new AbortController();
+  const operating = operate(world, over.signal);
+  await injectFaults(world).finally(() => over.abort());
+  tell("the faults have ended");
+  await restartIfStalled(world, () => Promise.all([operating, fleet.stopLoad()]));
 }
 
 async function injectFaults(world: World): Promise<void> {
-  const { fleet, folder, forMs, random, tell } = world;
-  const journal = new ProcessJournal<AppEvent>(folder, "driver");
-  await fleet.start();
+  const { plan, fleet, forMs, random, tell, journal } = world;
+  const faults = Object.entries(faultsOf(world));
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
-  for (let count = 0; fleet.errors.length === 0 && (count < FAULTS.length || elapsedMs() < forMs); count++) {
-    const [what, inject] = (FAULTS[count] ?? FAULTS[Math.floor(random() * FAULTS.length)]) as (typeof FAULTS)[number];
-    await sleep(random() * PAUSE_MAX_MS);
+  let backupAtMs = (0.2 + 0.8 * random()) * forMs;
+  await sleep(plan.failoverMs);
+  // Each kind of fault comes once before any comes again.
+  for (
+    let next = shuffled(random, faults);
+    elapsedMs() < forMs;
+    next = next.length > 0 ? next : shuffled(random, faults)
+  ) {
+    const [what, inject] = next.pop() as (typeof faults)[number];
     tell(`${Math.round(elapsedMs() / 1_000)} s: ${what}`);
     journal.write({ type: "fault", what });
-    await inject(world);
-    if (random() < PROBED) await fleet.askAll("probe");
+    await restartIfStalled(world, () => inject().then(() => fleet.fill()));
+    journal.write({ type: "recovered", what });
+    const rests = random() < RESTED;
+    const isBackupDue = elapsedMs() >= backupAtMs;
+    if (rests || isBackupDue) await restartIfStalled(world, () => fleet.askAll("probe", RESUME_MS));
+    const pause = sleep(rests ? plan.failoverMs + CALM_MS + 1_000 : random() * plan.failoverMs);
+    if (isBackupDue) await backUp(world);
+    if (isBackupDue) backupAtMs = Infinity;
+    await pause;
   }
-  tell("the faults have ended; counting");
-  await fleet.askAll("probe");
-  await fleet.askAll("stopLoad");
+  if (backupAtMs < Infinity) await backUp(world);
 }
 
-/** Reads again until the rules hold, because work may complete between two reads of one count. */
-async function audit({ fleet, postgres, folder }: World): Promise<string[]> {
-  for (const untilMs = performance.now() + SETTLE_MS; ; await sleep(2_000)) {
-    // A reading of a long run can itself take longer than the time to settle.
-    const isLast = performance.now() > untilMs;
-    const stored = (await fleet.askOne("readStored")) as Stored;
-    const effects = await queryOnce<Effect>(postgres, "select run, step, execution from effects");
-    const violations = checkApp(readJournals<AppEvent>(folder), stored, effects);
-    const mayHeal = violations.some((text) => /^(?:lost|doubled: the message)/.test(text));
-    if (!mayHeal || isLast) return violations;
+/** Records a stall and does what an operator would, so that the rest of the run can still be judged. */
+async function restartIfStalled({ fleet, journal, tell }: World, step: () => Promise<unknown>): Promise<void> {
+  try {
+    await step();
+  } catch (error) {
+    tell(`stalled: ${String(error)}`);
+    journal.write({ type: "stalled", what: String(error) });
+    await fleet.endAll("SIGKILL");
+    await fleet.fill();
   }
 }
 
-function countsOf(records: readonly AppRecord[]) {
-  const acknowledged = new Set(idsOf(records, "acknowledged", "task"));
-  const begun = recordsOf(records, "begun");
-  return {
-    faults: tally(recordsOf(records, "fault").map(({ what }) => what)),
-    events: idsOf(records, "acknowledged", "event").length,
-    tasks: idsOf(records, "acknowledged", "task").length,
-    runs: idsOf(records, "acknowledged", "run").length,
-    transactions: begun.length,
-    commits: begun.filter(({ id }) => acknowledged.has(id)).length,
-    longestBacklog: Math.max(0, ...recordsOf(records, "backlog").map(({ count }) => count)),
-    grants: recordsOf(records, "granted").length,
-    roots: recordsOf(records, "logged").filter(({ event }) => event === "app.leading").length,
-    tasksRunAgain: repeated(recordsOf(records, "handled").map(({ id }) => id)).length,
-    stepsRunAgain: repeated(recordsOf(records, "executed").map(({ id, step }) => `${id}/${step}`)).length,
-    callsRepeated: tally(recordsOf(records, "repeated").map(({ code }) => code)),
-  };
+/** The operator does one thing at a time, beside the faults. An action is lost if its replica ends. */
+async function operate({ plan, fleet }: World, signal: AbortSignal): Promise<void> {
+  const random = seededRandom(plan.seed + 1);
+  while (!signal.aborted) {
+    const actions = random() < 0.05 ? (["declareSchedule", "removeSchedule"] as const) : ACTIONS;
+    await fleet.askAny(pick(random, actions)).catch(() => {});
+    await sleep(between(random, 0, OPERATOR_PAUSE_MAX_MS), null, { signal }).catch(() => {});
+  }
 }
 
-function tally(names: readonly string[]): Record<string, number> {
-  return Object.fromEntries([...groupBy(names, (name) => name)].map(([name, group]) => [name, group.length]));
+async function backUp({ storage, journal }: World): Promise<void> {
+  journal.write({ type: "backingUp", how: storage.backupMethod });
+  await storage.backUp();
+  journal.write({ type: "backedUp", how: storage.backupMethod });
+}
+
+async function restore(world: World): Promise<void> {
+  const { fleet, storage, journal, tell } = world;
+  tell(`restoring the backup (${storage.backupMethod})`);
+  journal.write({ type: "restoring", how: storage.backupMethod });
+  await fleet.endAll("SIGKILL");
+  await storage.restore();
+  await fleet.add("worker");
+  await settle(world);
+}
+
+/** Applies the remedies and reads, until no work is unfinished or the unfinished work has long been the same. */
+async function settle({ plan, fleet, folder, journal }: World): Promise<void> {
+  const stuckMs = 15_000 + 5 * plan.failoverMs;
+  const limitMs = sharedNowMs() + PATIENCE_MS + stuckMs;
+  let least = { count: Infinity, sinceMs: 0 };
+  for (; ; await sleep(READ_PAUSE_MS)) {
+    const atMs = sharedNowMs();
+    for (const remedy of REMEDIES) await fleet.askAny(remedy);
+    await fleet.askAny("lookAtSettings");
+    const read = { type: "read", stored: (await fleet.askAny("readStored")) as Stored } as const;
+    const count = unfinishedIn([...readJournals<AppEvent>(folder), { ...read, atMs: sharedNowMs(), process: "" }]);
+    if (count < least.count) least = { count, sinceMs: sharedNowMs() };
+    if (count === 0 || atMs > least.sinceMs + stuckMs || atMs > limitMs) return journal.write(read);
+  }
 }

@@ -1,49 +1,77 @@
-/** Reads what the application has stored after the faults, through the API of one replica and with SQL. */
-import type { App } from "fractal-tree/app";
+/** Reads what the application has stored, through the API of one replica and with SQL. */
 import { queryOnce } from "../../support/postgres-replica.js";
-import { account, ACTORS, job, ledger } from "./application.js";
-import { type AppRecord, idsOf, type Outcome, type Stored } from "./records.js";
+import { account, ACTORS, ledger } from "./application.js";
+import type { Caller } from "./caller.js";
+import {
+  type AppRecord,
+  type Effect,
+  idsOf,
+  type Outcome,
+  recordsOf,
+  type Stored,
+  type StoredTask,
+  type WaitingActor,
+  WAITS,
+} from "./records.js";
 
 const BACKLOG_ROWS = "select from fractal_tree.task_backlog union all select from fractal_tree.task_inbox";
+const READS_AT_ONCE = 50;
 
-export async function readStored(app: App, connectionString: string, records: readonly AppRecord[]): Promise<Stored> {
+export async function readStored(caller: Caller, records: readonly AppRecord[]): Promise<Stored> {
+  const { app, plan, storage } = caller;
+  const query = async <Row extends object>(text: string): Promise<Row[] | null> =>
+    plan.storage === "postgres" ? await queryOnce<Row>({ connectionString: storage }, text) : null;
   const idsIn = async (kind: typeof account | typeof ledger): Promise<string[]> => {
     const views = await Promise.all(ACTORS.map((id) => app.actors.of(kind).get(id)));
     return views.flatMap((view) => view?.context.ids ?? []);
   };
-  const readTask = async (id: string): Promise<Outcome | null> => {
-    const task = await app.tasks.get(job, id);
-    return task && { state: task.state, value: task.result };
-  };
-  const readRun = async (id: string): Promise<Outcome | null> => {
-    try {
-      const { status, output } = await app.workflows.get(id);
-      return { state: status, value: output };
-    } catch (error) {
-      if ((error as { readonly code?: unknown }).code === "WORKFLOW_NOT_FOUND") return null;
-      throw error;
-    }
-  };
-  const commits = await queryOnce<{ id: string }>({ connectionString }, "select id from commits");
-  const rows = await queryOnce({ connectionString }, BACKLOG_ROWS);
+  const taskIds = new Set(recordsOf(records, "created").map(({ id }) => id));
   return {
-    committed: commits.map(({ id }) => id),
-    backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: rows.length },
+    committed: (await query<{ id: string }>("select id from commits"))?.map(({ id }) => id) ?? [],
+    backlog: { counted: (await app.tasks.stats()).backlog ?? 0, rows: (await query(BACKLOG_ROWS))?.length ?? 0 },
     events: await idsIn(account),
     notes: await idsIn(ledger),
-    tasks: await outcomesOf(idsOf(records, "submitted", "task"), readTask),
-    runs: await outcomesOf(idsOf(records, "submitted", "run"), readRun),
+    waiting: await readWaiting(caller),
+    tasks: await readEach([...taskIds], (id) => readTask(caller, id)),
+    runs: await readEach(idsOf(records, "submitted", "run"), (id) => readRun(caller, id)),
+    effects: await query<Effect>("select run, step, execution from effects"),
   };
 }
 
-async function outcomesOf(
+async function readTask({ app }: Caller, id: string): Promise<StoredTask | null> {
+  const task = await app.tasks.get(id);
+  if (task === null) return null;
+  return { state: task.state, value: task.result, interruptions: task.interruptions, explanation: task.explanation };
+}
+
+async function readRun(caller: Caller, id: string): Promise<Outcome | null> {
+  const run = await caller.unless(["WORKFLOW_NOT_FOUND"], () => caller.app.workflows.get(id));
+  return run && { state: run.status, value: run.output };
+}
+
+async function readWaiting(caller: Caller): Promise<WaitingActor[]> {
+  const purchases = caller.app.actors.of(caller.purchase);
+  const listed = await Promise.all(WAITS.map((state) => purchases.list({ state })));
+  const explain = async ({ id }: { readonly id: string }): Promise<WaitingActor[]> => {
+    const { context, summary, invocations } = await purchases.explain(id);
+    const handoff = invocations[0]?.handoff;
+    const work = handoff && (await (handoff.type === "task" ? readTask : readRun)(caller, handoff.id));
+    const why = `${summary}; its work: ${JSON.stringify(work ?? "none")}`;
+    return context.visit === null ? [] : [{ id, visit: context.visit.id, why }];
+  };
+  return (await Promise.all(listed.flat().map(explain))).flat();
+}
+
+async function readEach<Value>(
   ids: readonly string[],
-  read: (id: string) => Promise<Outcome | null>,
-): Promise<Record<string, Outcome>> {
-  const outcomes: Record<string, Outcome> = {};
-  for (const id of ids) {
-    const outcome = await read(id);
-    if (outcome !== null) outcomes[id] = outcome;
-  }
-  return outcomes;
+  read: (id: string) => Promise<Value | null>,
+): Promise<Record<string, Value>> {
+  const values: Record<string, Value> = {};
+  const readOne = async (id: string): Promise<void> => {
+    const value = await read(id);
+    if (value !== null) values[id] = value;
+  };
+  for (let start = 0; start < ids.length; start += READS_AT_ONCE)
+    await Promise.all(ids.slice(start, start + READS_AT_ONCE).map(readOne));
+  return values;
 }

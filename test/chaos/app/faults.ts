@@ -1,0 +1,70 @@
+/** The faults of the application's chaos run. Each resolves when its cause is over; the run then restarts replicas. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Fleet, Victim } from "./fleet.js";
+import { type AppPlan, between, pick, type Random } from "./plan.js";
+import { Database, type Storage } from "./storage.js";
+
+export interface Target {
+  readonly plan: AppPlan;
+  readonly fleet: Fleet;
+  readonly storage: Storage;
+  readonly random: Random;
+}
+
+export type Faults = Readonly<Record<string, () => Promise<unknown>>>;
+
+export function faultsOf(target: Target): Faults {
+  const { fleet, storage, random } = target;
+  const endAll = async (signal: NodeJS.Signals): Promise<void> => {
+    await fleet.endAll(signal);
+    await sleep(longMs(target));
+  };
+  return {
+    killRoot: () => kill(target, "root"),
+    freezeRoot: () => freeze(target, "root"),
+    killAll: () => endAll("SIGKILL"),
+    stopAll: () => endAll("SIGTERM"),
+    blockEventLoop: () => fleet.askAny("block"),
+    restartOne: () => fleet.end(fleet.find(pick(random, ["root", "standby"] as const)), "SIGTERM"),
+    ...(storage instanceof Database && sharedFaults(target, storage)),
+  };
+}
+
+function sharedFaults(target: Target, database: Database): Faults {
+  const { plan, fleet, random } = target;
+  const crash = (): Promise<void> => database.crash(between(random, 0, plan.failoverMs));
+  return {
+    rollingDeploy: () => fleet.deploy(),
+    rolledBackCanary: async () => {
+      const canary = await fleet.add("worker");
+      await sleep(between(random, 0, plan.failoverMs));
+      await fleet.end(canary, pick(random, ["SIGTERM", "SIGKILL"] as const));
+    },
+    crashDatabase: crash,
+    databaseDown: () => database.crash(longMs(target)),
+    databaseReadOnly: () => database.rejectWrites(longMs(target)),
+    databaseOutOfConnections: () => database.limitConnections(pick(random, [0, 2]), longMs(target)),
+    databaseMoves: () => database.move(),
+    crashDatabaseWhileFrozen: () =>
+      Promise.all([freeze(target, "root"), sleep(random() * plan.failoverMs).then(crash)]),
+    ...(plan.roles.length > 1 && {
+      killStandby: () => kill(target, "standby"),
+      freezeStandby: () => freeze(target, "standby"),
+    }),
+  };
+}
+
+/** Returns a time that outlasts every lease and most deadlines. */
+function longMs({ plan: { failoverMs }, random }: Target): number {
+  return between(random, 1.3 * failoverMs, 2.3 * failoverMs);
+}
+
+async function kill({ plan, fleet, random }: Target, victim: Victim): Promise<void> {
+  await fleet.end(fleet.find(victim), "SIGKILL");
+  await sleep(random() * plan.failoverMs);
+}
+
+/** Two of three freezes outlast the replica's leases. */
+function freeze({ plan, fleet, random }: Target, victim: Victim): Promise<void> {
+  return fleet.freeze(fleet.find(victim), (0.5 + 1.5 * random()) * plan.failoverMs);
+}

@@ -1,0 +1,84 @@
+/** What a seed chooses for one chaos run of an application: the storage, the replicas and the bounds. */
+import type { Pace } from "../plan.js";
+
+export const STORAGES = ["postgres", "folder"] as const;
+export type StorageKind = (typeof STORAGES)[number];
+
+/** A web replica has no actors, handlers, schedules or options of its own. It may still become the root. */
+export type Role = "worker" | "web";
+
+export interface AppPlan {
+  readonly seed: number;
+  readonly storage: StorageKind;
+  readonly roles: readonly Role[];
+  readonly failoverMs: number;
+  readonly slots: number;
+  readonly tasks: { readonly tasksMax: number; readonly ageingMs: number; readonly endedMs: number };
+  readonly backlog: { readonly windowSize: number; readonly keysMax: number };
+  /** How many tasks that are due tomorrow the load keeps in the queue. */
+  readonly reminders: number;
+}
+
+/** One version of the workers' configuration. Deploys, rollbacks and restarts mix the versions. */
+export interface Release {
+  readonly valueBytesMax: number;
+  /** The interval of the schedule. */
+  readonly everyMs: number;
+}
+
+export const RELEASES: readonly Release[] = [
+  { valueBytesMax: 2_000, everyMs: 2_000 },
+  { valueBytesMax: 4_000, everyMs: 3_000 },
+  { valueBytesMax: 8_000, everyMs: 4_000 },
+];
+
+export const DAY_MS = 86_400_000;
+
+const FLEETS: readonly (readonly Role[])[] = [
+  ["worker"],
+  ["worker", "web"],
+  ["web", "worker"],
+  ["worker", "worker"],
+  ["web", "worker", "worker"],
+  ["worker", "worker", "worker"],
+];
+const FAILOVERS_MS: Readonly<Record<Pace, readonly number[]>> = { default: [3_000, 5_000, 10_000], fast: [3_000] };
+
+export type Random = () => number;
+
+export function pick<Item>(random: Random, items: readonly Item[]): Item {
+  return items[Math.floor(random() * items.length)] as Item;
+}
+
+export function between(random: Random, least: number, most: number): number {
+  return Math.round(least + random() * (most - least));
+}
+
+export function shuffled<Item>(random: Random, items: readonly Item[]): Item[] {
+  const ranked = items.map((item) => ({ item, rank: random() }));
+  return ranked.toSorted((a, b) => a.rank - b.rank).map(({ item }) => item);
+}
+
+export interface PlanOptions {
+  readonly seed: number;
+  readonly pace: Pace;
+  /** Null lets the seed choose. */
+  readonly storage: StorageKind | null;
+}
+
+export function planOf({ seed, pace, storage: given }: PlanOptions, random: Random): AppPlan {
+  const chosen = random() < 0.25 ? "folder" : "postgres";
+  const storage = given ?? chosen;
+  const roles = pick(random, FLEETS);
+  const tasksMax = pick(random, [200, 200, 100_000]);
+  return {
+    seed,
+    storage,
+    roles: storage === "folder" ? ["worker"] : roles,
+    failoverMs: pick(random, FAILOVERS_MS[pace]),
+    slots: pick(random, [5, 8]),
+    tasks: { tasksMax, ageingMs: pick(random, [100, 200, 600]), endedMs: pick(random, [10_000, DAY_MS, DAY_MS]) },
+    backlog: { windowSize: pick(random, [2, 10, 10, 1_000]), keysMax: pick(random, [3, 100, 10_000]) },
+    reminders: pick(random, [10, 60, 120, 200]),
+  };
+}

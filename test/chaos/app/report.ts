@@ -1,0 +1,39 @@
+/** The judgement of a chaos run of an application, as text. */
+import { groupBy } from "./check.js";
+import type { Violation } from "./finding.js";
+import type { Judgement, Verdict } from "./judge.js";
+import type { AppRecord } from "./records.js";
+
+/** How many violations of each situation are shown. */
+const SHOWN_MAX = 2;
+
+export function toText({ plan, faults, startedMs, lengthMs, calmMs, verdicts }: Judgement): string {
+  return [
+    `seed ${plan.seed}: ${JSON.stringify(plan)}`,
+    `${seconds(lengthMs)} s, of which ${seconds(calmMs)} s were calm; faults: ${faults.join(", ")}`,
+    ...verdicts.map(summaryOf),
+    ...verdicts.flatMap(({ promise, violations }) =>
+      [...groupBy(violations, ({ situation }) => situation).values()].flatMap((group) =>
+        group.slice(0, SHOWN_MAX).map((violation) => describe(promise, violation, group.length, startedMs)),
+      ),
+    ),
+  ].join("\n");
+}
+
+function summaryOf({ promise, title, exercised, undecided, violations }: Verdict): string {
+  const situations = Object.entries(exercised).map(([situation, count]) => `${count} × ${situation}`);
+  return `${promise}. ${title}: ${violations.length} broken, ${undecided} undecided; ${situations.join(", ") || "not exercised"}`;
+}
+
+function describe(promise: number, { situation, what, records }: Violation, count: number, startedMs: number): string {
+  const lineOf = ({ atMs, process, type, ...fields }: AppRecord): string => {
+    const relative = (key: string, value: unknown): unknown =>
+      /^(?:sent|stepped|called|due|\w+Until)Ms$/.test(key) ? `at ${seconds(Number(value) - startedMs)} s` : value;
+    return `  ${seconds(atMs - startedMs)} s ${process} ${type} ${JSON.stringify(fields, relative)}`;
+  };
+  return [`BROKEN: promise ${promise}, ${situation} (1 of ${count}): ${what}`, ...records.map(lineOf)].join("\n");
+}
+
+function seconds(ms: number): string {
+  return (ms / 1_000).toFixed(3);
+}

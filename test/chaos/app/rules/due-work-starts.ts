@@ -1,0 +1,95 @@
+/** Promise 3: no slot stays idle while a task is due that it could run, and no priority starves another. */
+import { CALM_MS, lengthOf, overlaps, type Span } from "../calm.js";
+import { groupBy } from "../check.js";
+import { broken, type Finding, held, undecided } from "../finding.js";
+import { type Execution, type History, indexBy, type Task } from "../history.js";
+import { PAUSED_TYPE, recordsOf } from "../records.js";
+
+const NAMES_A_BOUND = /\b(?:tasksMax|reserveMax|keysMax|windowSize|windowBytes)\b/;
+/** How many tasks of the other priority may start for each of its own that waits, and in addition. */
+const TURNS = { each: 3, extra: 8 };
+
+export function* dueWorkStarts(history: History): Iterable<Finding> {
+  for (const stall of recordsOf([...history.records, ...(history.restore?.records ?? [])], "stalled"))
+    yield broken("work after a fault", `the application stalled: ${stall.what}`, [stall]);
+  yield* checkIdleSlots(history);
+  for (const [campaign, tasks] of groupBy(history.tasks, (task) => task.campaign))
+    if (campaign !== undefined) yield* tasks.flatMap((task) => checkTurns(history, task, tasks));
+}
+
+function* checkIdleSlots(history: History): Iterable<Finding> {
+  const situation = "a due task";
+  const explanations = indexBy(history.of("explained"), ({ work }) => work);
+  const byLimit = groupBy(history.tasks, ({ limitKey }) => limitKey);
+  const busy = [...fullSpans(history), ...isolationSpans(history)];
+  for (const task of history.tasks) {
+    const { work, limitKey, executions, accepted, creating } = task;
+    if (accepted === undefined || task.isCancelled || (task.sharedId ?? task.replaces) !== undefined) continue;
+    const waited = waitOf(history, task);
+    if (lengthOf(waited) < CALM_MS) {
+      if (executions.length > 0) yield held(situation);
+      continue;
+    }
+    const sharing = limitKey === undefined ? [] : (byLimit.get(limitKey) ?? []);
+    const limited = sharing.flatMap((each) => each.executions.map(({ span }) => span));
+    const idle = history.calm.longStretchIn(waited, [...busy, ...limited, ...pausesOf(history, task)]);
+    const explained = explanations.get(work);
+    if (idle === undefined) yield held(situation);
+    else if (NAMES_A_BOUND.test(explained?.explanation ?? "")) yield undecided(situation);
+    else {
+      const what = `${work} was due for ${Math.round(lengthOf(idle))} calm ms beside an idle slot`;
+      yield broken(situation, what, [creating, accepted, explained, executions[0]?.start]);
+    }
+  }
+}
+
+function waitOf({ endMs }: History, { storedIn, dueMs = 0, executions }: Task): Span {
+  return [Math.max(storedIn[1], dueMs), executions[0]?.span[0] ?? endMs];
+}
+
+export function pausesOf({ pauses }: History, { taskType }: Task): readonly Span[] {
+  return taskType === PAUSED_TYPE ? pauses : [];
+}
+
+/** Returns when the workers together had at most one free slot, which a task may be on its way to. */
+function fullSpans(history: History): Span[] {
+  const handlers = history.executions.filter(({ start }) => start.step === undefined);
+  return handlers.flatMap(({ span: [atMs] }): Span[] => {
+    const running = handlers.filter(({ span }) => span[0] <= atMs && atMs < span[1]);
+    const slots = history.plan.slots * history.workersIn([atMs, atMs + 1]).length;
+    return running.length < slots - 1 ? [] : [[atMs, Math.min(...running.map(({ span }) => span[1]))]];
+  });
+}
+
+/** A task that has really lost its process twice runs alone, and other tasks wait before and during that attempt. */
+function isolationSpans(history: History): Span[] {
+  const handlers = history.executions.filter(({ start }) => start.step === undefined);
+  return [...groupBy(handlers, ({ start }) => start.id).values()].flatMap((executions): Span[] => {
+    const [first, last] = [executions[0], executions.at(-1)] as [Execution, Execution];
+    const endMs = last.end?.outcome === "returned" ? last.span[1] : Infinity;
+    const ends = history.workersIn([first.span[0], last.span[0]]).filter(({ goneMs }) => goneMs < endMs);
+    const wasInterrupted = executions.some(({ end, abort }) => end === undefined || abort !== undefined);
+    return wasInterrupted && ends.length >= 2 ? [[first.span[0], last.span[1]]] : [];
+  });
+}
+
+/** A task of the rare priority must take turns with the others: at once if it is urgent, and else once it has aged. */
+function checkTurns(history: History, task: Task, campaign: readonly Task[]): Finding[] {
+  const own = campaign.filter(({ priority }) => priority === task.priority);
+  if (2 * own.length >= campaign.length || task.accepted === undefined || task.isCancelled) return [];
+  const isUrgent = task.priority !== 0;
+  const situation = isUrgent ? "an urgent task behind a backlog" : "an old task behind urgent ones";
+  const [dueMs, startMs] = waitOf(history, task);
+  const agedMs = dueMs + 10 * history.plan.tasks.ageingMs;
+  const rivals = campaign.filter((each) => !own.includes(each) && (isUrgent || each.creating.atMs > agedMs));
+  const calm = history.calm.within([dueMs, startMs]);
+  const passed = rivals
+    .flatMap(({ executions }) => executions[0]?.start ?? [])
+    .filter(({ atMs }) => calm.some((span) => overlaps(span, [atMs, atMs + 1])))
+    .toSorted((a, b) => a.atMs - b.atMs);
+  if (!rivals.some((each) => waitOf(history, each)[1] > dueMs)) return [];
+  if (passed.length <= TURNS.each * own.length + TURNS.extra)
+    return [history.calm.covers([dueMs, startMs]) ? held(situation) : undecided(situation)];
+  const what = `${passed.length} tasks of the other priority started while ${task.work} waited`;
+  return [broken(situation, what, [task.creating, task.accepted, passed[0], passed.at(-1), task.executions[0]?.start])];
+}

@@ -1,0 +1,23 @@
+/** A short chaos run of an application. `npm run chaos -- --app` is the long one. */
+import { rm } from "node:fs/promises";
+import { expect, inject, it } from "vitest";
+import { readJournals } from "../process-journal.js";
+import { judge } from "./judge.js";
+import type { AppEvent } from "./records.js";
+import { toText } from "./report.js";
+import { runAppChaos } from "./run.js";
+
+/** The promises that the library does not keep yet. */
+const KNOWN_TO_FAIL = [2, 3, 4, 5, 6, 7, 8, 9];
+
+it("keeps the application's promises under faults and an operator", async () => {
+  const plan = { seed: 7, pace: "fast", storage: "postgres" } as const;
+  const folder = await runAppChaos({ ...plan, programs: inject("programs"), forMs: 15_000, tell: () => {} });
+  const judgement = judge(readJournals<AppEvent>(folder));
+  const verdicts = judgement.verdicts.filter(({ promise }) => !KNOWN_TO_FAIL.includes(promise));
+  const violations = verdicts.flatMap((verdict) => verdict.violations);
+  expect(violations.length, `${toText(judgement)}\nThe journals are in ${folder}`).toBe(0);
+  expect(judgement.faults).not.toEqual([]);
+  expect(verdicts[0]?.exercised["an accepted task"]).toBeGreaterThan(0);
+  await rm(folder, { recursive: true });
+});

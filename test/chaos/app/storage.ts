@@ -1,0 +1,160 @@
+/** The storages of the application's chaos run: their faults, their backups and their restores. */
+import { execFile } from "node:child_process";
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { findPostgres, type Postgres, startPostgres } from "../../support/postgres.js";
+import { MovableAddress, queryOnce, startReplica } from "../../support/postgres-replica.js";
+import { COMMITS_TABLE, EFFECTS_TABLE } from "./application.js";
+import { between, pick, type Random } from "./plan.js";
+
+const run = promisify(execFile);
+
+export interface Storage extends AsyncDisposable {
+  /** The option `storage` of the replicas. */
+  readonly address: string;
+  /** Names the procedure of `backUp`. */
+  readonly backupMethod: string;
+  /** Saves the storage while the replicas run. */
+  backUp(): Promise<void>;
+  /** Replaces the data by the backup. No replica may run. */
+  restore(): Promise<void>;
+}
+
+/** The replicas' role is no superuser, because connection limits do not apply to those. */
+const ROLE = "shop";
+const SESSIONS = `select pg_terminate_backend(pid) from pg_stat_activity where usename = '${ROLE}'`;
+
+export class Database implements Storage {
+  readonly backupMethod = "pg_dump";
+  readonly #programs: string;
+  readonly #dump: string;
+  readonly #address = new MovableAddress();
+  #primary: Postgres;
+  #former: Postgres | null = null;
+
+  static async start(folder: string): Promise<Database> {
+    const programs = await findPostgres();
+    const database = new Database(programs, await startPostgres(programs), folder);
+    await database.#query(`create role ${ROLE} login; grant all on database postgres to ${ROLE}`);
+    await database.#query(`${EFFECTS_TABLE}; ${COMMITS_TABLE}; grant all on effects, commits to ${ROLE}`);
+    return database;
+  }
+
+  private constructor(programs: string, primary: Postgres, folder: string) {
+    this.#programs = programs;
+    this.#primary = primary;
+    this.#dump = join(folder, "backup.sql");
+    this.#address.pointTo(primary);
+  }
+
+  get address(): string {
+    return this.#address.connectionString.replace("//test@", `//${ROLE}@`);
+  }
+
+  crash(downMs: number): Promise<void> {
+    return this.#primary.restart(downMs);
+  }
+
+  async rejectWrites(forMs: number): Promise<void> {
+    await setReadOnly(this.#primary, true);
+    await sleep(forMs);
+    await setReadOnly(this.#primary, false);
+  }
+
+  /** Ends the replicas' connections, and accepts only `limit` new ones for a while. */
+  async limitConnections(limit: number, forMs: number): Promise<void> {
+    await this.#query(`alter role ${ROLE} connection limit ${limit}`);
+    await this.#query(SESSIONS);
+    await sleep(forMs);
+    await this.#query(`alter role ${ROLE} connection limit -1`);
+  }
+
+  /** Moves the address to a complete copy. The old server stays up, read-only, and keeps its idle connections. */
+  async move(): Promise<void> {
+    const old = this.#primary;
+    await setReadOnly(old, true);
+    // A transaction that began before the change could still write.
+    await this.#query(`select pg_sleep(0.5); ${SESSIONS} and xact_start < clock_timestamp() - interval '0.3 s'`);
+    const copy = await startReplica(this.#programs, old);
+    await this.#former?.[Symbol.asyncDispose]();
+    this.#former = old;
+    this.#primary = copy;
+    await copy.promote();
+    await setReadOnly(copy, false);
+    this.#address.pointTo(copy);
+  }
+
+  async backUp(): Promise<void> {
+    await run(join(this.#programs, "pg_dump"), ["--file", this.#dump, this.#primary.connectionString]);
+  }
+
+  async restore(): Promise<void> {
+    await this.#query("drop schema fractal_tree cascade; drop table effects, commits");
+    const options = ["-qX", "--single-transaction", "--set", "ON_ERROR_STOP=1", "--file", this.#dump];
+    await run(join(this.#programs, "psql"), [...options, this.#primary.connectionString]);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([this.#primary[Symbol.asyncDispose](), this.#former?.[Symbol.asyncDispose]()]);
+    this.#address[Symbol.dispose]();
+    await rm(this.#dump, { force: true });
+  }
+
+  async #query(text: string): Promise<void> {
+    await queryOnce(this.#primary, text);
+  }
+}
+
+async function setReadOnly(server: Postgres, isReadOnly: boolean): Promise<void> {
+  await queryOnce(server, `alter system set default_transaction_read_only = ${isReadOnly}`);
+  await queryOnce(server, "select pg_reload_conf()");
+}
+
+/** A backup in two commands leaves parts of different ages. */
+const FOLDER_BACKUPS = ["actors, then log", "log, then actors"] as const;
+
+export class Folder implements Storage {
+  readonly backupMethod: (typeof FOLDER_BACKUPS)[number];
+  readonly #command: string;
+  readonly #data: string;
+  readonly #saved: string;
+  readonly #gapMs: number;
+
+  constructor(programs: string, folder: string, random: Random) {
+    this.backupMethod = pick(random, FOLDER_BACKUPS);
+    this.#command = join(programs, "dist/src/cli/main.js");
+    this.#data = join(folder, "data");
+    this.#saved = join(folder, "saved");
+    this.#gapMs = between(random, 0, 2_000);
+  }
+
+  get address(): string {
+    return `file:${this.#data}`;
+  }
+
+  async backUp(): Promise<void> {
+    const actors = [this.#saved, "--actors"];
+    const log = [`${this.#saved}.backup`, "--log", "shop"];
+    for (const part of this.backupMethod === "actors, then log" ? [actors, log] : [log, actors]) {
+      await this.#run("backup", ...part);
+      await sleep(this.#gapMs);
+    }
+  }
+
+  async restore(): Promise<void> {
+    await rm(this.#data, { recursive: true });
+    const files = (await readdir(this.#saved)).map((name) => join(this.#saved, name));
+    await this.#run("restore", ...files, `${this.#saved}.backup`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const path of [this.#data, this.#saved, `${this.#saved}.backup`])
+      await rm(path, { recursive: true, force: true });
+  }
+
+  async #run(...args: string[]): Promise<void> {
+    await run(process.execPath, [this.#command, ...args, "--dir", this.#data]);
+  }
+}
