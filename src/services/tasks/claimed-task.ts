@@ -232,7 +232,8 @@ export class Claim implements ClaimedTask {
   }
 
   run(handler: (task: RunningTask) => unknown): unknown {
-    return this.#measured === undefined ? handler(this) : this.#measured.run(() => handler(this));
+    const task = runningTaskOf(this);
+    return this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task));
   }
 
   /** Handlers may take it from their argument alone, as they do with `input`. */
@@ -340,6 +341,24 @@ export class Claim implements ClaimedTask {
     }
     await (this.#progress ??= new ProgressReporter(line, this.token)).report(packed);
   }
+}
+
+/** Returns a handler's argument as a plain object, so that `{ ...task }` copies every field. */
+function runningTaskOf(claim: Claim): RunningTask {
+  const { id, type, input, meta, attempt, token, progress, blocked } = claim;
+  return {
+    id,
+    type,
+    input,
+    meta,
+    attempt,
+    token,
+    progress,
+    blocked,
+    get signal(): AbortSignal {
+      return claim.signal;
+    },
+  };
 }
 
 function nothing(): void {}

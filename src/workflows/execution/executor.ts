@@ -68,7 +68,7 @@ export async function execute(
   try {
     return completed(
       assignment.stepId,
-      await executor(new Context(assignment, surroundings)),
+      await executor(contextOf(assignment, surroundings)),
       surroundings.valueBytesMax,
     );
   } catch (thrown) {
@@ -106,60 +106,43 @@ function skip(reason = "its executor called skip()"): never {
 
 type Copied = "step" | "previousResults" | "variables" | "workflowContext";
 
-/** Values are copies, so that an executor cannot change what others get; large ones are made when they are asked for. */
-class Context implements StepContext {
-  readonly runId: string;
-  readonly stepId: string;
-  readonly input: unknown;
-  readonly attempt: number;
-  readonly token: number;
-  readonly idempotencyKey: string;
-  readonly skip = skip;
-  readonly #assignment: Assignment;
-  readonly #surroundings: Surroundings;
-  readonly #copies: { [Field in Copied]?: Assignment[Field] } = {};
-
-  constructor(assignment: Assignment, surroundings: Surroundings) {
-    this.runId = assignment.runId;
-    this.stepId = assignment.stepId;
-    this.input = copyJson("input", assignment.input);
-    this.attempt = assignment.attempt;
-    this.token = assignment.token;
-    this.idempotencyKey = assignment.idempotencyKey;
-    this.#assignment = assignment;
-    this.#surroundings = surroundings;
-  }
-
-  readonly progress = (value: unknown): void =>
-    this.#surroundings.progress(boundedJson("progress", value, this.#surroundings.valueBytesMax));
-
-  readonly write = (write: UserWrite): void => this.#surroundings.write(write);
-
-  get step(): StepDefinition {
-    return this.#copy("step");
-  }
-
-  get previousResults(): readonly PreviousResult[] {
-    return this.#copy("previousResults");
-  }
-
-  get variables(): Values {
-    return this.#copy("variables");
-  }
-
-  get workflowContext(): Values {
-    return this.#copy("workflowContext");
-  }
-
-  get handoff(): HandoffMessage {
-    return this.#surroundings.handoff;
-  }
-
-  get signal(): AbortSignal {
-    return this.#surroundings.signal;
-  }
-
-  #copy<Field extends Copied>(field: Field): Assignment[Field] {
-    return (this.#copies[field] ??= copyJson(field, this.#assignment[field]));
-  }
+/**
+ * Returns an executor's argument as a plain object, so that `{ ...context }` copies every field. Values are copies, so that
+ * an executor cannot change what others get. Large ones are made when they are first read.
+ */
+function contextOf(assignment: Assignment, surroundings: Surroundings): StepContext {
+  const { runId, stepId, attempt, token, idempotencyKey } = assignment;
+  const copies: { [Field in Copied]?: Assignment[Field] } = {};
+  const copy = <Field extends Copied>(field: Field): Assignment[Field] =>
+    (copies[field] ??= copyJson(field, assignment[field]));
+  return {
+    runId,
+    stepId,
+    input: copyJson("input", assignment.input),
+    attempt,
+    token,
+    idempotencyKey,
+    skip,
+    progress: (value: unknown): void =>
+      surroundings.progress(boundedJson("progress", value, surroundings.valueBytesMax)),
+    write: (write: UserWrite): void => surroundings.write(write),
+    get step(): StepDefinition {
+      return copy("step");
+    },
+    get previousResults(): readonly PreviousResult[] {
+      return copy("previousResults");
+    },
+    get variables(): Values {
+      return copy("variables");
+    },
+    get workflowContext(): Values {
+      return copy("workflowContext");
+    },
+    get handoff(): HandoffMessage {
+      return surroundings.handoff;
+    },
+    get signal(): AbortSignal {
+      return surroundings.signal;
+    },
+  };
 }
