@@ -97,6 +97,17 @@ it("creates a task exactly if its transaction commits, also out of order and wit
   expect(await app.tasks.list()).toHaveLength(2);
 });
 
+it.for(["id", "idempotencyKey"])("leaves an %s to the transaction that has committed it", async (option) => {
+  await using app = await start({ tasks: { mail: echo } });
+  const transaction = await begin();
+  for (const name of ["a", "b", "c"]) {
+    await app.tasks.create({ type: "mail", input: "committed", [option]: name, transaction });
+    await transaction.query("commit; begin");
+    const later = await app.tasks.create({ type: "mail", input: "later", [option]: name });
+    expect([later.isNew, await later.result]).toEqual([false, "committed"]);
+  }
+});
+
 it("keeps the order of a transaction's tasks when a call names a later one", async () => {
   const starts: unknown[] = [];
   await using app = await start({ tasks: { mail: ({ input }) => starts.push(input) } });

@@ -9,7 +9,7 @@ import { fullRequest } from "../short-forms.js";
 import { statsOf } from "../stats.js";
 import type { Lookup, StoredRow } from "./contract.js";
 import { pullToEnd, pullToStart } from "./intake.js";
-import { countIn, hasLanes, matchingLanes } from "./lanes.js";
+import { countIn, matchingLanes } from "./lanes.js";
 import { isOutboxFull, outboxRows, rowById, untaken } from "./outbox.js";
 import {
   describeRow,
@@ -50,8 +50,6 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
   else if (request.type === "handoff.end") {
     for (const { task, isCancel } of request.ends) if (isCancel && holdOf(board, task) !== undefined) needId(task);
   } else if (request.type === "task.create" || request.type === "task.add" || request.type === "task.submit") {
-    // Without lanes only the inbox can have the id, and its rows are deduplicated when they are read.
-    if (!hasLanes(board)) return;
     // No task has an id that the client's lease has just made up.
     if (request.isNamed === true || !request.task.id.startsWith(ownIds)) needId(request.task.id); // BKL1
     needKey(request.task.idempotencyKey);

@@ -114,8 +114,11 @@ export class BacklogRun {
   async #create(): Promise<void> {
     const task = this.#wish();
     const sentMs = this.#clock.now();
+    const isTaken = this.#accepted.has(task.id);
     await this.#roots.send({ type: "task.create", task }, (outcome) => {
       if (outcome.status !== "answered") return this.breaks(`${task.id} was rejected: ${outcome.refusal.message}`);
+      if (isTaken && answerIn(outcome)?.type === "task.created")
+        this.breaks(`${task.id} is taken from its first writer`);
       const isOrdered = task.type === "mail" && task.delayMs === undefined;
       this.#accept(task, isOrdered ? (task.limit?.key ?? task.fairKey ?? "") : null, sentMs);
     });

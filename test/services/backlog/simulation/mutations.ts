@@ -36,6 +36,13 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: "=== 0 ? [] : [];",
   },
   {
+    name: "create-skips-inbox",
+    bug: "a create takes the id of a committed row of the inbox",
+    file: "machines/tasks/backlog/client-requests.ts",
+    find: "    // No task has an id that",
+    replace: "    if (matchingLanes(board, { state: null }).length === 0) return;\n    //",
+  },
+  {
     name: "lookup-races",
     bug: "rows are read for a request while the feeder moves them",
     file: FEEDER,
