@@ -6,6 +6,7 @@
  *
  * A task with a fair key or with `limits` passes its limits one by one, and waits in the lines of `limit-lines.ts`.
  */
+import { stallGate } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import { place } from "./claims.js";
 import {
@@ -23,11 +24,15 @@ import {
   mayDeadlock,
   nextAt,
 } from "./limit-lines.js";
-import { dequeue, givePermitBack, nextPermitted, takePermit } from "./queues.js";
+import { findPredecessor } from "./predecessors.js";
+import { dequeue, givePermitBack, takePermit } from "./queues.js";
 import { nextThrottled, returnAllowances, takeAllowance, throttledTable } from "./rate-limits.js";
 import type { RateLimit, TaskLimit } from "./requests.js";
 import { isRate, limitsOf, type Stand, type Task, usesFairness } from "./rows.js";
 import { endTurn } from "./turns.js";
+
+/** How many fair keys a gate passes over because their next tasks are in an overflow. */
+const SKIPPED_MAX = 16;
 
 /** The task is due: a worker gets it, or it waits. */
 export function admit(board: Board, task: Task): void {
@@ -45,9 +50,19 @@ export function isKeyed({ limit, rateLimit, limits }: Task): boolean {
 
 export function passLimits(board: Board, task: Task): void {
   if (usesFairness(task) && isKeyed(task)) passGates(board, task, []);
-  else if (task.limit !== null && !takePermit(board, task.limit)) hold(board, task.id, `limited ${task.limit.key}`);
+  else if (task.limit !== null && !takeInOrder(board, task, task.limit))
+    hold(board, task.id, `limited ${task.limit.key}`);
   else if (!isKeyed(task) || !board.isPaused(task.type)) passRateLimit(board, task);
   else parkPermitted(board, task);
+}
+
+/** Takes a limit, unless an earlier task of the sequence has to (TK14). The gate then finds that task by an alarm. */
+function takeInOrder(board: Board, { id, type }: Task, limit: TaskLimit | RateLimit): boolean {
+  const gate = gateOf(limit);
+  if (usedAt(board, gate) >= limit.max) return false;
+  if (board.isPaused(type) || findPredecessor(board, id, gate) === null) return take(board, limit);
+  board.wake(gate, 0);
+  return false;
 }
 
 /** The task has a permit if it needs one. */
@@ -84,7 +99,7 @@ function passGates(board: Board, task: Task, passed: readonly Gate[]): void {
   for (const limit of limitsOf(task)) {
     const gate = gateOf(limit);
     if (held.includes(gate)) continue;
-    if (linesAt(board, gate).length > 0 || !take(board, limit)) return waitAt(board, task, gate, held);
+    if (linesAt(board, gate).length > 0 || !takeInOrder(board, task, limit)) return waitAt(board, task, gate, held);
     held.push(gate);
   }
   place(board, task);
@@ -118,17 +133,49 @@ function freeGates(board: Board, gates: readonly Gate[]): void {
 
 /** Lets tasks through a gate that has lines, in turns (TK12). */
 function placeInTurns(board: Board, gate: Gate): void {
+  let skipped = 0;
   while (!board.isFull) {
     const turn = nextAt(board, gate);
     if (turn === null) return;
-    const task = board.task(turn.task);
-    const isPaused = board.isPaused(task.type);
-    if (!isPaused && !take(board, limitAt(task, gate))) return;
-    const held = leaveLine(board, task, gate) ?? (isRateGate(gate) ? permitGates(task) : []);
+    const next = letThrough(board, gate, turn.task);
+    if (next === "closed" || (next === "skipped" && ++skipped > SKIPPED_MAX)) return;
+    if (next === "changed") continue;
+    if (next === "skipped") {
+      endTurn(board, turn);
+      continue;
+    }
+    const held = leaveLine(board, next, gate) ?? (isRateGate(gate) ? permitGates(next) : []);
     endTurn(board, turn);
-    passGates(board, task, isPaused ? held : [...held, gate]);
+    passGates(board, next, board.isPaused(next.type) ? held : [...held, gate]);
   }
   board.wake(gate, 0);
+}
+
+/**
+ * Gives the gate's limit to the task `id`, or to the first of its sequence instead (TK14), and returns that task. A task
+ * of a paused type is returned without the limit. After `changed`, look at the gate again. After `skipped`, the sequence
+ * has a long wait, and others may go.
+ */
+function letThrough(board: Board, gate: Gate, id: string): Task | "closed" | "changed" | "skipped" {
+  const task = board.task(id);
+  if (board.isPaused(task.type)) return task;
+  if (usedAt(board, gate) >= limitAt(task, gate).max) return "closed";
+  const earlier = findPredecessor(board, id, gate);
+  if (earlier?.sort === "stored") {
+    stallGate(board, gate, earlier);
+    return earlier.isOverflow ? "skipped" : "closed";
+  }
+  const next = earlier === null ? task : board.task(earlier.id);
+  if (earlier?.sort !== "late") return take(board, limitAt(next, gate)) ? next : "closed";
+  admitLate(board, next);
+  return "changed";
+}
+
+/** Does now what the task's timer, or the resume of its type, is about to do. */
+function admitLate(board: Board, task: Task): void {
+  if (board.drop(`parked ${task.type}`, task.id)) return passLimits(board, task);
+  board.wake(board.alarmOf("due", task.id), null);
+  admit(board, task);
 }
 
 function hold(board: Board, id: string, table: string): void {
@@ -188,9 +235,12 @@ export function freePermit(board: Board, key: string): void {
 export function placePermitted(board: Board, key: string): void {
   while (!board.isFull) {
     if (hasLines(board, `permit ${key}`)) return placeInTurns(board, `permit ${key}`);
-    const next = nextPermitted(board, key);
-    if (next === null) return;
-    if (board.isPaused(next.type)) parkPermitted(board, next);
+    const first = board.table(`limited ${key}`).first();
+    const next = first === undefined ? "closed" : letThrough(board, `permit ${key}`, first);
+    if (next === "closed" || next === "skipped") return;
+    if (next === "changed") continue;
+    board.delete(`limited ${key}`, next.id);
+    if (board.isPaused(next.type)) park(board, next);
     else passRateLimit(board, next);
   }
   board.wake(`permit ${key}`, 0);

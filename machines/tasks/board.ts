@@ -5,7 +5,7 @@
  * `keys` leads from idempotency keys to tasks, `follows` from tasks to the leases that are told their end; `overdue` has those whose worker was told that `runMs` are over.
  * `workers` has who is registered, `loads` what each does, `of <lease>` the workers of a client, `claims <lease>` what they have, by token.
  * Other tables belong to `crew.ts`, `queues.ts`, `blockers.ts`, `doubts.ts`, `trail.ts`, `rate-limits.ts`, `pauses.ts`, `coalescing.ts`,
- * `counters.ts`, `retention.ts`, `turns.ts`, `limit-lines.ts`, `reserve.ts`, `holds.ts`, `handoffs.ts` and `backlog/`.
+ * `counters.ts`, `retention.ts`, `turns.ts`, `limit-lines.ts`, `sequences.ts`, `urgency.ts`, `reserve.ts`, `holds.ts`, `handoffs.ts` and `backlog/`.
  */
 import type { DraftTable } from "../state/draft-table.js";
 import { Draft } from "../state/draft.js";
@@ -39,6 +39,7 @@ import {
   toStandRow,
   toTask,
 } from "./rows.js";
+import { joinSequence, leaveSequence } from "./sequences.js";
 import { type TaskEvent, taskTable } from "./task.js";
 
 /** What workers can do that can do the same. */
@@ -124,6 +125,7 @@ export class Board extends Draft<TaskNotice> {
   readonly holds = this.table("holds");
   readonly paused = this.table("paused");
   readonly starting = this.table("starting");
+  readonly overtaken = this.table("overtaken");
   readonly #stands = this.table("stands");
   readonly #facts: Facts;
   #bytes = 0;
@@ -304,8 +306,12 @@ export class Board extends Draft<TaskNotice> {
     const stand = this.stand(id);
     const state = taskTable[stand.state][event];
     if (state === undefined) throw new TypeError(`${event} in ${stand.state} of task ${id}`);
-    this.window?.moved(this.row(id), stand.state, state);
+    const row = this.row(id);
+    this.window?.moved(row, stand.state, state);
     this.setStand(id, Object.assign(moved(stand, state, this.nowMs), change));
+    if (state === "limited") joinSequence(this, id, row, stand);
+    else if (stand.state === "limited" || stand.state === "delayed") leaveSequence(this, id, row);
+    if (this.overtaken.get(id) !== undefined) this.overtaken.delete(id);
   }
 
   /** It names the attempt: the host's timer for an earlier one runs until the decision that ends it has come back from the log. */

@@ -7,6 +7,7 @@
 import { type Board, weigh } from "./board.js";
 import type { Debounce } from "./requests.js";
 import { type Task, type TaskRow, toTask } from "./rows.js";
+import { joinSequence } from "./sequences.js";
 
 const LATEST_ENDED = "latest ended";
 /** Matches `replacedMessage`, and no message of a cancellation by a user. */
@@ -90,5 +91,6 @@ export function debounceInto(board: Board, id: string, input: unknown, { delayMs
   const dueMs = Math.min(board.nowMs + delayMs, board.past(createdMs) + (maxDelayMs ?? Infinity));
   if (dueMs === stand.dueMs) return;
   board.setStand(id, { ...stand, dueMs });
+  joinSequence(board, id, board.row(id), board.stand(id));
   board.wakeAt(board.alarmOf("due", id), dueMs);
 }

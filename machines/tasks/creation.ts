@@ -3,6 +3,7 @@ import { admit, isKeyed, limitWait } from "./admission.js";
 import type { StoredRow } from "./backlog/contract.js";
 import { refuseDeadLetter } from "./backlog/dead-letters.js";
 import { laneFor, rowById, rowByKey, spill } from "./backlog/outbox.js";
+import { isRootBound } from "./backlog/window.js";
 import { type Board, weigh } from "./board.js";
 import { place } from "./claims.js";
 import {
@@ -23,6 +24,7 @@ import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
 import { countUnfinished } from "./reserve.js";
 import { restore } from "./retention.js";
 import { type Task, type TaskRow, termsOf, toTask, toTaskRow, usesFairness, usesFlowControl } from "./rows.js";
+import { joinSequence, serialLimitOf } from "./sequences.js";
 import { CREATED } from "./short-forms.js";
 
 const VERSION = /@\d+$/;
@@ -32,8 +34,8 @@ type Origin = Pick<Task, "by" | "creator" | "createdMs">;
 
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null, origin?: Origin): TaskOutcome {
-  const terms = termsOf(withPushTimeout(board, withDelay(board, wish)));
   const { by = board.asker.caller, creator = board.asker.lease, createdMs = board.nowMs } = origin ?? {};
+  const terms = withPosition(board, termsOf(withPushTimeout(board, withDelay(board, wish))), createdMs);
   const task = toTask(wish.id, [wish.type, terms, by, creator, createdMs, null, wish.input]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
@@ -48,10 +50,10 @@ export function createTask(board: Board, wish: TaskWish, avoids: string | null =
     return knownTask(board, earlier, task.type);
   }
   const obstacle = findObstacle(board, task);
-  const row = avoids === null && mayLeaveRoot(board, task) ? toTaskRow(task, terms, null) : null;
+  const row = avoids === null && mayLeaveRoot(board, terms) ? toTaskRow(task, terms, null) : null;
   const lane = row === null ? null : laneFor(board, task, row);
   const refusal = refuseTask(board, task) ?? refuseNamedWorker(board, task);
-  if (refusal !== null && (lane === null || refusal.code !== "TOO_MANY_TASKS")) return { refusal };
+  if (refusal !== null && (row === null || refusal.code !== "TOO_MANY_TASKS")) return { refusal };
   if (obstacle !== null && task.ifUnrunnable === "refuse") return { refusal: obstacle };
   if (terms !== null && usesFlowControl(task)) {
     board.usesFlowControl = true;
@@ -81,9 +83,16 @@ export function addTask(board: Board, task: Task, terms: TaskRow[1], queueId: st
   if (task.idempotencyKey !== null) board.set("keys", task.idempotencyKey, task.id);
 }
 
-/** The root must find these tasks without a look at the backlog: pushed ones, those that coalesce, and schedules' ticks. */
-function mayLeaveRoot({ window, asker }: Board, { worker, debounce, replace }: Task): boolean {
-  return window !== null && (worker ?? debounce ?? replace) === null && asker.lease !== "$schedules";
+/** Schedules find their ticks without a look at the backlog. */
+function mayLeaveRoot({ window, asker }: Board, terms: TaskRow[1]): boolean {
+  return window !== null && !isRootBound(terms) && asker.lease !== "$schedules";
+}
+
+/** A task that is due at once takes the log's time, which never goes back. A rebuilt row keeps its position. */
+function withPosition(board: Board, terms: TaskRow[1], createdMs: number): TaskRow[1] {
+  if (terms === null || terms.position !== undefined || serialLimitOf(terms) === undefined) return terms;
+  const { delayMs = 0 } = terms;
+  return { ...terms, position: [delayMs > 0 ? Math.ceil(createdMs + delayMs) : board.logMs, board.token()] };
 }
 
 function knownRow(board: Board, { id, task }: StoredRow, requested: Task): TaskOutcome {
@@ -152,6 +161,7 @@ function hasDate(board: Board, id: string): boolean {
 /** A date follows the clock when that jumps, and a delay does not. */
 function wakeWhenDue(board: Board, id: string, dueMs: number): void {
   const key = board.alarmOf("due", id);
+  joinSequence(board, id, board.row(id), board.stand(id));
   if (hasDate(board, id)) board.wakeOnDate(key, dueMs, board.nowMs);
   else board.wakeAt(key, dueMs);
 }
@@ -204,6 +214,8 @@ export function pinTask(board: Board, id: string, worker: string | null): TaskOu
   const refusal = isTaken ? notWaiting(id, stand.state) : refuseNamedWorker(board, task);
   if (refusal !== null) return { refusal };
   const row = toTaskRow(task, { ...board.row(id)[1], worker }, null);
+  board.window?.moved(board.row(id), stand.state, null);
+  board.window?.moved(row, null, stand.state);
   board.add(id, row);
   board.count(weigh(row));
   board.setStand(id, { ...stand, queue: null });

@@ -150,8 +150,10 @@ export interface TasksHealth {
   readonly backlog?: number;
   /** The tasks in a backlog that this root was not given, and so cannot reach. Absent if there are none. */
   readonly stranded?: number;
-  /** The tasks beyond `keysMax` that wait in order behind one that a limit holds back. Absent if there are none. */
+  /** The tasks that wait in order behind one that is beyond `keysMax` and cannot start. Absent if there are none. */
   readonly behindKeysMax?: number;
+  /** The due tasks that stay in the backlog because the root's memory has no room for their type. Absent if none do. */
+  readonly behindMemory?: { readonly waiting: number; readonly reason: string };
   /** How many tasks wait for a key with an old rate. */
   readonly behindOldRate: number;
   /** The few such keys for which the most tasks wait. */

@@ -169,8 +169,8 @@ export function releaseClaim(board: Board, claim: Claim, avoids: string | null):
   if (cancelIfReplaced(board, task)) return closeClaim(board, claim, "left");
   board.note("task.released", task.id, claim.worker);
   takeBack(board, task, avoids === null ? {} : { avoids });
+  admit(board, task); // TK14: it is in line before its permit is free
   closeClaim(board, claim, "left");
-  admit(board, task);
 }
 
 /** The handler has ended: its worker has room again, and others with its key may run (TK4). */

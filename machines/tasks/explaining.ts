@@ -1,4 +1,5 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
+import { findEarlierRows } from "./backlog/stored-order.js";
 import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
@@ -19,6 +20,7 @@ import { permitsOf, queueFor } from "./queues.js";
 import { oldestWindowMs, throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
 import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
+import { positionOf, sequenceOf } from "./sequences.js";
 import { describeTurns } from "./turns.js";
 
 export function summaryOf({ id, type }: Task, { state, sinceMs, worker }: Stand): TaskSummary {
@@ -59,7 +61,9 @@ export function explain(board: Board, id: string): string {
         ? `not due yet: it was created to begin ${stand.dueMs - task.createdMs} ms later, ${board.nowMs - task.createdMs} ms ago`
         : `attempt ${stand.attempts} of ${task.attemptsMax} failed ${forMs} ms ago at ${stand.worker}; the next one is due in ${Math.max(0, dueMsOf(board, task, stand) - board.nowMs)} ms`;
     case "limited":
-      return explainPause(board, task) ?? explainLimit(board, task) + explainObstacle(board, task);
+      return (
+        explainPause(board, task) ?? explainLimit(board, task) + explainOrder(board, id) + explainObstacle(board, task)
+      );
     case "waiting":
       return explainPause(board, task) ?? findObstacle(board, task)?.message ?? explainWait(board, task, stand);
     case "running":
@@ -91,6 +95,17 @@ function explainBlocker(board: Board, id: string): string {
 function explainPause(board: Board, { type }: Task): string | null {
   const paused = board.paused.get(type) as PausedType | undefined;
   return paused === undefined ? null : `${describePause(paused)}: it waits until the type is resumed`;
+}
+
+function explainOrder(board: Board, id: string): string {
+  const row = board.row(id);
+  const [sequence, position] = [sequenceOf(row[1]), positionOf(row, board.stand(id))];
+  if (sequence === null || position === undefined) return "";
+  const stall = findEarlierRows(board, sequence, position, board.nowMs);
+  if (stall === null) return "";
+  return stall.isOverflow
+    ? "; an earlier task with its key is in the backlog, in the line of a type that has more keys than keysMax"
+    : "; earlier tasks with its key may be in the backlog, and go first";
 }
 
 function explainObstacle(board: Board, task: Task): string {

@@ -1,7 +1,10 @@
 /** Finds the limits that hold up the task queue, for the root's log, for metrics and for `doctor`. */
 import { allLanes, blockingLimitOf, countIn, type Lane } from "./backlog/lanes.js";
+import { describeMemoryBound, findMemoryBound } from "./backlog/room.js";
+import { stalledGates } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
 import type { OldRate, TasksHealth } from "./descriptions.js";
+import { countAt } from "./limit-lines.js";
 import { throttledTable } from "./rate-limits.js";
 import type { RateLimit } from "./requests.js";
 
@@ -24,12 +27,15 @@ export function healthOf(board: Board): TasksHealth {
     (key) => findOldRate(board, key, windows.get(key) ?? [], rated.get(key) ?? []) ?? [],
   );
   const stored = countIn(lanes);
-  const heldUp = board.window === null ? [] : lanes.filter((lane) => blockingLimitOf(board, lane) !== undefined);
+  const reachable = board.window === null ? [] : lanes;
+  const behindKeysMax = countBehindKeysMax(board, reachable);
+  const behindMemory = findBehindMemory(board, reachable);
   return {
     unfinished: board.tasks.size - board.ends.size,
     tasksMax: board.limits.tasksMax,
     ...(board.window === null ? stored > 0 && { stranded: stored } : { backlog: stored }),
-    ...(heldUp.length > 0 && { behindKeysMax: countIn(heldUp) }),
+    ...(behindKeysMax > 0 && { behindKeysMax }),
+    ...(behindMemory !== null && { behindMemory }),
     behindOldRate: oldRates.reduce((sum, { waiting }) => sum + waiting, 0),
     oldRates: oldRates.toSorted((one, other) => other.waiting - one.waiting).slice(0, OLD_RATES_MAX),
   };
@@ -37,6 +43,26 @@ export function healthOf(board: Board): TasksHealth {
 
 export function isNearlyFull({ unfinished, tasksMax }: TasksHealth): boolean {
   return unfinished >= NEARLY_FULL * tasksMax;
+}
+
+/** An overflow holds up its own tasks if its first is limited, and the later tasks of its sequences at the root. */
+function countBehindKeysMax(board: Board, lanes: readonly Lane[]): number {
+  const overflows = lanes.filter(({ sort }) => sort === "overflow");
+  const blocked = overflows.filter((lane) => blockingLimitOf(board, lane) !== undefined);
+  const gates = new Set(overflows.flatMap(({ number }) => stalledGates(board, number)));
+  return [...gates].reduce((sum, gate) => sum + countAt(board, gate), countIn(blocked));
+}
+
+function findBehindMemory(board: Board, lanes: readonly Lane[]): NonNullable<TasksHealth["behindMemory"]> | null {
+  let waiting = 0;
+  let reason: string | null = null;
+  for (const { sort, type, count } of lanes) {
+    const bound = sort === "delayed" || board.isPaused(type) ? null : findMemoryBound(board, type);
+    if (bound === null) continue;
+    waiting += count;
+    reason ??= describeMemoryBound(board, type, bound);
+  }
+  return reason === null ? null : { waiting, reason };
 }
 
 /** The newest waiting task has the rate that is wanted now. */

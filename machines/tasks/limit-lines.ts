@@ -53,6 +53,15 @@ function plainLine(gate: Gate): string {
   return isRateGate(gate) ? throttledTable(keyOfGate(gate)) : `limited ${keyOfGate(gate)}`;
 }
 
+export function isWaitingAt(board: Board, id: string, gate: Gate): boolean {
+  return gateWaitOf(board, id)?.[0] === gate || board.get(plainLine(gate), id) !== undefined;
+}
+
+/** Returns how many tasks wait at the gate. */
+export function countAt(board: Board, gate: Gate): number {
+  return linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
+}
+
 /** Those in which tasks wait. */
 export function linesAt(board: Board, gate: Gate): readonly string[] {
   const lines = Array.from(board.entries(`lines ${gate}`), ([line]) => line);

@@ -4,6 +4,8 @@
  * `paused` has the types. Their tasks wait in their queues, except those with a limit: these are in `parked <type>`.
  */
 import { isKeyed, park, passLimits, releaseLimits } from "./admission.js";
+import { allLanes } from "./backlog/lanes.js";
+import { endStalls } from "./backlog/stored-order.js";
 import type { Board, Worker } from "./board.js";
 import { fill } from "./claims.js";
 import type { Demand } from "./crew.js";
@@ -19,6 +21,7 @@ export function pauseType(board: Board, { taskType: type, reason, by }: RequestO
   board.note("type.paused", null, null, { message: describePause(paused) });
   recallUnstarted(board, type);
   parkWaiting(board, type);
+  for (const lane of allLanes(board)) if (lane.type === type) endStalls(board, lane.number);
   return { type: "type.switched", isChanged: true };
 }
 

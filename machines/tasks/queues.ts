@@ -11,7 +11,8 @@ import { type Demand, isAble, isAvoided } from "./crew.js";
 import { exactLabel, exactNeed } from "./fitting.js";
 import type { TaskLimit } from "./requests.js";
 import { NO_NEEDS, type Stand, type Task } from "./rows.js";
-import { hasFairLines, joinTurns, leaveTurns, nextTurn, rankOf, type Turn } from "./turns.js";
+import { hasFairLines, joinTurns, leaveTurns, nextTurn, type Turn } from "./turns.js";
+import { type Candidate, candidateOf, markOvertaken, mostUrgent } from "./urgency.js";
 
 interface Queue extends Demand {
   readonly priority: number;
@@ -85,25 +86,24 @@ export function avoidedFor(board: Board, type: string): readonly string[] {
   return Array.from(board.entries(`avoided ${type}`), ([, worker]) => worker as string);
 }
 
-/** The most urgent task that the worker can run in so many slots; null for none. */
+/** Returns the most urgent task that the worker can run in so many slots, or null. The caller must assign it. */
 export function nextTask(board: Board, worker: Worker, room: number): string | null {
   const queues = board.queues.size;
   if (queues === 0) return null;
   // With one queue there is nothing to look up or to compare.
   if (queues === 1) return headFor(board, worker, room, board.queues.first() ?? "");
-  let next: string | null = null;
-  let nextRank = Infinity;
+  const heads: Candidate[] = [];
   for (const table of tablesFor(worker)) {
     if (board.size(table) === 0) continue;
     for (const [queueId] of board.entries(table)) {
       const task = headFor(board, worker, room, queueId);
       if (task === null) continue;
-      const queue = board.queues.get(queueId) as Queue;
-      const rank = rankOf(board, task, queue.priority);
-      if (rank < nextRank) [next, nextRank] = [task, rank];
+      heads.push(candidateOf(board, task, (board.queues.get(queueId) as Queue).priority));
     }
   }
-  return next;
+  const next = mostUrgent(board, heads);
+  if (next !== null) markOvertaken(board, next);
+  return next?.task ?? null;
 }
 
 /** As `nextTask`, where tasks have fair keys. Each type offers the task whose turn it is (TK12), and the most urgent wins. */
@@ -118,12 +118,8 @@ export function nextFairTask(board: Board, worker: Worker, room: number): Turn |
       linesByType.set(type, lines);
     }
   }
-  let next: Turn | null = null;
-  for (const lines of linesByType.values()) {
-    const turn = nextTurn(board, lines);
-    if (turn !== null && (next === null || turn.rank < next.rank)) next = turn;
-  }
-  return next;
+  const turns = [...linesByType.values()].flatMap((lines) => nextTurn(board, lines) ?? []);
+  return mostUrgent(board, turns);
 }
 
 /** The first task of a queue, if the worker is to have it. */
@@ -157,15 +153,6 @@ export function takePermit(board: Board, { key, max }: TaskLimit): boolean {
 export function givePermitBack(board: Board, key: string): void {
   const taken = permitsOf(board, key) - 1;
   board.set("permits", key, taken === 0 ? undefined : taken);
-}
-
-/** The task that is next with this key, and now has a permit; null for none. */
-export function nextPermitted(board: Board, key: string): Task | null {
-  const id = board.table(`limited ${key}`).first();
-  const next = id === undefined ? null : board.task(id);
-  if (next === null || next.limit === null || !takePermit(board, next.limit)) return null;
-  board.delete(`limited ${key}`, next.id);
-  return next;
 }
 
 export function permitsOf(board: Board, key: string): number {

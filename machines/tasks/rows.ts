@@ -1,4 +1,5 @@
 /** What the log keeps of each task: lists instead of objects, and no defaults. The names of the fields would be most of a record. */
+import type { SortKey } from "../state/sorted-set.js";
 import type { TaskFailure } from "./descriptions.js";
 import type { Needs } from "./fitting.js";
 import type { RateLimit, TaskActor, TaskLimit, TaskTerms, TaskWish } from "./requests.js";
@@ -31,6 +32,8 @@ type Terms = Partial<Omit<TaskTerms, "input">> & {
   /** `delayMs` leads to a date that `runAt` gave. Older roots ignore it. */
   readonly hasDate?: true;
   readonly actor?: TaskActor;
+  /** Its place among the tasks with its limit of 1: see `sequences.ts`. Older roots ignore it. */
+  readonly position?: SortKey;
 };
 
 export const NO_NEEDS: Needs = Object.freeze({});

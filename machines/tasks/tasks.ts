@@ -15,6 +15,8 @@
  * TK11. A task starts no attempt once a newer task has its type and its debounce or replace key.
  * TK12. Fair keys take turns: a key gets no second task from a queue or a limit while another key has waited there since its first.
  * TK13. Tasks with several limits never wait for each other in a circle.
+ * TK14. The tasks of a sequence pass their limit of 1 in the order of their positions, wherever they have waited.
+ * TK15. A task that has aged past a higher priority takes turns with that priority, so that neither starves.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";

@@ -7,11 +7,9 @@
  * that have no key. Call `nextTurn` to choose a task, remove that task from its line, and then call `endTurn`.
  */
 import type { Board } from "./board.js";
+import { type Candidate, candidateOf, markOvertaken, mostUrgent } from "./urgency.js";
 
-export interface Turn {
-  readonly task: string;
-  /** Lower is more urgent. */
-  readonly rank: number;
+export interface Turn extends Candidate {
   readonly fairKey: string | null;
   /** The lines with keys that were looked at, beginning with the one whose turn it was. */
   readonly lines: readonly string[];
@@ -51,20 +49,21 @@ export function nextTurn(board: Board, lines: readonly string[]): Turn | null {
   const fair = lines.filter(isFair).toSorted((one, other) => firstTurn(board, one) - firstTurn(board, other));
   const keyless = lines.filter((line) => !isFair(line));
   const [leading] = fair;
-  if (leading === undefined) return mostUrgent(board, keyless, null, fair);
+  if (leading === undefined) return turnAmong(board, keyless, null, fair);
   const turn = firstTurn(board, leading);
-  if (keyless.length > 0 && Number(board.get(FAIR_LINES, leading)) < turn)
-    return mostUrgent(board, keyless, null, fair);
+  if (keyless.length > 0 && Number(board.get(FAIR_LINES, leading)) < turn) return turnAmong(board, keyless, null, fair);
   const fairKey = board.get(`turns ${leading}`, String(turn)) as string;
   const tables = fair.map((line) => tasksOf(line, fairKey));
-  return mostUrgent(board, tables, fairKey, fair);
+  return turnAmong(board, tables, fairKey, fair);
 }
 
 /**
  * Moves the key to the end of the round, but only in the lines that were looked at. Otherwise fast workers for one kind
  * of task would use up the key's turns at the workers for another kind.
  */
-export function endTurn(board: Board, { fairKey, lines }: Turn): void {
+export function endTurn(board: Board, turn: Turn): void {
+  const { fairKey, lines } = turn;
+  markOvertaken(board, turn);
   for (const line of lines) {
     if (fairKey !== null) moveBack(board, line, fairKey);
     else if (board.size(line) > 0) board.set(FAIR_LINES, line, board.token());
@@ -101,23 +100,18 @@ function moveBack(board: Board, line: string, fairKey: string): void {
 }
 
 /** Compares the first task of each table. */
-function mostUrgent(
+function turnAmong(
   board: Board,
   tables: readonly string[],
   fairKey: string | null,
   lines: readonly string[],
 ): Turn | null {
-  let best: Turn | null = null;
+  const turns: Turn[] = [];
   for (const table of tables) {
     const task = board.table(table).first();
     if (task === undefined) continue;
-    const rank = rankOf(board, task, board.row(task)[1]?.priority ?? 0);
-    if (best === null || rank < best.rank) best = { task, rank, fairKey, lines };
+    const { priority, rank } = candidateOf(board, task, board.row(task)[1]?.priority ?? 0);
+    turns.push({ task, priority, rank, fairKey, lines });
   }
-  return best;
-}
-
-/** All tasks age alike: one that is older by `ageingMs` is as urgent as one whose priority is greater by 1. */
-export function rankOf(board: Board, id: string, priority: number): number {
-  return board.past(board.stand(id).dueMs) - priority * board.limits.ageingMs;
+  return mostUrgent(board, turns);
 }

@@ -11,6 +11,7 @@
 import type { Facts } from "../../state/log-machine.js";
 import type { TaskRequest } from "../requests.js";
 import type { TaskRow } from "../rows.js";
+import type { Position } from "../sequences.js";
 
 export interface BacklogLimits {
   readonly windowSize: number;
@@ -31,6 +32,29 @@ export interface NewRow extends StoredRow {
   readonly task: TaskRow;
   /** When the task becomes due or expires, in milliseconds since 1970. */
   readonly wakeMs: number | null;
+}
+
+/** The table that has each lane by its number. */
+export const LANES = "backlog lanes";
+
+/**
+ * `delayed` has the tasks of a group that are not due. `overflow` has a group's due tasks while their type has `keysMax`
+ * lanes: they wait there, in order, until each has room at the root or a lane of its own.
+ */
+export type LaneSort = "due" | "delayed" | "overflow";
+
+/** The part of a lane that the order of sequences depends on. */
+export interface LaneOrder {
+  readonly number: number;
+  readonly sort: LaneSort;
+  readonly type: string;
+  readonly count: number;
+  /** No task of the lane was due earlier, in milliseconds since 1970. */
+  readonly sinceMs: number;
+  /** No row of the lane is before this position. Absent until a task of a sequence joins the lane. */
+  readonly position?: Position;
+  /** The sequence of a due lane's tasks. */
+  readonly sequence?: string;
 }
 
 /** The lane of the rows that users' transactions have written. */
@@ -99,6 +123,8 @@ export interface Pending {
 export interface Plan {
   readonly reads: readonly LaneRead[];
   readonly lanes: number;
+  /** From this time on, sequences wait for `backlog.woken`. Null if no delayed row belongs to one. */
+  readonly wakeMs: number | null;
 }
 
 /** The feeder's requests with their answers. */
@@ -124,6 +150,8 @@ export interface FeederCalls {
   };
   readonly "backlog.admit": { readonly request: RowsRequest; readonly answer: Taken };
   readonly "backlog.wake": { readonly request: RowsRequest; readonly answer: Taken };
+  /** `next` is the row of the table that wakes first, or null if none does. */
+  readonly "backlog.woken": { readonly request: { readonly next: StoredRow | null }; readonly answer: void };
   readonly "backlog.ingest": { readonly request: RowsRequest; readonly answer: Taken };
 }
 

@@ -2,11 +2,12 @@
 import type { Board } from "../board.js";
 import { lookupOf } from "./client-requests.js";
 import type { FeederRequest } from "./contract.js";
-import { admitRows, ingestRows, wakeRows } from "./intake.js";
+import { admitRows, ingestRows, markWoken, wakeRows } from "./intake.js";
 import { allLanes, countIn } from "./lanes.js";
 import { isPending, markWritten, pendingOf, recount, reset } from "./outbox.js";
 import { planReads } from "./plan.js";
 import { windowOf } from "./room.js";
+import { pruneOverflow } from "./stored-order.js";
 
 export function answerFeeder(board: Board, request: FeederRequest): unknown {
   switch (request.type) {
@@ -24,6 +25,8 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
       return admitRows(board, request.rows);
     case "backlog.wake":
       return wakeRows(board, request.rows);
+    case "backlog.woken":
+      return markWoken(board, request.next);
     case "backlog.ingest":
       return ingestRows(board, request.rows);
     case "backlog.written":
@@ -33,6 +36,7 @@ export function answerFeeder(board: Board, request: FeederRequest): unknown {
     case "backlog.reset":
       return reset(board);
     default:
+      pruneOverflow(board);
       return recountWindow(board);
   }
 }

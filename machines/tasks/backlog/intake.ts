@@ -1,14 +1,17 @@
 /** Makes tasks of the rows that the feeder has read, and of those that a request names. */
+import { isBefore } from "../../state/sorted-set.js";
 import { type Board, weigh } from "../board.js";
 import { addTask, createTask, startTask } from "../creation.js";
 import { endTask } from "../ends.js";
 import type { TaskWish } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
-import { NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
+import type { Position } from "../sequences.js";
+import { INBOX, NO_CREATOR, NOT_CREATED, type StoredRow, type Taken } from "./contract.js";
 import { notAdmittedMessage, UNREADABLE } from "./dead-letters.js";
 import { laneAt, setLane } from "./lanes.js";
-import { dueLaneFor, dueMsOf, laneFor, rowById, spill, take, untaken } from "./outbox.js";
+import { dueLaneFor, dueMsOf, outboxRows, rowById, spill, take, untaken, wokenLaneFor } from "./outbox.js";
 import { fitsInTurn, roomOf, windowOf } from "./room.js";
+import { advanceDelayed, positionOfRow, stalledGates } from "./stored-order.js";
 import { sharedTerms } from "./window.js";
 
 /** The type of a dead letter whose row cannot be read, and has no lane that tells its type. */
@@ -18,14 +21,24 @@ type Handler = (stored: StoredRow, task: Task, row: TaskRow) => boolean;
 
 /** Takes the rows that fit into the window. Each lane's rows come in their order. */
 export function admitRows(board: Board, rows: readonly StoredRow[]): Taken {
+  const lanes = new Set(rows.map(({ lane }) => lane));
+  const awaited = new Set([...lanes].filter((lane) => stalledGates(board, lane).length > 0));
   return eachRow(board, rows, (stored, task, row) => {
     const lane = laneAt(board, stored.lane);
     const isOverflow = lane?.sort === "overflow";
     const sort = isOverflow ? dueLaneFor(board, task, row) : null;
     if (isOverflow && sort === "overflow") setLane(board, { ...lane, blocked: sharedTerms(row[1], true) });
-    if (isOverflow ? sort === "overflow" : !fitsInTurn(roomOf(board, task, row[1]))) return false;
+    const fits = isOverflow ? sort !== "overflow" : awaited.has(stored.lane) || fitsInTurn(roomOf(board, task, row[1]));
+    if (!fits) return false;
+    const position = row[1]?.position;
     const weight = windowOf(board).weightOf(row);
-    take(board, stored, { weight, after: stored.number, turn: board.token(), sinceMs: dueMsOf(task) });
+    take(board, stored, {
+      weight,
+      after: stored.number,
+      turn: board.token(),
+      sinceMs: dueMsOf(task),
+      ...(position && { position }),
+    });
     if (sort === null) restore(board, task, row);
     else spill(board, sort, task, row);
     return true;
@@ -37,11 +50,35 @@ export function wakeRows(board: Board, rows: readonly StoredRow[]): Taken {
   return eachRow(board, rows, (stored, task, row) => {
     const isDelayed = laneAt(board, stored.lane)?.sort === "delayed";
     take(board, stored);
-    const sort = isDelayed ? laneFor(board, task, row) : null;
+    const sort = isDelayed ? wokenLaneFor(board, task, row) : null;
     if (sort === null) restore(board, task, row);
     else spill(board, sort, task, row);
     return true;
   });
+}
+
+/**
+ * Tells the sequences how far the delayed rows have woken. Due rows of the outbox that come before the table's `next`
+ * row wake here, or a steady stream of new tasks would keep each other in the delayed lanes.
+ */
+export function markWoken(board: Board, next: StoredRow | null): void {
+  const first = next === null ? null : wakePositionOf(board, next);
+  const unwritten = outboxRows(board)
+    .filter((row) => laneAt(board, row.lane)?.sort === "delayed" && untaken(board, row) !== undefined)
+    .map((row) => ({ row, position: wakePositionOf(board, row) }))
+    .filter(({ position }) => first === null || isBefore(position, first))
+    .toSorted((one, other) => (isBefore(one.position, other.position) ? -1 : 1));
+  const due = unwritten.filter(({ position }) => position[0] <= board.nowMs).map(({ row }) => row);
+  const { count } = wakeRows(board, due);
+  advanceDelayed(board, unwritten[count]?.position ?? first);
+}
+
+/** Returns the place of a row in the order in which the table wakes its rows. */
+function wakePositionOf(board: Board, { lane, number, id, task: row }: StoredRow): Position {
+  if (row === null) return [board.nowMs, 0];
+  const task = toTask(id, row);
+  const waitMs = laneAt(board, lane)?.sort === "delayed" ? 0 : (task.waitMs ?? 0);
+  return [Math.ceil(dueMsOf(task) + waitMs), number];
 }
 
 /** Creates the tasks of rows in the inbox, as `create` does. A task that is rejected becomes a dead letter. */
@@ -68,10 +105,18 @@ function eachRow(board: Board, rows: readonly StoredRow[], handle: Handler): Tak
     count += 1;
     if (full.has(stored.lane) || untaken(board, stored) === undefined) continue; // BKL2
     if (stored.task === null) buryUnreadable(board, stored);
-    else if (handle(stored, toTask(stored.id, stored.task), stored.task)) board.count(weigh(stored.task[6]) / 4);
+    else if (handle(stored, toTask(stored.id, stored.task), withPosition(stored, stored.task)))
+      board.count(weigh(stored.task[6]) / 4);
     else full.add(stored.lane);
   }
   return { count, full: [...full] };
+}
+
+function withPosition(stored: StoredRow, row: TaskRow): TaskRow {
+  const position = stored.lane === INBOX ? undefined : positionOfRow(stored);
+  if (position === undefined || position === row[1]?.position) return row;
+  const [type, terms, ...rest] = row;
+  return [type, { ...terms, position }, ...rest];
 }
 
 /** A schedule may have taken the id meanwhile, because its ticks do not look into the backlog. */

@@ -10,37 +10,26 @@ import { contendedLimitOf } from "../limit-lines.js";
 import type { RateLimit, TaskFilter } from "../requests.js";
 import { type Task, type TaskRow, toTask } from "../rows.js";
 import type { TaskState } from "../task.js";
+import { type LaneOrder, LANES, type LaneSort } from "./contract.js";
 import { countLimited, windowOf } from "./room.js";
+import { forgetLane } from "./stored-order.js";
 import { groupOf, laneOf, sharedTerms } from "./window.js";
 
-/**
- * `delayed` has the tasks of a group that are not due. `overflow` has a group's due tasks while their type has `keysMax`
- * lanes: they wait there, in order, until each has room at the root or a lane of its own.
- */
-export type LaneSort = "due" | "delayed" | "overflow";
-
-export interface Lane {
-  readonly number: number;
-  readonly sort: LaneSort;
-  readonly type: string;
+export interface Lane extends LaneOrder {
   /** What its tasks share. */
   readonly terms: TaskRow[1];
-  readonly count: number;
   /** The weight of the task that was admitted last, or of the first, as an estimate for the next ones. */
   readonly weight: number;
   /** The number of the last row that was admitted in turn. */
   readonly after: number;
   /** Grows with each turn of any lane; 0 before the first. */
   readonly turn: number;
-  /** No task of the lane was due earlier, in milliseconds since 1970. */
-  readonly sinceMs: number;
   /** In an overflow, the terms of the first task if that had neither room nor a lane when it was last read. */
   readonly blocked?: TaskRow[1];
   /** The `rateLimit` of the newest task, which may have raised it. */
   readonly newestRate?: readonly [rateLimit: RateLimit, createdMs: number];
 }
 
-export const LANES = "backlog lanes";
 const NAMES = "backlog names";
 
 function nameOf(sort: LaneSort, type: string, terms: TaskRow[1]): string {
@@ -95,6 +84,7 @@ export function setLane(board: Board, lane: Lane): void {
   const { number, sort, type, terms, count } = lane;
   board.set(LANES, String(number), count > 0 ? lane : undefined);
   if (count > 0) return;
+  forgetLane(board, lane);
   board.delete(NAMES, nameOf(sort, type, terms));
   board.drop(`backlog due ${type}`, String(number));
   board.drop(groupTable(type, terms), String(number));

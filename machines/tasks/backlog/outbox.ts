@@ -7,19 +7,10 @@
 import { type Board, weigh } from "../board.js";
 import { hasRoomFor } from "../reserve.js";
 import type { Task, TaskRow } from "../rows.js";
-import { INBOX, type NewRow, type Pending, type Receipt, type StoredRow } from "./contract.js";
-import {
-  allLanes,
-  findLane,
-  hasKeys,
-  type Lane,
-  laneAt,
-  type LaneSort,
-  mayOpenLane,
-  openLane,
-  setLane,
-} from "./lanes.js";
+import { INBOX, type LaneSort, type NewRow, type Pending, type Receipt, type StoredRow } from "./contract.js";
+import { allLanes, findLane, hasKeys, type Lane, laneAt, mayOpenLane, openLane, setLane } from "./lanes.js";
 import { fitsAtOnce, roomOf, windowOf } from "./room.js";
+import { addDelayed, addToLane, hasEarlierDelayed, takeFromLane } from "./stored-order.js";
 
 type OutboxRow = readonly [number: number, lane: number, wakeMs: number | null, task: TaskRow];
 
@@ -43,6 +34,14 @@ export function laneFor(board: Board, task: Task, row: TaskRow): LaneSort | null
     return window.load("delayed", task.type) < window.limits.windowSize && hasRoomFor(board, task.type)
       ? null
       : "delayed";
+  const sort = wokenLaneFor(board, task, row);
+  const position = row[1]?.position;
+  // TK14: it joins its lane after the delayed rows that were due before it.
+  return sort !== null && position !== undefined && hasEarlierDelayed(board, position, board.nowMs) ? "delayed" : sort;
+}
+
+/** As `laneFor`, for a due task that is not behind any delayed row. */
+export function wokenLaneFor(board: Board, task: Task, row: TaskRow): LaneSort | null {
   if (hasKeys(task) && findLane(board, "overflow", row) !== undefined) return "overflow"; // BKL3
   return dueLaneFor(board, task, row);
 }
@@ -60,7 +59,9 @@ export function spill(board: Board, sort: LaneSort, task: Task, row: TaskRow): v
   const lane = findLane(board, sort, row) ?? openLane(board, sort, row, dueMs);
   const wakeMs = sort === "delayed" ? dueMs : task.waitMs === null ? null : dueMs + task.waitMs;
   const rate = sort === "due" && task.rateLimit !== null && { newestRate: [task.rateLimit, task.createdMs] as const };
-  setLane(board, { ...lane, ...rate, count: lane.count + 1 });
+  if (sort === "delayed") addDelayed(board, row, dueMs);
+  const order = sort !== "delayed" && addToLane(board, lane, row);
+  setLane(board, { ...lane, ...rate, ...order, count: lane.count + 1 });
   board.set(OUTBOX, task.id, [board.token(), lane.number, wakeMs, row] satisfies OutboxRow);
   if (task.idempotencyKey !== null) board.set(KEYS, task.idempotencyKey, task.id);
   board.set(STATE, "bytes", numberOf(board, "bytes") + bytesOf(row));
@@ -88,7 +89,9 @@ export function untaken<Row extends StoredRow>(board: Board, row: Row | undefine
 export function take(board: Board, { lane: number, ...row }: StoredRow, change?: Partial<Lane>): void {
   board.set(RECEIPTS, receiptKey(number, row.number), number); // BKL2
   const lane = laneAt(board, number);
-  if (lane !== undefined) setLane(board, { ...lane, ...change, count: lane.count - 1, blocked: null });
+  if (lane === undefined) return;
+  takeFromLane(board, lane, row.task);
+  setLane(board, { ...lane, ...change, count: lane.count - 1, blocked: null });
 }
 
 export function isPending(board: Board): boolean {

@@ -2,7 +2,8 @@
 import type { Board } from "../board.js";
 import type { LaneRead, Plan } from "./contract.js";
 import { allLanes, type Lane, mayOpenLane, sampleOf } from "./lanes.js";
-import { fitsInTurn, type Room, roomOf } from "./room.js";
+import { fitsInTurn, isCrowded, type Room, roomOf, windowOf } from "./room.js";
+import { firstDelayedMs, stalledGates } from "./stored-order.js";
 import { groupOf } from "./window.js";
 
 interface Candidate extends Room {
@@ -30,11 +31,17 @@ export function planReads(board: Board): Plan {
   const reads: LaneRead[] = [];
   let rest = ROWS_MAX;
   for (const lane of lanes) {
-    const limit = Math.min(limits.get(lane) ?? 0, rest);
+    const limit = Math.min(limits.get(lane) ?? awaitedRows(board, lane), rest);
     if (limit > 0) reads.push({ lane: lane.number, after: lane.after, limit });
     rest -= limit;
   }
-  return { reads, lanes: lanes.length };
+  return { reads, lanes: lanes.length, wakeMs: firstDelayedMs(board) };
+}
+
+/** A lane for which a gate has stalled is read without room, because later tasks of its sequence may have all of it. */
+function awaitedRows(board: Board, lane: Lane): number {
+  if (lane.sort !== "due" || stalledGates(board, lane.number).length === 0) return 0;
+  return isCrowded(board) ? 1 : Math.ceil(windowOf(board).limits.windowSize / 10 / lane.weight);
 }
 
 /** An overflow's first task may find room without a lane. It waits for half a window, so that lanes keep their share. */

@@ -1,7 +1,7 @@
 /** Decides whether the root has room for another task of a lane (BKL4). */
 import { isKeyed } from "../admission.js";
 import type { Board } from "../board.js";
-import { type Gate, gateOf, linesAt } from "../limit-lines.js";
+import { countAt, gateOf } from "../limit-lines.js";
 import { findObstacle } from "../obstacles.js";
 import { hasRoomFor, unfinishedOf } from "../reserve.js";
 import { limitsOf, type Task, type TaskRow } from "../rows.js";
@@ -11,6 +11,9 @@ import { groupOf, laneOf, type Window } from "./window.js";
 const BLOCKED_WINDOWS = 10;
 /** A lane may bring this share of a window into a group that is full, so that a new key does not wait for the others. */
 const RESERVE = 1 / 50;
+
+/** `retries`: the retrying tasks of the type have their share of `tasksMax`. */
+type MemoryBound = "tasksMax" | "retries";
 
 export interface Room {
   /** The size of a window now. */
@@ -31,20 +34,39 @@ export function windowOf(board: Board): Window {
 export function roomOf(board: Board, task: Task, terms: TaskRow[1]): Room | null {
   const window = windowOf(board);
   const { windowSize } = window.limits;
-  const { tasksMax } = board.limits;
-  // Retries stay at the root, so a type whose tasks all fail would fill it.
-  if (!hasRoomFor(board, task.type) || window.load("delayed", task.type) >= Math.max(tasksMax / 4, 2 * windowSize))
-    return null;
+  if (findMemoryBound(board, task.type) !== null) return null;
   const limited = countLimited(board, task);
-  const isCrowded = window.load("total") >= Math.min(BLOCKED_WINDOWS * windowSize, tasksMax / 4);
-  if (isCrowded && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
-  const isHalfFull = 2 * unfinishedOf(board) >= tasksMax;
+  const mustStart = isCrowded(board) || !hasRoomFor(board, task.type);
+  if (mustStart && (limited > 0 || board.isPaused(task.type) || findObstacle(board, task) !== null)) return null;
+  const isHalfFull = 2 * unfinishedOf(board) >= board.limits.tasksMax;
   return {
     size: isHalfFull ? Math.ceil(windowSize / 10) : windowSize,
     own: window.load("lane", laneOf(task.type, terms)),
     group: window.load("group", groupOf(task.type, terms)),
     limited,
   };
+}
+
+/** Whether the tasks that wait at the root leave no room for further ones that cannot start. */
+export function isCrowded(board: Board): boolean {
+  const window = windowOf(board);
+  return window.load("total") >= Math.min(BLOCKED_WINDOWS * window.limits.windowSize, board.limits.tasksMax / 4);
+}
+
+/** Returns the bound that keeps all of a type's tasks in the backlog, or null. */
+export function findMemoryBound(board: Board, type: string): MemoryBound | null {
+  const window = windowOf(board);
+  const { tasksMax, reserveMax } = board.limits;
+  // Retries stay at the root, so a type whose tasks all fail would fill it.
+  if (window.load("delayed", type) >= Math.max(tasksMax / 4, 2 * window.limits.windowSize)) return "retries";
+  // Due tasks may use half of the reserve, even if tasks of their own type have filled the root.
+  return unfinishedOf(board) < tasksMax + reserveMax / 2 || hasRoomFor(board, type) ? null : "tasksMax";
+}
+
+export function describeMemoryBound({ limits: { tasksMax } }: Board, type: string, bound: MemoryBound): string {
+  return bound === "retries"
+    ? `the tasks of the type ${type} that wait for a retry fill their quarter of tasksMax (${tasksMax})`
+    : `the tasks in memory have reached tasksMax (${tasksMax}) and leave no room for the type ${type}`;
 }
 
 /** For a task whose lane has no rows. */
@@ -62,6 +84,6 @@ export function fitsInTurn(room: Room | null): boolean {
 /** Returns how many tasks at the root wait for the most contended of this task's limits. */
 export function countLimited(board: Board, task: Task): number {
   if (!isKeyed(task)) return 0;
-  const countAt = (gate: Gate): number => linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
-  return Math.max(board.size(`parked ${task.type}`), ...limitsOf(task).map(gateOf).map(countAt));
+  const counts = limitsOf(task).map((limit) => countAt(board, gateOf(limit)));
+  return Math.max(board.size(`parked ${task.type}`), ...counts);
 }

@@ -10,6 +10,7 @@ import { type TaskRow, toTask } from "../rows.js";
 import { type LaneRead, NO_CREATOR, type PageRead, type StoredRow } from "./contract.js";
 import { allLanes, blockingLimitOf, countIn, type Lane, laneAt, matchingLanes, sampleOf, stateOf } from "./lanes.js";
 import { dueMsOf } from "./outbox.js";
+import { describeMemoryBound, findMemoryBound } from "./room.js";
 import { groupOf } from "./window.js";
 
 type ListRequest = RequestOf<"task.list" | "task.latest">;
@@ -40,6 +41,9 @@ export function describeRow(board: Board, stored: StoredRow): TaskDescription {
   draft.setStand(id, { ...draft.stand(id), state, sinceMs });
   const described = describeTask(draft, id);
   const place = describePlace(board, laneAt(board, stored.lane));
+  const bound = state === "delayed" ? null : findMemoryBound(board, type);
+  if (bound !== null && described.obstacle === null && !board.isPaused(type))
+    return { ...described, explanation: `${place}: ${describeMemoryBound(board, type, bound)}` };
   const hasReason = state !== "waiting" || described.obstacle !== null || board.isPaused(type);
   const explanation = hasReason ? `${described.explanation}; ${place}` : `${place}: it waits for its turn`;
   return { ...described, explanation };

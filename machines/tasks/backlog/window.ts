@@ -1,5 +1,6 @@
 /**
  * Counts the tasks at the root that are not running, so that a decision can tell whether there is room for another.
+ * Tasks that never go to the backlog do not count: they did not wait for room, and must not keep out those that do.
  *
  * A group has the tasks that the same workers can run and that are equally urgent. A lane has the tasks of a group with
  * the same fair key and limits. A task weighs 1, or more if its input exceeds its share of `windowBytes`.
@@ -17,6 +18,11 @@ const TABLES = { delayed: "window delayed", group: "window groups", lane: "windo
 
 const GROUP_TERMS = ["needs", "cost", "priority"] as const;
 const LANE_TERMS = ["fairKey", "limit", "rateLimit", "limits"] as const;
+
+/** Whether the root must find the task without a look at the backlog: it is for one worker, or it coalesces. */
+export function isRootBound(terms: Terms): boolean {
+  return terms !== null && (terms.worker ?? terms.debounce ?? terms.replace ?? null) !== null;
+}
 
 export function groupOf(type: string, terms: Terms): string {
   if (terms === null || (terms.needs ?? terms.cost ?? terms.priority) === undefined) return type;
@@ -56,9 +62,10 @@ export class Window {
   }
 
   /** Call it when a task arrives at the root, with `from` null, and whenever its state changes. */
-  moved(row: TaskRow, from: TaskState | null, to: TaskState): void {
+  moved(row: TaskRow, from: TaskState | null, to: TaskState | null): void {
+    if (isRootBound(row[1])) return;
     if (from !== null) this.#count(row, from, -1);
-    this.#count(row, to, 1);
+    if (to !== null) this.#count(row, to, 1);
   }
 
   clear(): void {
@@ -76,10 +83,9 @@ export class Window {
     this.#add("total", "", weight);
   }
 
-  /** The input of a debounced task changes while it waits. */
   weightOf(row: TaskRow): number {
     const { windowSize, windowBytes } = this.limits;
-    if (row[6] === undefined || (row[1]?.debounce ?? null) !== null) return 1;
+    if (row[6] === undefined) return 1;
     return Math.ceil((bytesOfData(row[6]) * windowSize) / windowBytes);
   }
 

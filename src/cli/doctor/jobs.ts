@@ -10,7 +10,7 @@ import { type Finding, judged } from "./finding.js";
 export async function checkTaskLimits(client: Endpoint): Promise<readonly Finding[]> {
   const health = await tasksHealth(client);
   if (health === null) return [];
-  const { unfinished, tasksMax, behindOldRate, oldRates, behindKeysMax = 0, stranded = 0 } = health;
+  const { unfinished, tasksMax, behindOldRate, oldRates, behindKeysMax = 0, stranded = 0, behindMemory } = health;
   return [
     judged("tasks", `${formatCount(unfinished)} of at most ${formatCount(tasksMax)} tasks are unfinished`, [
       isNearlyFull(health),
@@ -26,6 +26,11 @@ export async function checkTaskLimits(client: Endpoint): Promise<readonly Findin
       behindKeysMax > 0,
       "warn",
       "raise the backlog's keysMax above the number of keys that wait for their limits at one time",
+    ]),
+    judged("tasks", `tasksMax keeps ${formatCounted(behindMemory?.waiting ?? 0, "due task")} in the backlog`, [
+      behindMemory !== undefined,
+      "warn",
+      `${behindMemory?.reason}: cancel tasks, or raise the root's tasks.tasksMax`,
     ]),
     judged("tasks", `the root ignores a backlog with ${formatCounted(stranded, "task")}`, [
       stranded > 0,

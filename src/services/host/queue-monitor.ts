@@ -1,5 +1,5 @@
 /**
- * Logs that the task queue is nearly full, that old tasks hold back a raised rate limit, or that the backlog is missing.
+ * Logs that the task queue is nearly full, that a bound or an old rate limit holds tasks up, or that the backlog is missing.
  *
  * The monitor reads the queue shortly after a decision, so an idle root reads nothing. Neither does one without a logger.
  */
@@ -23,6 +23,7 @@ export class QueueMonitor {
   readonly #full: LogLimiter;
   readonly #rates: LogLimiter;
   readonly #stranded: LogLimiter;
+  readonly #bounds: LogLimiter;
   /** Undefined without a logger, and after `close`. */
   #core: NodeCore | undefined;
   #timer: Timer | null = null;
@@ -38,6 +39,7 @@ export class QueueMonitor {
     this.#full = new LogLimiter(node.clock);
     this.#rates = new LogLimiter(node.clock);
     this.#stranded = new LogLimiter(node.clock);
+    this.#bounds = new LogLimiter(node.clock);
   }
 
   /** Call it after each decision. */
@@ -67,7 +69,7 @@ export class QueueMonitor {
   #report(health: TasksHealth): void {
     if (this.#core === undefined) return;
     const { log, path } = this.#core;
-    const { unfinished, tasksMax, oldRates, stranded } = health;
+    const { unfinished, tasksMax, oldRates, stranded, behindKeysMax, behindMemory } = health;
     this.#delayMs = Math.max(DELAY_MIN_MS, Math.ceil(unfinished * DELAY_PER_TASK_MS));
     if (isNearlyFull(health) && this.#full.admit() !== null) {
       const message = `${unfinished} tasks are unfinished, and new ones are rejected at ${tasksMax}: add workers, or raise tasksMax`;
@@ -76,6 +78,15 @@ export class QueueMonitor {
     if (stranded !== undefined && this.#stranded.admit() !== null) {
       const message = `${stranded} tasks wait in a backlog that this root lacks: give the option backlog to every candidate`;
       log.warn({ event: "backlog.missing", path, tasks: stranded }, message);
+    }
+    if (behindKeysMax !== undefined && this.#bounds.admit("keysMax") !== null) {
+      const message = `${behindKeysMax} tasks wait behind keys beyond keysMax: raise the backlog's keysMax`;
+      log.warn({ event: "tasks.heldUp", path, bound: "keysMax", waiting: behindKeysMax }, message);
+    }
+    if (behindMemory !== undefined && this.#bounds.admit("tasksMax") !== null) {
+      const { waiting, reason } = behindMemory;
+      const message = `${waiting} due tasks stay in the backlog, because ${reason}: cancel tasks, or raise tasksMax`;
+      log.warn({ event: "tasks.heldUp", path, bound: "tasksMax", waiting }, message);
     }
     for (const { key, waiting, reason } of oldRates)
       if (this.#rates.admit(key) !== null) log.warn({ event: "tasks.oldRate", path, key, waiting }, reason);

@@ -11,6 +11,7 @@ import {
   INBOX,
   type LoadedRows,
   type Lookup,
+  type Plan,
   type StoredRow,
   type Taken,
 } from "../../../../machines/tasks/backlog/contract.js";
@@ -187,13 +188,14 @@ export class Feeder {
       const { hasInbox, wakeMs } = await table.status();
       [this.#hasInbox, this.#wakeMs] = [hasInbox, wakeMs ?? Infinity];
     }
-    await this.#admit();
+    const plan = this.#machine.peek({ type: "backlog.plan" });
+    await this.#admit(plan);
     if (this.#hasInbox) this.#hasInbox = (await this.#ingest()) > 0;
     if (this.#wakeMs <= clock.wallNow()) await this.#wake();
+    if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
   }
 
-  async #admit(): Promise<void> {
-    const { reads, lanes } = this.#machine.peek({ type: "backlog.plan" });
+  async #admit({ reads, lanes }: Plan): Promise<void> {
     this.#lanes = lanes;
     if (reads.length === 0) return;
     const rows = await this.#port.table.readLanes(reads);
@@ -207,6 +209,12 @@ export class Feeder {
     const rows = await this.#port.table.readWoken(Math.floor(this.#port.clock.wallNow()), ROWS_MAX);
     if (rows.length === 0) this.#wakeMs = Infinity;
     await this.#take("backlog.wake", rows);
+  }
+
+  async #reportWoken(): Promise<void> {
+    await this.#writer.flush();
+    const [next = null] = await this.#port.table.readWoken(Number.MAX_SAFE_INTEGER, 1);
+    await this.#machine.decide({ type: "backlog.woken", next });
   }
 
   /** Returns how many rows it has read. */

@@ -1,6 +1,7 @@
 /** Tells from a log alone whether tasks wait in its backlog. */
 import type { Tables } from "../../../../machines/state/log-machine.js";
-import { countIn, type Lane, LANES } from "../../../../machines/tasks/backlog/lanes.js";
+import { LANES } from "../../../../machines/tasks/backlog/contract.js";
+import { countIn, type Lane } from "../../../../machines/tasks/backlog/lanes.js";
 import { LogUnavailableError } from "../../../errors.js";
 
 export function countBacklog(tables: Pick<Tables, "entries">): number {

@@ -86,7 +86,12 @@ export class SimulatedTable implements BacklogTable {
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
-    return this.#read(() => this.rows.filter(({ wakeMs }) => wakeMs !== null && wakeMs <= nowMs).slice(0, limit));
+    return this.#read(() =>
+      this.rows
+        .filter(({ wakeMs }) => wakeMs !== null && wakeMs <= nowMs)
+        .toSorted((one, other) => Number(one.wakeMs) - Number(other.wakeMs))
+        .slice(0, limit),
+    );
   }
 
   readInbox(limit: number): Promise<readonly StoredRow[]> {
