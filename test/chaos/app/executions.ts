@@ -36,7 +36,8 @@ export class Executions {
 }
 
 async function behave(behaviour: Behaviour, signal: AbortSignal): Promise<RecordOf<"ended">["outcome"]> {
-  const { forMs, ignoresSignal = false, failsUntilMs = 0, blocksUntilMs = 0 } = behaviour;
+  const { ignoresSignal = false, failsUntilMs = 0, blocksUntilMs = 0, slowUntilMs = Infinity } = behaviour;
+  const forMs = sharedNowMs() < slowUntilMs ? behaviour.forMs : 0;
   try {
     if (sharedNowMs() < blocksUntilMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
     else await sleep(forMs, null, ignoresSignal ? {} : { signal });

@@ -16,6 +16,8 @@ export interface Behaviour {
   readonly ignoresSignal?: boolean;
   /** Until this time, it throws at its end. */
   readonly failsUntilMs?: number;
+  /** From this time on it ends at once, so that a task which timed out can complete when it is retried. */
+  readonly slowUntilMs?: number;
   /** Until this time, it blocks the event loop instead of waiting. */
   readonly blocksUntilMs?: number;
 }

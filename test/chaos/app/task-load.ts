@@ -57,7 +57,11 @@ function createSingle(caller: Caller): Promise<void> {
     { behaviour: { forMs, ignoresSignal: true }, priority: between(random, 0, 9) },
     { behaviour: { forMs }, dueMs: sharedNowMs() + between(random, 200, 5_000) },
     { behaviour: { forMs, failsUntilMs: sharedNowMs() + between(random, 0, 3_000) }, options: { retry } },
-    { behaviour: { forMs, ignoresSignal: true }, timeoutMs: 450, options: { retry: { ...retry, initialDelayMs: 0 } } },
+    {
+      behaviour: { forMs, ignoresSignal: true, slowUntilMs: sharedNowMs() + 10_000 },
+      timeoutMs: 450,
+      options: { retry: { ...retry, initialDelayMs: 0 } },
+    },
   ]);
   const inTransaction = sometimesInTransaction(caller, 0.3);
   const openMs = random() < 0.1 ? 3 * caller.plan.failoverMs : between(random, 0, 1_000);
