@@ -92,12 +92,12 @@ it("aborts attempts that take too long, drops their results, and ends at the ste
   const { flows, aborted, ended } = await orchestrated();
   const { steps } = await ended(
     await flows.start([
-      work("a", { timeoutMs: 60, totalTimeoutMs: 150, retry: { maxAttempts: 9, initialDelayMs: 0 } }),
+      work("a", { timeoutMs: 60, totalTimeoutMs: 250, retry: { maxAttempts: 9, initialDelayMs: 0 } }),
     ]),
   );
   expect(steps["a"]).toMatchObject({
     failures: 3,
-    error: { message: "step a took longer than 150 ms (totalTimeoutMs)" },
+    error: { message: "step a took longer than 250 ms (totalTimeoutMs)" },
   });
   expect(aborted).toEqual(["a", "a", "a"]);
 });

@@ -17,6 +17,7 @@ import type { HandoffMessage } from "../handoff/schema.js";
 import { fromHandoff } from "./assignment.js";
 import { execute, type Executor, timedOut } from "./executor.js";
 import { fetchHandoff, isEnvelope } from "./large-context.js";
+import { RunningExecutors } from "./running-executors.js";
 
 /** Executors by the type of step that they run. */
 export type Executors = Readonly<Record<string, Executor>>;
@@ -39,9 +40,9 @@ export const taskTypeOf = (type: string): string => `step:${type}`;
  * ```
  */
 export function serveSteps(node: Endpoint, executors: Executors): () => void {
-  const byType = checkExecutors(executors);
+  const agent = agentOf(node, executors);
   const stops = [
-    node.serve(stepsContract, { run: (message, call) => answerInTime(node, byType, message, call) }),
+    node.serve(stepsContract, { run: (message, call) => answerInTime(agent, message, call) }),
     node.serve(stepTimeoutsContract, { areMeasured: () => true }),
   ];
   return () => stops.forEach((stop) => stop());
@@ -60,9 +61,14 @@ export async function workSteps(
   executors: Executors,
   options: Omit<WorkOptions, "types"> = {},
 ): Promise<TaskWorker> {
-  const byType = checkExecutors(executors);
-  const handler: TaskHandler = (task) => answer(node, byType, task.input, task);
-  const handlers = Object.fromEntries([...byType.keys()].map((type) => [taskTypeOf(type), handler]));
+  const agent = agentOf(node, executors);
+  const handler: TaskHandler = async (task) => {
+    const outcome = await answer(agent, task.input, task);
+    // The queue then repeats the task, and the step counts no interruption.
+    if (outcome.status === "lost") throw task.signal.reason;
+    return outcome;
+  };
+  const handlers = Object.fromEntries([...agent.executors.keys()].map((type) => [taskTypeOf(type), handler]));
   return tasks(node).work(handlers, { finishOnStop: true, ...record("options", options) });
 }
 
@@ -72,33 +78,38 @@ export function checkExecutors(executors: Executors): ReadonlyMap<string, Execut
   return new Map(entries.map(([type, executor]) => [checkName("type", type), callable(`executors.${type}`, executor)]));
 }
 
+interface Agent {
+  readonly node: Endpoint;
+  readonly executors: ReadonlyMap<string, Executor>;
+  readonly running: RunningExecutors;
+}
+
+function agentOf(node: Endpoint, executors: Executors): Agent {
+  return { node, executors: checkExecutors(executors), running: new RunningExecutors(node) };
+}
+
 interface Carrier {
   readonly signal: AbortSignal;
   readonly progress: (value: unknown) => unknown;
 }
 
-async function answerInTime(
-  node: Endpoint,
-  executors: ReadonlyMap<string, Executor>,
-  message: unknown,
-  call: Carrier,
-): Promise<AttemptOutcome> {
+async function answerInTime(agent: Agent, message: unknown, call: Carrier): Promise<AttemptOutcome> {
   const metadata = propertyOf(isEnvelope(message) ? message.handoff : message, "metadata");
   const [stepId, timeoutMs] = [
     String(propertyOf(metadata, "stepId")),
     propertyOf(propertyOf(metadata, "step"), "timeoutMs"),
   ];
-  if (typeof timeoutMs !== "number") return answer(node, executors, message, call);
+  if (typeof timeoutMs !== "number") return answer(agent, message, call);
   const over = guardedController(`step ${stepId}`);
   const finished = new AbortController();
   const expiry = async (): Promise<AttemptOutcome> => {
-    await sleep(node.clock, timeoutMs, finished.signal);
+    await sleep(agent.node.clock, timeoutMs, finished.signal);
     return timedOut(stepId, timeoutMs);
   };
   const unfollow = whenAborted(call.signal, () => over.abort(call.signal.reason));
   try {
     const carrier = { signal: over.signal, progress: (value: unknown) => call.progress(value) };
-    const running = answer(node, executors, message, carrier).finally(() => finished.abort());
+    const running = answer(agent, message, carrier).finally(() => finished.abort());
     const outcome = await Promise.race([running, expiry()]);
     if (finished.signal.aborted) return await running;
     over.abort(new WrongStateError(`this attempt at step ${stepId} is over: it took longer than ${timeoutMs} ms`));
@@ -109,8 +120,7 @@ async function answerInTime(
 }
 
 async function answer(
-  node: Endpoint,
-  executors: ReadonlyMap<string, Executor>,
+  { node, executors, running }: Agent,
   message: unknown,
   carrier: Carrier,
 ): Promise<AttemptOutcome> {
@@ -120,15 +130,14 @@ async function answer(
   const executor = executors.get(agentType);
   if (executor === undefined)
     return { status: "unrunnable", reason: `${node.path} serves no executor of the type ${agentType}` };
+  const assignment = fromHandoff(handoff);
+  // A message that no orchestrator has made has no token, and names no step of its own.
+  if (assignment.token !== 0 && running.holdsBack(assignment))
+    return { status: "unrunnable", reason: `an earlier attempt still runs at ${node.path}` };
   const { signal } = carrier;
   const progress = (value: unknown): void => callUser(carrier.progress, value, () => {}); // it may be lost
-  const outcome = await execute(executor, fromHandoff(handoff), {
-    handoff,
-    signal,
-    progress,
-    write: refuseWrite,
-    valueBytesMax: Infinity,
-  });
+  const surroundings = { handoff, signal, progress, write: refuseWrite, valueBytesMax: Infinity };
+  const outcome = await running.track(assignment, () => execute(executor, assignment, surroundings));
   return signal.aborted && outcome.status === "failed"
     ? { status: "lost", reason: `${node.path} aborted the attempt` }
     : outcome;

@@ -6,11 +6,17 @@ import type { Step } from "../../../machines/workflows/step.js";
 import { HandoffProtocol } from "../handoff/protocol.js";
 import type { HandoffMessage, PreviousResult } from "../handoff/schema.js";
 import type { Assignment } from "./executor.js";
+import type { AttemptName } from "./running-executors.js";
+
+export function attemptNameOf({ summary: { id: runId, createdMs } }: Run, { id: stepId, record }: Step): AttemptName {
+  const { failures = 0, firstToken } = record;
+  return { runId, stepId, attempt: failures + 1, idempotencyKey: `${runId}/${stepId}/${createdMs}.${firstToken}` };
+}
 
 export function assignmentOf(run: Run, step: Step): Assignment {
-  const { failures = 0, token = 0, firstToken } = step.record;
+  const { token = 0 } = step.record;
   const { definition, dependencies, source } = step.vertex;
-  const { id: runId, createdMs } = run.summary;
+  const { runId, attempt, idempotencyKey } = attemptNameOf(run, step);
   return {
     runId,
     stepId: step.id,
@@ -21,9 +27,9 @@ export function assignmentOf(run: Run, step: Step): Assignment {
       .map((id) => previousResultOf(run.steps.byId.get(id) as Step)),
     variables: run.plan.variables,
     workflowContext: run.plan.context,
-    attempt: failures + 1,
+    attempt,
     token,
-    idempotencyKey: `${runId}/${step.id}/${createdMs}.${firstToken}`,
+    idempotencyKey,
   };
 }
 

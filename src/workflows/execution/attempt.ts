@@ -28,6 +28,8 @@ export class Attempt implements Surroundings {
   readonly writes: UserWrite[] = [];
   /** Its child workflow inherits this from its run. */
   readonly allowMissingVariables: boolean;
+  /** How often its step had been interrupted when it began. */
+  readonly interruptions: number;
   /** It has ended, or was aborted. */
   isOver = false;
   /** Settles when its task or child workflow is there, or will not be: a recall must come after that. */
@@ -57,6 +59,7 @@ export class Attempt implements Surroundings {
     this.summary = run.summary;
     this.allowMissingVariables = run.plan.allowMissingVariables === true;
     this.#started = { wallMs: wallMs(port.node.clock), monotonicMs: port.node.clock.now() };
+    this.interruptions = step.record.interruptions ?? 0;
     this.alarmMs = step.alarmMs;
     this.order = childOrderOf(step);
     this.#child = step.child;

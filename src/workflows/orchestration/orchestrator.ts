@@ -25,6 +25,7 @@ import { execute, type Executor } from "../execution/executor.js";
 import { endOfStep, stepActivity } from "../execution/measured-steps.js";
 import { type Children, runAsChild } from "../execution/child-steps.js";
 import { runAtNode } from "../execution/node-steps.js";
+import { RunningExecutors } from "../execution/running-executors.js";
 import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
 import { sleep } from "../../async/sleep.js";
 import type { Peer, StateManager } from "../state/state-manager.js";
@@ -62,6 +63,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly drivers = new Map<string, RunDriver>();
   readonly busy = new Set<RunDriver>();
   readonly isolation: Isolation;
+  readonly running: RunningExecutors;
   phase: DriverPort["phase"] = "running";
   /** Is called when a run that an actor holds ends in this process. */
   onHeldEnd: ((run: Run) => void) | undefined;
@@ -96,6 +98,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.#endings = new Endings(state);
     this.#deployments = new Deployments(state);
     this.isolation = new Isolation(interruptionsMax, () => this.drivers.values());
+    this.running = new RunningExecutors(node);
     const { retention, pollMs } = options;
     this.#pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
@@ -230,7 +233,9 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   #perform(attempt: Attempt, { vertex: { kind, type } }: Step, meta: Meta | null): Promise<AttemptOutcome> {
-    if (kind === "local") return execute(this.#executors.get(type) as Executor, attempt.assignment, attempt);
+    const { assignment } = attempt;
+    if (kind === "local")
+      return this.running.track(assignment, () => execute(this.#executors.get(type) as Executor, assignment, attempt));
     if (kind === "node") return runAtNode(this.node, attempt, meta);
     return kind === "task" ? runAsTask(this.node, attempt, meta) : runAsChild(this.node, attempt, this);
   }

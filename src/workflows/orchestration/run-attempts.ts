@@ -99,7 +99,11 @@ export class RunAttempts {
     this.byStep.delete(stepId);
     if (attempt.isOver) return;
     if (attempt.creation !== null) this.recalls.afterCreation(attempt.id, attempt.creation);
-    const record = run?.steps.byId.get(stepId)?.record;
+    const step = run?.steps.byId.get(stepId);
+    const record = step?.record;
+    const interruptions = record?.interruptions ?? 0;
+    if (step?.isDetached === false && interruptions > attempt.interruptions)
+      this.#owner.writer.submit(takeBackInterruption(attempt, interruptions));
     attempt.abort(
       record === undefined || record.status === "running"
         ? "its run has left this orchestrator"
@@ -110,6 +114,8 @@ export class RunAttempts {
   async #perform(attempt: Attempt, step: Step): Promise<void> {
     this.byStep.set(step.id, attempt);
     const outcome = await this.#port.perform(attempt, step);
+    // The step's next attempt may wait for this executor.
+    if (attempt.isOver && step.vertex.kind === "local" && this.#owner.isOwned) this.#owner.writer.wake();
     const isOverdue = step.isDetached && !attempt.isOver && attempt.alarmMs <= wallMs(this.#port.clock);
     if ((isOverdue && !(await this.#isInTime(attempt, step))) || attempt.isOver) return;
     attempt.isOver = true;
@@ -149,6 +155,17 @@ export class RunAttempts {
     }
     return null;
   }
+}
+
+/** Another process took this one for dead. It was only cut off or stalled, so the step has crashed nothing. */
+function takeBackInterruption({ assignment, summary }: Attempt, counted: number): Operation {
+  const apply = (run: Run): boolean => {
+    const step = run.summary.createdMs === summary.createdMs ? run.steps.byId.get(assignment.stepId) : undefined;
+    if (step?.record.interruptions !== counted || step.record.endedMs !== undefined) return false;
+    run.amend(step, { interruptions: counted - 1 });
+    return true;
+  };
+  return { apply };
 }
 
 /** Decides only while the attempt counts. */

@@ -13,6 +13,8 @@ import type { RunChange, RunSummary } from "../../../machines/workflows/records.
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { Alarm } from "../../time/alarm.js";
+import { attemptNameOf } from "../execution/assignment.js";
+import type { RunningExecutors } from "../execution/running-executors.js";
 import { wallMs } from "../execution/waiting.js";
 import { logFailures, skipStoredFailures } from "./failure-log.js";
 import { type Isolation, type Occupant, placeOf } from "./isolation.js";
@@ -29,6 +31,7 @@ export interface DriverPort extends AttemptsPort {
   /** Those that count against `runsMax`. */
   readonly busy: Set<RunDriver>;
   readonly isolation: Isolation;
+  readonly running: RunningExecutors;
   /** Whether this process lacks an executor that another orchestrator has. */
   isElsewhere(type: string): boolean;
   freeSlot(driver: RunDriver): void;
@@ -40,7 +43,7 @@ export interface DriverPort extends AttemptsPort {
 /** What one decision has found out, until it is written. */
 interface Decision {
   readonly started: Step[];
-  /** Ids of the ready steps that wait because a step runs alone. */
+  /** Ids of the ready steps that wait because a step runs alone, or because their earlier executor still runs. */
   readonly blocked: string[];
   hasForeignStep: boolean;
   /** A timeout is due, and waits for an attempt's outcome. */
@@ -217,17 +220,18 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
 
   #startSteps(run: Run): void {
     const { interruptionsMax, random, canRun } = this.#port.rules;
-    startSteps(run, { interruptionsMax, random, canRun, admit: (step) => this.#admit(step) });
+    startSteps(run, { interruptionsMax, random, canRun, admit: (step) => this.#admit(run, step) });
     for (const step of this.#decision.started) leaveTimeoutToExecutor(run, step);
   }
 
-  #admit(step: Step): boolean {
+  #admit(run: Run, step: Step): boolean {
     const decision = this.#decision;
     if (step.vertex.kind === "local" && this.#port.isElsewhere(step.vertex.type)) {
       decision.hasForeignStep = true; // WD4
       return false;
     }
-    if (this.#port.isolation.admit(this, step)) return decision.started.push(step) > 0;
+    const isHeldBack = step.vertex.kind === "local" && this.#port.running.holdsBack(attemptNameOf(run, step));
+    if (!isHeldBack && this.#port.isolation.admit(this, step)) return decision.started.push(step) > 0;
     decision.blocked.push(step.id);
     return false;
   }

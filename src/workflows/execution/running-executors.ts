@@ -1,0 +1,64 @@
+/**
+ * The executors that run in this process. An executor that ignores its signal outlives its attempt, and the next attempt
+ * of that step must not start beside it. Ask `holdsBack` before a start, and run each executor through `track`.
+ */
+import { coreOf } from "../../node/core/endpoint-core.js";
+import type { Endpoint } from "../../node/node.js";
+import type { Assignment } from "./executor.js";
+
+export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
+
+interface Running {
+  readonly assignment: Assignment;
+  /** When it first held back another attempt. */
+  heldSinceMs?: number;
+}
+
+const WAIT_MIN_MS = 5_000;
+
+export class RunningExecutors {
+  readonly #node: Endpoint;
+  readonly #byStep = new Map<string, Running>();
+
+  constructor(node: Endpoint) {
+    this.#node = node;
+  }
+
+  async track<Result>(assignment: Assignment, execute: () => Promise<Result>): Promise<Result> {
+    const key = keyOf(assignment);
+    const running: Running = { assignment };
+    this.#byStep.set(key, running);
+    try {
+      return await execute();
+    } finally {
+      if (this.#byStep.get(key) === running) this.#byStep.delete(key);
+    }
+  }
+
+  /** Returns whether `next` must wait for an earlier executor of its step. One that seems to hang is given up. */
+  holdsBack(next: AttemptName): boolean {
+    const key = keyOf(next);
+    const running = this.#byStep.get(key);
+    if (running === undefined) return false;
+    const nowMs = this.#node.clock.now();
+    running.heldSinceMs ??= nowMs;
+    if (nowMs - running.heldSinceMs < waitMaxMs(running.assignment, next)) return true;
+    this.#byStep.delete(key);
+    const { runId, stepId } = next;
+    coreOf(this.#node)?.log?.warn(
+      { event: "step.overlapping", path: this.#node.path, runId, stepId },
+      `an executor of step ${stepId} of run ${runId} ignores its signal and has not ended; the next attempt starts beside it`,
+    );
+    return false;
+  }
+}
+
+/** An attempt that was only interrupted may take as long as the step allows. */
+function waitMaxMs({ step, attempt, idempotencyKey }: Assignment, next: AttemptName): number {
+  const wasInterrupted = attempt === next.attempt && idempotencyKey === next.idempotencyKey;
+  return Math.max(WAIT_MIN_MS, step.timeoutMs ?? (wasInterrupted ? Infinity : 0));
+}
+
+function keyOf({ runId, stepId }: AttemptName): string {
+  return `${runId.length}:${runId}${stepId}`;
+}
