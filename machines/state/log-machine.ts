@@ -62,6 +62,8 @@ export interface Facts {
   readonly token: () => number;
   /** How long a lease is kept without a word, milliseconds. Told only where the host is asked without a lease. */
   readonly leaseMsOf?: (lease: string) => number;
+  /** The lease ends because its process opens the next one, so that process is alive. Told only to `left`. */
+  readonly isLeaseReplaced?: boolean;
 }
 
 export interface Notice<Content> {

@@ -2,6 +2,7 @@
 import { exponentialDelayMs } from "../state/exponential-delay.js";
 import { type Board, weigh, type Worker } from "./board.js";
 import { type Demand, findIdle, roomOf, setLoad } from "./crew.js";
+import { firstTokenOf } from "./interruptions.js";
 import { dequeue, enqueue, findQueue, nextFairTask, nextTask, openQueue, queueFor } from "./queues.js";
 import { awaitStart } from "./rate-limits.js";
 import { type Assignment, INLINE_BYTES_MAX } from "./requests.js";
@@ -97,6 +98,7 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     runMs: task.runMs ?? undefined,
     isRated: rates !== null || undefined,
     aloneMs,
+    firstToken: stand.token === null ? undefined : firstTokenOf(board, id),
   };
 }
 

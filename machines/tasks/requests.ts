@@ -233,6 +233,8 @@ export type TaskRequest =
   | ({ readonly type: "task.started" } & ClaimName)
   /** A task that ran alone has done so for `aloneMs`: its worker takes others again. */
   | ({ readonly type: "task.share" } & ClaimName)
+  /** The process had these leases, and still runs the attempts with these tokens: see `interruptions.ts`. */
+  | { readonly type: "task.resume"; readonly leases: readonly string[]; readonly tokens: readonly number[] }
   /** Has the client told how it ends. */
   | { readonly type: "task.follow"; readonly id: string; readonly taskType?: string }
   | { readonly type: "task.describe"; readonly id: string }
@@ -316,6 +318,8 @@ export interface Assignment {
   readonly isRated?: true | undefined;
   /** The task was interrupted repeatedly: the worker runs it alone for this long. */
   readonly aloneMs?: number | undefined;
+  /** The task was interrupted: the worker adopts an attempt at it that has at least this token, instead of starting one. */
+  readonly firstToken?: number | undefined;
 }
 
 export interface TaskEnd {
@@ -391,6 +395,8 @@ export type TaskAnswer =
   | { readonly type: "task.cancelled"; readonly state: TaskState }
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
+  /** The claims that belong to the new lease now. */
+  | { readonly type: "task.resumed"; readonly tokens: readonly number[] }
   | { readonly type: "task.pinned" }
   | { readonly type: "task.found"; readonly id: string | null }
   /** `through` is the last sequence number that has been taken. */

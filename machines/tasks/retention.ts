@@ -61,7 +61,7 @@ function evict(board: Board, id: string): void {
   if (key !== null && board.get("keys", key) === id) board.delete("keys", key);
   board.tasks.delete(id);
   board.ends.delete(id);
-  for (const table of ["failures", "progress"]) board.drop(table, id);
+  for (const table of ["failures", "progress", "interrupted"]) board.drop(table, id);
 }
 
 function keep(board: Board, id: string, row: DeadRow): void {

@@ -37,7 +37,8 @@ export function fullOutcome(short: Short["outcome"]): TaskOutcome {
 
 export function shortAssignment(assignment: Assignment): Short["assignment"] {
   const { worker, token, id, type, attempt, input, cost, isLarge, isOffer, meta, queuedMs } = assignment;
-  if ((assignment.runMs ?? assignment.isRated ?? assignment.aloneMs) !== undefined) return assignment;
+  if ((assignment.runMs ?? assignment.isRated ?? assignment.aloneMs ?? assignment.firstToken) !== undefined)
+    return assignment;
   if (attempt > 1 || (cost ?? isLarge ?? isOffer ?? meta ?? queuedMs) !== undefined) return assignment;
   return input === undefined ? [worker, token, id, type] : [worker, token, id, type, input];
 }

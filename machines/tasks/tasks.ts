@@ -17,6 +17,7 @@
  * TK13. Tasks with several limits never wait for each other in a circle.
  * TK14. The tasks of a sequence pass their limit of 1 in the order of their positions, wherever they have waited.
  * TK15. A task that has aged past a higher priority takes turns with that priority, so that neither starves.
+ * TK16. The end of a lease counts as no crash once its process is back, and that process keeps the claims that no other has got.
  */
 import type { Decision, Facts, LogMachine, Tables } from "../state/log-machine.js";
 import { ring } from "./alarms.js";
@@ -33,6 +34,7 @@ import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
 import { endHeld, offerAgain, readHeld, startHeld, watchHeld } from "./handoffs.js";
 import { healthOf } from "./health.js";
+import { resume } from "./interruptions.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
 import { pauseType, resumeType } from "./pauses.js";
 import { refuseWorker, ROOT_TOO_OLD, unknownTask, unknownWorker } from "./refusals.js";
@@ -153,6 +155,8 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
     case "task.started":
     case "task.share":
       return reportRunning(board, request);
+    case "task.resume":
+      return resume(board, request);
     case "task.pin":
       return board.has(request.task)
         ? pinTask(board, request.task, request.worker)

@@ -4,6 +4,7 @@ import { fill, refill } from "./claims.js";
 import { joinKind, leaveKind, setLoad } from "./crew.js";
 import { interruptClaim } from "./ends.js";
 import type { Capabilities } from "./fitting.js";
+import { awaitResume, isReplaced, recordInterruption } from "./interruptions.js";
 import { avoidedFor } from "./queues.js";
 import type { WorkerWish } from "./requests.js";
 import { forgetWatcher } from "./holds.js";
@@ -82,13 +83,19 @@ export function ask(board: Board, worker: Worker, count: number): void {
 export function endLease(board: Board, lease: string): void {
   forgetReader(board, lease);
   forgetWatcher(board, lease);
-  board.drop("doubted", lease);
   for (const [id] of board.entries(`of ${lease}`)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);
     unregister(board, board.worker(id) as Worker);
   }
-  for (const claim of board.claims(lease)) {
+  const hasClaims = board.tableOf("claims", lease).size > 0;
+  if (hasClaims && board.context.facts.isLeaseReplaced === true) return awaitResume(board, lease); // TK16
+  const isAlive = isReplaced(board, lease);
+  for (const held of board.claims(lease)) {
     if (board.isFull) return board.wake(`left ${lease}`, 0);
+    // An offer counts no crash.
+    const claim = isAlive ? { ...held, isOffer: true } : held;
+    recordInterruption(board, claim);
     interruptClaim(board, claim);
   }
+  board.drop("doubted", lease);
 }

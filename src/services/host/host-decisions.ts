@@ -126,7 +126,7 @@ export class HostDecisions {
       const opened = openLease(tables, asked, facts);
       if (opened === null) return only(null);
       const { changes, lease, leaseMs, replaced } = opened;
-      const end = replaced === null ? only(null) : this.#end(tables, replaced, facts);
+      const end = replaced === null ? only(null) : this.#end(tables, replaced, { ...facts, isLeaseReplaced: true });
       return {
         changes: [...(end.changes ?? []), ...changes, ...resetSilence(tables, lease)],
         maySpanRecords: true,

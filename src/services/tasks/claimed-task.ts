@@ -15,6 +15,7 @@ import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { FollowedTasks } from "./followed-tasks.js";
 import type { Isolated, Isolation } from "./isolation.js";
+import type { LocalAttempts } from "./local-attempts.js";
 import { ProgressReporter } from "./progress-reporter.js";
 import { askForHelp, type BlockerOptions, HELP } from "./task-blockers.js";
 import { isOver, type RemoteBoard, unlessOver } from "./task-board.js";
@@ -79,6 +80,8 @@ export interface ClaimPort {
     readonly followed: FollowedTasks;
     readonly isolation: Isolation;
     readonly claims: Registry<Claim, number>;
+    readonly attempts: LocalAttempts<Claim>;
+    resumed(): Promise<void>;
   };
   readonly owner: ClaimOwner;
   readonly line: BoardLine;
@@ -88,11 +91,11 @@ export interface ClaimPort {
 export class Claim implements ClaimedTask {
   readonly id: string;
   readonly type: string;
-  readonly attempt: number;
-  readonly token: number;
+  attempt: number;
+  token: number;
   input: unknown;
-  readonly #port: ClaimPort;
-  readonly #unuse: () => void;
+  #port: ClaimPort;
+  #unuse: () => void;
   /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
   #abort: AbortController | null = null;
   #measured: Measured | undefined;
@@ -100,7 +103,11 @@ export class Claim implements ClaimedTask {
   #isolated: Isolated | null = null;
   #hasEntered = false;
   #hasStarted = false;
-  #isClosing = false;
+  /** A handler has it. A claim that was taken by hand ends with its lease, because its user may have dropped it. */
+  #isHandled = false;
+  #isRevoked = false;
+  #isOverdue = false;
+  #closing: Closing["type"] | null = null;
   #timeout: Timer | null = null;
   #progress: ProgressReporter | null = null;
 
@@ -136,9 +143,47 @@ export class Claim implements ClaimedTask {
     return this.#port.crew.claims.get(this.token) !== undefined;
   }
 
+  /** Whether it has lost its lease, while its handler runs or its outcome is still to be reported. */
+  get isResumable(): boolean {
+    return this.#isHandled && this.#closing !== "task.release" && this.#port.line.lease.state === "lost";
+  }
+
+  /** Whether the task was cancelled or has timed out, as far as this process knows. */
+  get isRevoked(): boolean {
+    return this.#isRevoked;
+  }
+
+  /** Whether it can stand for this new assignment of its task. A failure may have been counted already. */
+  canContinueAs({ attempt }: Assignment): boolean {
+    return this.isResumable && !this.#isRevoked && (this.#closing === null || attempt === this.attempt);
+  }
+
+  /** Continues under another lease, with the same assignment or a new one. Its signal stays aborted. */
+  moveTo(change: Pick<ClaimPort, "line"> & Partial<ClaimPort>): void {
+    const before = this.#port;
+    this.#port = { ...before, ...change };
+    const { crew, line, assignment } = this.#port;
+    crew.claims.delete(this.token);
+    this.token = assignment.token;
+    this.attempt = assignment.attempt;
+    crew.claims.add(this.token, this);
+    this.#unuse();
+    this.#unuse = line.lease.use();
+    before.line.claimClosed();
+    line.claimOpened();
+    if (change.owner !== undefined) before.owner.closed();
+    this.#progress = null;
+    if (assignment.isOffer === true) this.#tell("task.begin");
+    if (assignment.isRated === true) this.#tell("task.started");
+    if (assignment.aloneMs !== undefined) this.#tell("task.share");
+    if (this.#isOverdue) this.#tell("task.overdue");
+  }
+
   abort(reason: unknown): void {
     (this.#abort ??= guardedController(`task ${this.id}`)).abort(reason);
-    this.#stopTimeout();
+    if (reason instanceof TaskRevokedError) this.#isRevoked = true;
+    // A handler that goes on without its lease may get the task back, and must still time out.
+    if (!this.#isHandled || codeOf(reason) !== "LEASE_LOST") this.#stopTimeout();
     if (this.#isolated !== null) this.#port.crew.isolation.giveUp(this.#isolated);
     // No timer may keep the process alive.
     if (codeOf(reason) === "NODE_ENDED") this.#leave();
@@ -187,13 +232,13 @@ export class Claim implements ClaimedTask {
     this.#hasEntered = false;
   }
 
-  #tell(type: "task.started" | "task.share" | "task.overdue"): void {
+  #tell(type: "task.begin" | "task.started" | "task.share" | "task.overdue"): void {
     this.#port.crew.board.answer(this.#port.line, { type, token: this.token });
   }
 
   #limitTime(runMs: number, afterMs: number): void {
     const expire = (): void =>
-      this.#isClosing ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
+      this.#closing !== null ? this.#limitTime(runMs, CLOSING_MS) : this.#timeOut(`it took longer than ${runMs} ms`);
     this.#timeout = this.#port.crew.board.clock.setTimeout(expire, afterMs);
   }
 
@@ -205,8 +250,9 @@ export class Claim implements ClaimedTask {
   /** The root hears of it before anything that the aborted handler reports. */
   #timeOut(message: string): void {
     const error = new TaskRevokedError(this.id, message);
-    if (!this.isAborted && !this.#isClosing)
+    if (!this.#isRevoked && this.#closing === null)
       logFailure(this.#port.crew.board.node, this.#port.assignment, error, { message });
+    this.#isOverdue = true;
     this.#tell("task.overdue");
     this.abort(error);
   }
@@ -232,6 +278,8 @@ export class Claim implements ClaimedTask {
   }
 
   run(handler: (task: RunningTask) => unknown): unknown {
+    this.#isHandled = true;
+    this.#port.crew.attempts.add(this);
     const task = runningTaskOf(this);
     return this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task));
   }
@@ -306,7 +354,7 @@ export class Claim implements ClaimedTask {
   async #close(closing: Closing): Promise<boolean> {
     this.#progress?.flush();
     const { line, assignment } = this.#port;
-    this.#isClosing = true;
+    this.#closing = closing.type;
     try {
       const { type } = await (closing.type === "task.release"
         ? line.propose(closing)
@@ -315,7 +363,9 @@ export class Claim implements ClaimedTask {
       this.#end();
       return type !== "claim.void";
     } catch (error) {
-      this.#isClosing = false;
+      if (codeOf(error) === "LEASE_LOST" && this.isResumable) await this.#port.crew.resumed();
+      if (this.#port.line !== line) return await this.#close({ ...closing, token: this.token });
+      this.#closing = null;
       if (isOver(error)) this.#end();
       throw error;
     }
@@ -324,6 +374,7 @@ export class Claim implements ClaimedTask {
   #end(): void {
     this.#measured?.end({ status: "revoked" });
     if (!this.#port.crew.claims.delete(this.token)) return;
+    this.#port.crew.attempts.delete(this);
     this.#stopTimeout();
     this.#leave();
     this.#unuse();

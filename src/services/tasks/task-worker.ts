@@ -3,6 +3,7 @@
  *
  * TW1. It is registered anew whenever its lease was lost, until it is closed.
  * TW2. What reaches it and nobody wants is given back.
+ * TW3. An attempt outlives its lease. If the task stays here or returns, the attempt's outcome counts and no second copy starts.
  */
 import type { Capabilities } from "../../../machines/tasks/fitting.js";
 import type { Assignment, WorkerWish } from "../../../machines/tasks/requests.js";
@@ -16,7 +17,8 @@ import { whenAborted } from "../../async/abort.js";
 import { type Deadline, deadlineOf, withDeadline } from "../../async/deadline.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { BoardLine } from "./board-line.js";
-import type { Claim, ClaimedTask, RunningTask } from "./claimed-task.js";
+import type { Claim, ClaimedTask, FailTaskOptions, RunningTask } from "./claimed-task.js";
+import type { Replay } from "./local-attempts.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
@@ -185,7 +187,9 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
   }
 
   assigned(line: BoardLine, assignment: Assignment): void {
-    const claim = this.#open(line, assignment);
+    this.running += 1;
+    if (!this.#wish.isPulling && this.#crew.adopt(this, line, assignment)) return; // TW3
+    const claim = this.#crew.open(this, line, assignment);
     (this.#wish.isPulling ? this.#handOver(claim) : this.#run(claim, assignment)).catch(unlessOver);
   }
 
@@ -207,6 +211,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (this.#end !== null || line === this.#line) return;
     const { lease } = line;
     lease.signal.throwIfAborted();
+    this.#crew.enter(line);
     this.#unkeep();
     this.#line = line;
     const forgets = [lease.keep(), onAbort(lease.signal, () => this.#lost(lease.signal.reason as Error))];
@@ -246,15 +251,12 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     if (this.#end === null) this.#line?.propose({ type: "worker.ask", worker: this.id, count }).catch(unlessOver);
   }
 
-  #open(line: BoardLine, assignment: Assignment): Claim {
-    this.running += 1;
-    return this.#crew.open(this, line, assignment);
-  }
-
   async #claim(line: BoardLine, id: string): Promise<Claim | null> {
+    this.#crew.enter(line);
     const answer = await line.propose<"task.claimed" | "task.taken">({ type: "task.claim", worker: this.id, id });
     if (answer.type === "task.taken") return null;
-    const claim = this.#open(line, answer.assignment);
+    this.running += 1;
+    const claim = this.#crew.open(this, line, answer.assignment);
     if ((await claim.prepare({ isChosen: true })) && claim.start()) return claim;
     line.lease.signal.throwIfAborted();
     return null;
@@ -269,22 +271,45 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     waiter.resolve(claim);
   }
 
-  async #run(claim: Claim, { cost = 1 }: Assignment): Promise<void> {
+  async #run(claim: Claim, assignment: Assignment): Promise<void> {
+    const { cost = 1 } = assignment;
     const handler = this.#handlers[claim.type];
     // It was for the worker that had this id before.
     if (handler === undefined || cost > this.#wish.slots) return claim.giveBack();
     if (this.#slots !== null) await this.#slots.take(cost);
-    if (!(await claim.prepare()) || !claim.start()) return this.#slots?.free(cost);
+    const { attempts } = this.#crew;
+    const isReady = await claim.prepare();
+    const turn = isReady ? attempts.turnOf(claim, assignment) : null; // TW3
+    if (turn !== null) await turn;
+    if (!isReady || !claim.start()) return this.#slots?.free(cost);
+    const run = attempts.takeOutcome(assignment) ?? handler;
     let how = {};
+    let result: unknown;
     try {
-      const result: unknown = await (this.#slots === null ? claim.run(handler) : this.#handle(claim, handler, cost));
+      result = await (this.#slots === null ? claim.run(run) : this.#handle(claim, run, cost));
       // A result that cannot travel would be the same next time.
       how = { isFinal: true };
       await claim.complete(result);
     } catch (error) {
+      if (!claim.isOpen) return this.#keepIfLost(claim, error, () => result);
       // An attempt that ends with its node has not failed.
-      await (claim.isAborted || !claim.isOpen ? claim.giveBack() : claim.fail(error, how));
+      if (claim.isAborted) return await claim.giveBack();
+      await this.#fail(claim, error, how);
     }
+  }
+
+  async #fail(claim: Claim, thrown: unknown, how: FailTaskOptions): Promise<void> {
+    try {
+      await claim.fail(thrown, how);
+    } catch (error) {
+      this.#keepIfLost(claim, error, () => Promise.reject(thrown as Error));
+      throw error;
+    }
+  }
+
+  /** The root had taken the task back. It may return (TW3). */
+  #keepIfLost(claim: Claim, error: unknown, replay: Replay): void {
+    if (codeOf(error) === "LEASE_LOST" && !claim.isRevoked) this.#crew.attempts.keepOutcome(claim, replay);
   }
 
   async #handle(claim: Claim, handler: TaskHandler, cost: number): Promise<unknown> {

@@ -10,6 +10,8 @@ export const SLOTS = 2;
 export const CLOCK_RATE_MAX = 1.01;
 /** Below the time after which isolation ends. */
 const ALONE_MS = 25_000;
+/** How long an attempt waits at least for an earlier handler of its task. */
+const EARLIER_HANDLER_MS = 5_000;
 
 interface Holder {
   readonly leaf: Leaf;
@@ -48,6 +50,7 @@ export class Holders {
     const { leaf, task, options } = holder;
     const stage = this.#stage;
     stage.note(`${leaf.name} begins ${task.id} by ${task.token}`);
+    this.#checkCopies(holder);
     const sure = [...this.#all.add(holder)].filter(isSure);
     const owners = sure.filter((each) => each.task.id === task.id);
     if (owners.length > 1 && !isRevocable) stage.breaks(`${task.id} has ${owners.length} living tokens`);
@@ -60,6 +63,15 @@ export class Holders {
     if (suspect !== undefined) stage.breaks(`${suspect.task.id} has killed two processes, and does not run alone`);
     if (options.rateLimit !== undefined) this.#checkRate(holder.startedMs, options.rateLimit);
     return () => this.#all.delete(holder);
+  }
+
+  /** Holds also for a handler that has lost its lease or was revoked, until it counts as hung. */
+  #checkCopies({ leaf, task, startedMs }: Holder): void {
+    for (const other of this.#all) {
+      const isCopy = other.leaf === leaf && other.task.id === task.id;
+      if (isCopy && startedMs - other.startedMs < EARLIER_HANDLER_MS / CLOCK_RATE_MAX)
+        this.#stage.breaks(`${leaf.name} runs two copies of ${task.id}`);
+    }
   }
 
   #checkRate(startedMs: number, { max, perMs }: Required<TaskOptions>["rateLimit"]): void {

@@ -13,8 +13,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "deploy-costs-attempt",
     bug: "a handler that ends with its node has failed",
     file: "src/services/tasks/task-worker.ts",
-    find: "claim.isAborted || !claim.isOpen ?",
-    replace: "!claim.isOpen ?",
+    find: "if (claim.isAborted) return await claim.giveBack();",
+    replace: "",
   },
   {
     name: "claims-outlive-lease",
@@ -78,7 +78,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "handler-not-told",
     bug: "a handler's signal does not abort when its lease is lost",
     file: "src/services/tasks/task-crew.ts",
-    find: "else if (line !== this.#watched) this.#watch(line, signal);",
+    find: "onAbort(signal, () => this.#lost(signal.reason));",
     replace: "",
   },
   {

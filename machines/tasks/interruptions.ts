@@ -1,0 +1,97 @@
+/**
+ * What happens to the claims of a lease that has ended while its process may be alive (TK16).
+ *
+ * If the process itself has replaced the lease, the claims wait a moment for its `task.resume`, which moves them to the
+ * new lease. If the lease has expired, the tasks go on at once, and each counts a crash that `task.resume` takes back.
+ *
+ * `interrupted` has a row for each task that has lost a claim in this way. `doubted` marks a replaced lease while it has
+ * claims: an older root drops that row too, when the lease's alarm rings.
+ */
+import type { Board } from "./board.js";
+import { setLoad } from "./crew.js";
+import type { RequestOf, TaskAnswer } from "./requests.js";
+import type { Claim } from "./rows.js";
+
+/** How long the claims of a replaced lease wait for `task.resume`, in milliseconds. Older workers never send it. */
+const RESUME_MS = 5_000;
+const REPLACED = "replaced";
+
+interface Interrupted {
+  /** With `round`, tells the task from an earlier one with its id, and from itself before a redrive. */
+  readonly createdMs: number;
+  readonly round: number;
+  /** The token of the first attempt that was interrupted. */
+  readonly firstToken: number;
+  /** The leases whose end counts as a crash of the task. */
+  readonly leases: readonly string[];
+}
+
+export function awaitResume(board: Board, lease: string): void {
+  board.set("doubted", lease, REPLACED);
+  board.wake(`left ${lease}`, RESUME_MS);
+}
+
+export function isReplaced(board: Board, lease: string): boolean {
+  return board.get("doubted", lease) === REPLACED;
+}
+
+/** Call it before the claim is interrupted. A claim that is an offer counts no crash. */
+export function recordInterruption(board: Board, { task, lease, token, isVoid, isOffer }: Claim): void {
+  if (isVoid) return;
+  const { createdMs } = board.task(task);
+  const { round } = board.stand(task);
+  const row = interruptedOf(board, task) ?? { createdMs, round, firstToken: token, leases: [] };
+  board.set("interrupted", task, isOffer ? row : { ...row, leases: [...row.leases, lease] });
+}
+
+/** Returns the lowest token of an attempt that a worker may adopt for this task, if any was interrupted. */
+export function firstTokenOf(board: Board, id: string): number | undefined {
+  return interruptedOf(board, id)?.firstToken;
+}
+
+function interruptedOf(board: Board, id: string): Interrupted | undefined {
+  const row = board.get("interrupted", id) as Interrupted | undefined;
+  if (row === undefined || !board.has(id) || board.end(id) !== undefined) return undefined;
+  return row.createdMs === board.task(id).createdMs && row.round === board.stand(id).round ? row : undefined;
+}
+
+/** The process that had these leases is alive, and still runs the attempts with these tokens. */
+export function resume(board: Board, { leases, tokens }: RequestOf<"task.resume">): TaskAnswer {
+  takeCrashesBack(board, leases);
+  const moved: number[] = [];
+  for (const lease of leases.filter((each) => isReplaced(board, each))) {
+    for (const claim of tokens.flatMap((token) => board.claim(lease, token) ?? [])) {
+      moveClaim(board, claim);
+      moved.push(claim.token);
+    }
+    board.wake(`left ${lease}`, 0);
+  }
+  return { type: "task.resumed", tokens: moved };
+}
+
+function takeCrashesBack(board: Board, alive: readonly string[]): void {
+  for (const [id] of Array.from(board.entries("interrupted"))) {
+    const row = interruptedOf(board, id);
+    if (row === undefined) {
+      board.delete("interrupted", id);
+      continue;
+    }
+    const leases = row.leases.filter((lease) => !alive.includes(lease));
+    if (leases.length === row.leases.length) continue;
+    const stand = board.stand(id);
+    board.setStand(id, { ...stand, interruptions: stand.interruptions - (row.leases.length - leases.length) });
+    board.set("interrupted", id, { ...row, leases });
+  }
+}
+
+/** The claim keeps its token and its permits. */
+function moveClaim(board: Board, claim: Claim): void {
+  const { lease } = board.asker;
+  board.deleteClaim(claim);
+  board.setClaim({ ...claim, lease });
+  if (!claim.isVoid) board.setStand(claim.task, { ...board.stand(claim.task), lease });
+  const worker = board.worker(claim.worker);
+  if (worker?.lease !== lease) return;
+  const load = board.load(claim.worker);
+  setLoad(board, worker, { ...load, used: load.used + claim.cost });
+}
