@@ -122,6 +122,12 @@ export type DeliveryOutcome =
   | { readonly type: "busy" }
   | { readonly type: "failed"; readonly error: string };
 
+/**
+ * When a declaration from a replica's option `schedules` takes effect: always (`start`), only if the stored one is from
+ * that option too (`follow`), or only if the stored one is the same (`adopt`).
+ */
+export type ListingMode = "start" | "follow" | "adopt";
+
 export type ScheduleRequest =
   | {
       /** `schedule.submit` is for a task with a fair key or several limits, which an older root would ignore. */
@@ -129,6 +135,14 @@ export type ScheduleRequest =
       readonly name: string;
       readonly spec: ScheduleSpec;
       readonly isPaused: boolean;
+    }
+  /** Sent by the settings machine. */
+  | {
+      readonly type: "schedule.apply";
+      readonly name: string;
+      readonly spec: ScheduleSpec;
+      readonly isPaused: boolean;
+      readonly mode: ListingMode;
     }
   | { readonly type: "schedule.pause" | "schedule.resume" | "schedule.remove" | "schedule.get"; readonly name: string }
   | { readonly type: "schedule.run"; readonly name: string; readonly id: string }
@@ -152,6 +166,8 @@ export type ScheduleRequest =
 
 export type ScheduleAnswer =
   | { readonly type: "schedule.described"; readonly schedule: ScheduleSummary | null }
+  /** The mode of `schedule.apply` has left the schedule as it is. */
+  | { readonly type: "schedule.unchanged" }
   | { readonly type: "schedule.removed"; readonly wasThere: boolean }
   | { readonly type: "schedule.listed"; readonly schedules: readonly ScheduleSummary[]; readonly hasMore: boolean }
   | { readonly type: "schedule.health"; readonly health: SchedulesHealth }

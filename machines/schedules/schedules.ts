@@ -22,6 +22,7 @@ import {
   type ScheduleRequest,
   SCHEDULES,
   type SchedulesOptions,
+  type ScheduleSpec,
   type Tick,
   tickId,
   type Timetable,
@@ -122,6 +123,8 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
     case "schedule.declare":
     case "schedule.submit":
       return declare(scheduler, request, caller, max);
+    case "schedule.apply":
+      return takesEffect(request, spec) ? declare(scheduler, request, caller, max) : { type: "schedule.unchanged" };
     case "schedule.get":
       return described(tables, name);
     case "schedule.remove":
@@ -143,17 +146,31 @@ function answer(scheduler: Scheduler, { request, lease, caller }: Proposal<Sched
   }
 }
 
+function takesEffect({ mode, spec }: Of<"schedule.apply">, stored: SpecRow | undefined): boolean {
+  if (mode === "adopt") return stored !== undefined && hasSpec(stored, spec);
+  return mode === "start" || stored?.isListed === true;
+}
+
+function hasSpec(row: SpecRow, spec: ScheduleSpec): boolean {
+  const { format: _format, declaredBy: _declaredBy, isListed: _isListed, ...stored } = row;
+  return isSameData(stored, spec);
+}
+
 function declare(
   scheduler: Scheduler,
-  request: Of<"schedule.declare" | "schedule.submit">,
+  request: Of<"schedule.declare" | "schedule.submit" | "schedule.apply">,
   caller: string | null,
   max: number,
 ): Outcome {
   const { tables } = scheduler;
   const { name, spec } = request;
   const before = tables.spec(name);
-  const row: SpecRow = { ...spec, format: hasFairTask(spec) ? FAIR_FORMAT : FORMAT, declaredBy: caller };
-  if (before !== undefined && isSameData({ ...before, declaredBy: caller }, row)) return described(tables, name); // ZS4
+  const listing = request.type === "schedule.apply" ? ({ isListed: true } as const) : {};
+  const row: SpecRow = { ...spec, format: hasFairTask(spec) ? FAIR_FORMAT : FORMAT, declaredBy: caller, ...listing };
+  if (before !== undefined && hasSpec(before, spec)) {
+    if (before.isListed !== row.isListed) tables.set("specs", name, { ...row, declaredBy: before.declaredBy });
+    return described(tables, name); // ZS4
+  }
   if (before === undefined && tables.size("specs") >= max) {
     const message = `cannot declare ${name}: the limit of ${max} schedules is reached; remove some, or raise schedules.schedulesMax at the root`;
     return refuse("TOO_MANY_SCHEDULES", message);

@@ -18,6 +18,8 @@ export interface SpecRow extends ScheduleSpec {
   readonly format: number;
   /** The path of the node that declared it, shown as the creator of its tasks. */
   readonly declaredBy: string | null;
+  /** True if it comes from a replica's option `schedules`. Any other declaration clears it, also in earlier releases. */
+  readonly isListed?: true;
 }
 
 /** Every tick from the first time to the second has fired. */

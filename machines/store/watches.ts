@@ -20,17 +20,18 @@ export class StoreWatches {
   readonly #ofPrefix = new Map<string, Set<Watch>>();
   /** How many prefixes have each length. */
   readonly #lengths = new Map<number, number>();
-  readonly #historyMax: number;
-  readonly #pastBytesMax: number;
+  #historyMax = 0;
+  #pastBytesMax = 0;
   /** The share of the store's history that was written since the last reminder, and the revision at that time. */
   #share = 0;
   #reminded = 0;
 
   /** Takes the limits of the store. */
-  constructor({
-    historyMax = 10_000,
-    pastBytesMax = 67_108_864,
-  }: Pick<StoreOptions, "historyMax" | "pastBytesMax"> = {}) {
+  constructor(limits: Pick<StoreOptions, "historyMax" | "pastBytesMax"> = {}) {
+    this.setLimits(limits);
+  }
+
+  setLimits({ historyMax = 10_000, pastBytesMax = 67_108_864 }: StoreOptions): void {
     this.#historyMax = historyMax;
     this.#pastBytesMax = pastBytesMax;
   }

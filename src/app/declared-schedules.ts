@@ -1,18 +1,25 @@
 /** Declares an application's schedules, and reports stored ones that it no longer lists. */
-import type { Schedules } from "../services/schedules/schedules.js";
+import { unlessAborted } from "../async/abort.js";
+import type { Node } from "../node/node.js";
+import type { ScheduleOptions } from "../services/schedules/schedule-options.js";
+import { declarationOf, schedules as schedulesOf } from "../services/schedules/schedules.js";
 import type { ResolvedAppOptions } from "./options.js";
+import type { ReplicaSettings } from "./replica-settings.js";
 
 const LISTED_MAX = 10_000;
 const NAMED_MAX = 10;
 
 export async function declareSchedules(
-  service: Schedules,
+  node: Node,
+  settings: ReplicaSettings,
   { name: app, schedules, logger }: ResolvedAppOptions,
   signal: AbortSignal,
 ): Promise<void> {
   if (schedules === undefined) return;
-  await Promise.all(Object.entries(schedules).map(([name, options]) => service.declare(name, options, { signal })));
-  const stored = await service.list({ limit: LISTED_MAX, nextTimes: 1, signal });
+  const prepare = ([name, options]: [string, ScheduleOptions]) => declarationOf(node, name, options, signal);
+  const declarations = await unlessAborted(Promise.all(Object.entries(schedules).map(prepare)), signal);
+  await Promise.all(declarations.map((declaration) => settings.declare(declaration, signal)));
+  const stored = await schedulesOf(node).list({ limit: LISTED_MAX, nextTimes: 1, signal });
   const unlisted = stored.map(({ name }) => name).filter((name) => !Object.hasOwn(schedules, name));
   if (unlisted.length === 0) return;
   const names = unlisted.slice(0, NAMED_MAX);

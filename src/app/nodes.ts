@@ -6,6 +6,7 @@ import type { Node, NodeExtension } from "../node/node.js";
 import type { Logger, NodeOptions } from "../node/options/options.js";
 import { pool } from "../node/pool.js";
 import { hostingIn, type HostingReplica } from "../services/host/hosting.js";
+import type { SettingsSource } from "../services/host/root-settings.js";
 import { REPLICAS, type ResolvedAppOptions } from "./options.js";
 import { RootCandidate } from "./root-candidate.js";
 import type { AppStorage } from "./app-storage.js";
@@ -29,6 +30,7 @@ export function createRoot(
   { transport, log, backlog }: Parts,
   replica: HostingReplica | null = null,
   onSurety?: (isSure: boolean) => void,
+  settings?: SettingsSource,
 ): Node {
   const { root = {}, services = {} } = options.parts;
   const children = [pool(REPLICAS, { direct: true }), ...(root.children ?? [])];
@@ -37,7 +39,8 @@ export function createRoot(
     onSurety?.(isSure);
     services.onSurety?.(isSure);
   };
-  const hosted = hostingIn(replica, log, { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify });
+  const hostingOptions = { leaseMs, ...(backlog && { backlog }), ...services, onSurety: notify };
+  const hosted = hostingIn(replica, log, hostingOptions, settings);
   return createNode({ ...sharedOptions(options), ...root, path: options.name, transport, children, ...hosted });
 }
 
@@ -45,11 +48,12 @@ export function createCandidate(
   options: ResolvedAppOptions,
   parts: Parts,
   { hints, replica }: Failover,
+  settings: SettingsSource,
 ): RootCandidate {
   const { name: app, logger } = options;
   return new RootCandidate({
     create: (onSurety) => {
-      const root = createRoot(options, parts, replica, onSurety);
+      const root = createRoot(options, parts, replica, onSurety, settings);
       hints?.attach(root);
       return root;
     },

@@ -111,6 +111,8 @@ export interface ResolvedAppOptions extends Omit<AppOptions, Defaulted>, Require
   readonly address: StorageAddress;
   /** The path of `app.node`, which no other process has. */
   readonly path: string;
+  /** Undefined if `failoverMs` is the default. */
+  readonly givenFailoverMs: number | undefined;
 }
 
 /** The id of the root's one pool. */
@@ -156,6 +158,7 @@ export function resolveAppOptions(options: AppOptions): ResolvedAppOptions {
     path: memberPath(`${options.name}.${REPLICAS}`),
     canBeRoot,
     failoverMs,
+    givenFailoverMs: options.failoverMs,
     shutdownTimeoutMs: delay("shutdownTimeoutMs", shutdownTimeoutMs),
     startTimeoutMs: delay("startTimeoutMs", startTimeoutMs),
     clock,

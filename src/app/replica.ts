@@ -18,7 +18,7 @@ import { type Schedules, schedules } from "../services/schedules/schedules.js";
 import { type Store, stores } from "../services/store/store.js";
 import { type Tasks, tasks } from "../services/tasks/tasks.js";
 import type { Workflows } from "../workflows/api.js";
-import { workflows } from "../workflows/workflows.js";
+import { setRetention, workflows } from "../workflows/workflows.js";
 import type { App } from "./api.js";
 import { Candidacy } from "./candidacy.js";
 import type { Closers } from "./closers.js";
@@ -26,6 +26,7 @@ import { declareSchedules } from "./declared-schedules.js";
 import { createCandidate, createMember } from "./nodes.js";
 import { type ResolvedAppOptions, workOptionsOf } from "./options.js";
 import { OutageCutoff } from "./outage-cutoff.js";
+import { ReplicaSettings } from "./replica-settings.js";
 import type { RootCandidate } from "./root-candidate.js";
 import { StartGate } from "./start-gate.js";
 import { Succession } from "./succession.js";
@@ -39,6 +40,7 @@ export class Replica implements App {
   readonly #options: ResolvedAppOptions;
   readonly #storage: AppStorage;
   readonly #candidate: RootCandidate;
+  readonly #settings: ReplicaSettings;
   readonly #stopStanding = new AbortController();
   readonly #gate = new StartGate();
   readonly #cutoff: OutageCutoff;
@@ -58,7 +60,8 @@ export class Replica implements App {
     hints?.attach(this.node);
     const isShared = options.address.kind === "postgres" || options.address.kind === "jetstream";
     const succession = isShared ? new Succession(this.node, storage.transport, options) : null;
-    this.#candidate = createCandidate(options, storage, { hints, replica: succession });
+    this.#settings = new ReplicaSettings(this.node, options, isShared);
+    this.#candidate = createCandidate(options, storage, { hints, replica: succession }, this.#settings);
     this.ended = this.node.ended.then(async (reason) => {
       const { root } = this.#candidate;
       if (root !== null) await succession?.choose(root);
@@ -108,8 +111,10 @@ export class Replica implements App {
     try {
       await this.node.start({ signal });
       await this.node.until("SYNCHRONIZED", { signal });
+      await this.#settings.join(signal);
       await this.#runWorkflows(signal);
-      await this.#despiteOutage(() => declareSchedules(this.schedules, this.#options, signal), signal);
+      await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
+      await this.#settings.report(signal);
       // Actors come last, because no gate holds back their invocations.
       await Promise.all([this.#work(signal), this.#despiteOutage(() => this.#hostActors(signal), signal)]);
       this.#hasStarted = true;
@@ -151,7 +156,8 @@ export class Replica implements App {
   }
 
   async #hostActors(signal: AbortSignal): Promise<void> {
-    const { actors: kinds = [], parts } = this.#options;
+    const { parts } = this.#options;
+    const { kinds } = this.#settings;
     const state = this.#storage.actors;
     if (state !== undefined) postTo(runtimeOf(this.node).core, null, state);
     if (kinds.length > 0) await this.actors.host(kinds, { ...parts.actors, ...(state && { state }), signal });
@@ -165,6 +171,7 @@ export class Replica implements App {
       logger.warn({ event: "app.workflowsDelayed", app, err: toError(error) }, textOf(error));
     const held = this.#gate.hold(this.#cutoff.track(executors));
     const service = workflows(this.node, { onError, ...options, executors: held, ...(state && { state }) });
+    this.#settings.onRunRetention((retention) => setRetention(this.node, retention));
     // In order, because two definitions of one name get their versions by it.
     for (const definition of definitions)
       await this.#despiteOutage(() => service.define(definition, { signal }), signal);

@@ -123,6 +123,11 @@ export class MachineAlarms<Change extends AlarmChange> {
     for (const alarm of alarms) this.#set(alarm, alarm.afterMs);
   }
 
+  /** Rings an alarm before its time. Nothing happens if the log does not have it. */
+  ringNow(alarm: Change): void {
+    if (this.#isOpen) this.#decideRing(this.#port.nameOf(alarm), alarm);
+  }
+
   /** The next holder rings them. */
   close(): void {
     this.#isOpen = false;
@@ -146,6 +151,10 @@ export class MachineAlarms<Change extends AlarmChange> {
     this.#timers.delete(name);
     const isSame = (other: Change): boolean => this.#port.nameOf(other) === name;
     for (const alarms of this.#unconfirmed) if (alarms.some(isSame)) return this.#set(alarm, BUSY_MS); // HS3
+    this.#decideRing(name, alarm);
+  }
+
+  #decideRing(name: string, alarm: Change): void {
     this.#port.ring(alarm).catch((error: unknown) => {
       if (codeOf(error) === "TERM_OVER") return;
       if (codeOf(error) !== "LOG_BUSY") surface(error, `the alarm ${name} of a hosted machine failed`);

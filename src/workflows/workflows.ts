@@ -84,6 +84,11 @@ export function heldRunsOf(node: Endpoint): HeldRuns | undefined {
   return services.get(node)?.held;
 }
 
+/** Replaces the retention of the node's workflows. Undefined means the default of their state. */
+export function setRetention(node: Endpoint, retention: Retention | undefined): void {
+  services.get(node)?.setRetention(retention);
+}
+
 const observing = new WeakMap<Endpoint, Workflows>();
 
 /** The node's own workflows. While it has none, others that run nothing and do not keep `workflows` from taking options later. */
@@ -311,7 +316,11 @@ class WorkflowsOfNode implements Workflows {
     );
   }
 
-  async prune(retention: Retention = this.#orchestrator.options.retention, wait: WaitOptions = {}): Promise<number> {
+  setRetention(retention: Retention = this.#state.retention): void {
+    this.#orchestrator.pruner.setRetention(retention);
+  }
+
+  async prune(retention: Retention = this.#orchestrator.pruner.retention, wait: WaitOptions = {}): Promise<number> {
     checkRetention("retention", retention);
     CHECKS.wait("options", wait);
     const pruning = { nowMs: wallMs(this.#node.clock), graceMs: 0, signal: this.#orchestrator.signal };

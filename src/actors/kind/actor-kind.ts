@@ -143,6 +143,10 @@ export interface ActorKind<Machine extends AnyStateMachine = AnyStateMachine, _N
   readonly settings: KindSettings;
 }
 
+type GivenRetention = Readonly<Record<string, unknown>>;
+
+const GIVEN = new WeakMap<KindSettings, GivenRetention>();
+
 const DAY_MS = 86_400_000;
 const OPTIONS: readonly (keyof ActorKindOptions)[] = [
   "events",
@@ -183,7 +187,27 @@ export function actorKind<Machine extends AnyStateMachine, Name extends string =
     throw new InvalidOptionError("machine.version", version, "a string of at most 64 ASCII characters");
   }
   known("options", record("options", options), OPTIONS);
-  return Object.freeze({ name, machine, version, settings: resolveSettings(options) });
+  const settings = resolveSettings(options);
+  GIVEN.set(settings, retentionIn(options));
+  return Object.freeze({ name, machine, version, settings });
+}
+
+/**
+ * Returns the options that decide when a kind's data is deleted, by their names; undefined for one that was left out. Of a
+ * kind that another copy of the library has made, all count as given.
+ */
+export function givenRetention({ settings }: ActorKind): GivenRetention {
+  const { doneMs, keysMs, deadLettersMs, history } = settings;
+  const retention = { keysMs, deadLettersMs, ...(doneMs !== null && { doneMs }) };
+  return GIVEN.get(settings) ?? retentionIn({ retention, ...(history && { history }) });
+}
+
+function retentionIn({ retention, history }: ActorKindOptions): GivenRetention {
+  return {
+    retention: retention && { ...retention },
+    "history.keepMs": history?.keepMs,
+    "history.keepAfterDelete": history?.keepAfterDelete,
+  };
 }
 
 /** @throws InvalidOptionError */
@@ -250,7 +274,8 @@ function resolveRetry(retry: ActorRetryOptions): RetryPolicy {
   return { maxAttempts: positiveInteger("retry.maxAttempts", retry.maxAttempts ?? 5), initialDelayMs, maxDelayMs };
 }
 
-function resolveRetention(retention: ActorRetention): Pick<KindSettings, "doneMs" | "keysMs" | "deadLettersMs"> {
+/** @throws InvalidOptionError */
+export function resolveRetention(retention: ActorRetention): Pick<KindSettings, "doneMs" | "keysMs" | "deadLettersMs"> {
   known("retention", record("retention", retention), ["doneMs", "keysMs", "deadLettersMs"]);
   return {
     doneMs: retention.doneMs === undefined ? null : duration("retention.doneMs", retention.doneMs, 0),

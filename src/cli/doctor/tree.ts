@@ -12,6 +12,7 @@ import { type Finding, judged } from "./finding.js";
 import { checkSchedules, checkTaskLimits } from "./jobs.js";
 import { checkRoutes, type RoutesCheck } from "./routes.js";
 import { checkRuns } from "./runs.js";
+import { checkSettings } from "./settings.js";
 
 const NAMED_MAX = 10;
 const WAIT_MAX_MS = 60_000;
@@ -67,6 +68,7 @@ async function checkServices(client: Endpoint, timeoutMs: number): Promise<reado
   const more = await Promise.all([
     attempt("tasks", () => checkTaskLimits(client)),
     attempt("schedules", () => checkSchedules(client)),
+    attempt("settings", () => checkSettings(client)),
     attempt("runs", () => checkRuns(storeState(client), "the store")),
   ]);
   return [...queue, ...more.flat()];

@@ -1,5 +1,6 @@
-/** Reads the health of a host's task queue and schedules, for metrics and for `doctor`. */
+/** Reads the health of a host's task queue, schedules and settings, for metrics and for `doctor`. */
 import { SCHEDULES, type SchedulesHealth } from "../../../machines/schedules/requests.js";
+import { SETTINGS, type SettingsHealth } from "../../../machines/settings/requests.js";
 import type { TasksHealth } from "../../../machines/tasks/descriptions.js";
 import { textOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
@@ -13,6 +14,16 @@ export function tasksHealth(node: Endpoint, at?: string): Promise<TasksHealth | 
 /** Returns null if the host runs an older release. */
 export function schedulesHealth(node: Endpoint, at?: string): Promise<SchedulesHealth | null> {
   return ask(node, at, SCHEDULES, "schedule.health");
+}
+
+/** Returns null if the root is not that of an application, or runs an older release. */
+export async function settingsHealth(node: Endpoint): Promise<SettingsHealth | null> {
+  return (await recordsSettings(node)) ? ask(node, undefined, SETTINGS, "settings.health") : null;
+}
+
+/** Ask this first, because a root logs a request to a machine that it lacks as a failure. */
+export async function recordsSettings(node: Endpoint): Promise<boolean> {
+  return (await clientOf(node).status({})).recordsSettings === true;
 }
 
 async function ask<Health>(

@@ -98,6 +98,8 @@ export interface HostStatus {
   readonly isSure: boolean;
   /** How long what a silent process holds is kept for it at least, milliseconds. */
   readonly leaseMs: number;
+  /** True for a root of `startApp` that records the settings of its application. */
+  readonly recordsSettings?: true;
 }
 
 const OPERATIONS = {

@@ -9,9 +9,11 @@
  */
 import { hostname } from "node:os";
 import { LeaseBook } from "../../../machines/log/lease-book.js";
+import { RETENTION_ALARMS } from "../../../machines/settings/lenient-limits.js";
+import { type AppliedSettings, type Joined, SETTINGS } from "../../../machines/settings/requests.js";
 import type { StoreOptions } from "../../../machines/store/requests.js";
 import type { TaskRequest } from "../../../machines/tasks/requests.js";
-import type { Decide } from "../../log/decisions.js";
+import type { Decide, Decided } from "../../log/decisions.js";
 import { BUSY_MS, MachineAlarms } from "../../log/machine-alarms.js";
 import { followsSilence, type Term } from "../../log/term.js";
 import { codeOf, surface } from "../../mishaps.js";
@@ -52,6 +54,7 @@ import {
 import { Messenger } from "./messenger.js";
 import { QueueMonitor } from "./queue-monitor.js";
 import { ReadAnswers } from "./read-answers.js";
+import type { RootSettings } from "./root-settings.js";
 import { ScheduleReports } from "./schedule-reports.js";
 import { StorePushes } from "./store-pushes.js";
 
@@ -65,6 +68,8 @@ export interface HostPort {
   readonly isAmongReplicas: boolean;
   readonly backlog?: BacklogTable | undefined;
   readonly ignoreBacklog?: boolean;
+  /** For the root of an application. Its values replace `leaseMs`, `store` and the limits of the machines. */
+  readonly settings?: RootSettings | undefined;
 }
 
 /** How many times as long as `leaseMs` a lease may become for a client that gets its answers late. */
@@ -162,16 +167,44 @@ export class Host {
 
   /** If it throws, the host answers no request while its node stops. */
   readonly #firstDecision: Decide<Estate> = (tables, facts) => {
-    const { term, backlog, ignoreBacklog } = this.#port;
+    const { term, backlog, ignoreBacklog, settings } = this.#port;
     try {
       const begun = this.#decisions.begin(term.log, term)(tables, facts);
       if (backlog === undefined && ignoreBacklog !== true) assertEmptyBacklog(term.log, tables);
-      return begun;
+      return settings === undefined ? begun : this.#withSettings(begun, settings)(tables, facts);
     } catch (error) {
       this.#isOpen = false;
       throw error;
     }
   };
+
+  /** Adds the settings to the first decision, and applies them before the second one is made. */
+  #withSettings({ changes = [], result: estate }: Decided<Estate>, settings: RootSettings): Decide<Estate> {
+    return (tables, facts) => {
+      const own = this.#decisions.own({ service: SETTINGS, request: settings.beginRequest(tables) })(tables, facts);
+      const { consequences: added, result: outcome } = own.result;
+      settings.apply((outcome as { readonly answer: Joined }).answer.applied);
+      const { notices, alarms } = estate.consequences;
+      const consequences = { ...added, notices: [...notices, ...added.notices], alarms: [...alarms, ...added.alarms] };
+      return {
+        changes: [...changes, ...(own.changes ?? [])],
+        maySpanRecords: true,
+        result: { ...estate, consequences },
+      };
+    };
+  }
+
+  /** The alarms of retention were set by the earlier values, and may be too late for the new ones. */
+  #settingsChanged({ applied }: { readonly applied: AppliedSettings }): void {
+    const { settings } = this.#port;
+    settings?.apply(applied);
+    this.#pushes.setLimits(settings?.services.store ?? {});
+    for (const key of RETENTION_ALARMS) this.#alarms.ringNow({ service: "tasks", key, afterMs: 0 });
+  }
+
+  get #leaseMs(): number {
+    return this.#port.settings?.services.leaseMs ?? this.#port.leaseMs;
+  }
 
   /** What its own node held is given back: that is decided before the term is. */
   close(): void {
@@ -214,9 +247,12 @@ export class Host {
   };
 
   #status(): HostStatus {
-    const { node, leaseMs } = this.#port;
+    const { node, settings } = this.#port;
+    const leaseMs = this.#leaseMs;
     const { log, holder, number: term, index, isSure } = this.#port.term;
-    return { path: node.path, hostname: hostname(), pid: process.pid, log, holder, term, index, isSure, leaseMs };
+    const own = { path: node.path, hostname: hostname(), pid: process.pid };
+    const status = { ...own, log, holder, term, index, isSure, leaseMs };
+    return settings === undefined ? status : { ...status, recordsSettings: true };
   }
 
   async #read(read: Read, caller: string | null): Promise<ReadAnswer> {
@@ -290,7 +326,8 @@ export class Host {
 
   /** Never shorter than the host's own. */
   #lengthFor(wantedMs: number): number {
-    const { leaseMs, isAmongReplicas } = this.#port;
+    const { isAmongReplicas } = this.#port;
+    const leaseMs = this.#leaseMs;
     const maxMs = isAmongReplicas ? Math.ceil(REPLICA_LENGTHENING_MAX * leaseMs) : LENGTHENING_MAX * leaseMs;
     return Math.min(Math.max(leaseMs, Math.ceil(wantedMs)), maxMs);
   }
@@ -331,6 +368,7 @@ export class Host {
     for (const notice of own) {
       this.#pushes.take(notice);
       this.#schedules.take(notice);
+      if (notice.service === SETTINGS) this.#settingsChanged(notice.content as { readonly applied: AppliedSettings });
     }
     this.#queue.changed();
     this.#feeder?.changed();

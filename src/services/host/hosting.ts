@@ -3,6 +3,7 @@ import { createBarriers } from "../../../machines/barriers/barriers.js";
 import { createElections } from "../../../machines/elections/elections.js";
 import { createLocks } from "../../../machines/locks/locks.js";
 import { createSchedules } from "../../../machines/schedules/schedules.js";
+import { createSettings } from "../../../machines/settings/settings.js";
 import { createStore } from "../../../machines/store/store.js";
 import { tasksMachine } from "../../../machines/tasks/tasks.js";
 import { createWorkstreams } from "../../../machines/workstreams/workstreams.js";
@@ -20,11 +21,12 @@ import { onAbort } from "../../shared-listeners.js";
 import { timetable } from "../../timetable/timetable.js";
 import type { Subscription } from "../../transport/transport.js";
 import { partsOf } from "./backlog/table.js";
-import { Host } from "./host.js";
+import { Host, type HostPort } from "./host.js";
 import { hostContractAt } from "./host-contract.js";
 import type { Machine } from "./host-decisions.js";
 import { checkLimits, type HostingOptions } from "./hosting-options.js";
 import { releaseOwnLease, setOwnHost } from "./own-host.js";
+import { type RootLimits, RootSettings, type SettingsSource } from "./root-settings.js";
 
 /** Options of a root that hosts services. */
 export type Hosting = Required<Pick<NodeOptions, "epochStore"> & Pick<NodeExtension, "extend">>;
@@ -56,8 +58,18 @@ export function hosting(on: Log | Term, options: HostingOptions = {}): Hosting {
   return hostingIn(null, on, options);
 }
 
-/** As `hosting`, for a root in one of several replicas; null for any other. @throws InvalidOptionError */
-export function hostingIn(replica: HostingReplica | null, on: Log | Term, options: HostingOptions): Hosting {
+/**
+ * As `hosting`, for a root in one of several replicas; null for any other. With `source`, the root follows the settings
+ * of its application.
+ *
+ * @throws InvalidOptionError
+ */
+export function hostingIn(
+  replica: HostingReplica | null,
+  on: Log | Term,
+  options: HostingOptions,
+  source?: SettingsSource,
+): Hosting {
   known("options", options, [
     "leaseMs",
     "locks",
@@ -75,7 +87,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
   if (!("decide" in record("log", on))) withMethods("log", on, ["open"]);
   checkLimits(options);
   const leaseMs = delay("leaseMs", options.leaseMs ?? on.leaseMs);
-  const machines = machinesOf(options, processOfLog(on));
+  const { machines, settings } = machinesOf(options, processOfLog(on), source);
   const onSurety = callable("onSurety", options.onSurety ?? (() => {}));
   const backlog = options.backlog === undefined ? undefined : partsOf(options.backlog).table;
   const ignoreBacklog = flag("ignoreBacklog", options.ignoreBacklog ?? false);
@@ -93,6 +105,7 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
       store: options.store ?? {},
       backlog,
       ignoreBacklog,
+      settings,
       isAmongReplicas: replica !== null,
     });
     setOwnHost(node, host.handlers);
@@ -122,20 +135,39 @@ export function hostingIn(replica: HostingReplica | null, on: Log | Term, option
   };
 }
 
-/** Their clients know the types of their requests. @throws InvalidOptionError */
+/** @throws InvalidOptionError */
 function machinesOf(
-  { locks, barriers, elections, store, tasks, workstreams, schedules, backlog, machines = [] }: HostingOptions,
+  options: HostingOptions,
+  logProcess: string | undefined,
+  source: SettingsSource | undefined,
+): Pick<HostPort, "machines" | "settings"> {
+  const build = ({ services, backlog: limits }: RootLimits): readonly Machine[] =>
+    builtInMachines({ ...options, ...services }, limits, logProcess);
+  const builtIn = build({ services: {}, backlog: {} });
+  const settings = source && new RootSettings(source, builtIn, build);
+  const recorder = source === undefined ? [] : [createSettings(source.pool) as unknown as Machine];
+  return { machines: withUserMachines([...builtIn, ...recorder], options), settings };
+}
+
+/** Their clients know the types of their requests. */
+function builtInMachines(
+  { locks, barriers, elections, store, tasks, workstreams, schedules, backlog }: HostingOptions,
+  backlogLimits: RootLimits["backlog"],
   logProcess: string | undefined,
 ): readonly Machine[] {
-  const own = [
+  return [
     createLocks(locks),
     createBarriers(barriers),
     createElections(elections),
     createStore(store),
-    tasksMachine(tasks ?? {}, backlog && partsOf(backlog).limits),
+    tasksMachine(tasks ?? {}, backlog && { ...partsOf(backlog).limits, ...backlogLimits }),
     createWorkstreams(workstreams, logProcess),
     createSchedules(timetable, schedules),
-  ];
+  ] as readonly unknown[] as readonly Machine[];
+}
+
+/** @throws InvalidOptionError */
+function withUserMachines(own: readonly Machine[], { machines = [] }: HostingOptions): readonly Machine[] {
   const all = [...own, ...list("machines", machines)] as readonly unknown[] as readonly Machine[];
   for (const [place, machine] of all.entries()) {
     const { name } = withMethods(`machines[${place - own.length}]`, machine, ["decide", "left", "rang"]);

@@ -20,6 +20,10 @@ export class StorePushes {
     this.#watches = new StoreWatches(store);
   }
 
+  setLimits(store: StoreOptions): void {
+    this.#watches.setLimits(store);
+  }
+
   /** Goes on for those who watched at the host before. */
   begin(watches: readonly StoreWatch[]): void {
     this.#push(this.#watches.begin(watches));

@@ -71,6 +71,9 @@ export interface Schedules {
   remove(name: string, wait?: WaitOptions): Promise<boolean>;
 }
 
+/** The request that declares a schedule. */
+export type Declaration = Extract<ScheduleRequest, { readonly type: "schedule.declare" | "schedule.submit" }>;
+
 const NEXT_TIMES = 3;
 const NEXT_TIMES_MAX = 100;
 const POLL_MAX_MS = 500;
@@ -93,6 +96,16 @@ export function schedules(node: Endpoint, options: SchedulesClientOptions = {}):
   if (workflows !== undefined) service.dispatch(workflows, scheduleName("group", group ?? "default"));
   else if (group !== undefined) throw new InvalidOptionError("group", group, "left out without workflows");
   return service;
+}
+
+/** Checks a schedule as `declare` does, and returns the request without sending it. */
+export function declarationOf(
+  node: Endpoint,
+  name: string,
+  options: ScheduleOptions,
+  until: AbortSignal,
+): Promise<Declaration> {
+  return serviceOf(node, {}).declaration(name, options, until);
 }
 
 class SchedulesOfNode implements Schedules {
@@ -119,16 +132,20 @@ class SchedulesOfNode implements Schedules {
   }
 
   declare<Input>(name: string, options: ScheduleOptions<Input>, wait: WaitOptions = {}): Promise<Schedule> {
-    return this.#within(wait, async (until) => {
-      const { workflows, group = "default" } = this.#dispatcher ?? {};
-      const nowMs = this.#client.node.clock.wallNow();
-      const spec = await toSpec(scheduleName("name", name), options as ScheduleOptions, { nowMs, workflows, group });
-      await rejectAmbiguousZone(spec.timing, () => this.#get(name, until));
-      this.#warnings.warn(name, spec.timing);
-      await this.#dispatcher?.joined;
-      const type = hasFairTask(spec) ? "schedule.submit" : "schedule.declare";
-      return this.#change({ type, name, spec, isPaused: options.isPaused ?? false }, until);
-    });
+    return this.#within(wait, async (until) =>
+      this.#change(await this.declaration(name, options as ScheduleOptions, until), until),
+    );
+  }
+
+  async declaration(name: string, options: ScheduleOptions, until: AbortSignal): Promise<Declaration> {
+    const { workflows, group = "default" } = this.#dispatcher ?? {};
+    const nowMs = this.#client.node.clock.wallNow();
+    const spec = await toSpec(scheduleName("name", name), options, { nowMs, workflows, group });
+    await rejectAmbiguousZone(spec.timing, () => this.#get(name, until));
+    this.#warnings.warn(name, spec.timing);
+    await this.#dispatcher?.joined;
+    const type = hasFairTask(spec) ? "schedule.submit" : "schedule.declare";
+    return { type, name, spec, isPaused: options.isPaused ?? false };
   }
 
   async get(name: string, options: ScheduleGetOptions = {}): Promise<Schedule | null> {

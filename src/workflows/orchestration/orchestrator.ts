@@ -64,6 +64,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly busy = new Set<RunDriver>();
   readonly isolation: Isolation;
   readonly running: RunningExecutors;
+  readonly pruner: Pruner;
   phase: DriverPort["phase"] = "running";
   /** Is called when a run that an actor holds ends in this process. */
   onHeldEnd: ((run: Run) => void) | undefined;
@@ -71,7 +72,6 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   readonly #lookout = new Lookout(this);
   readonly #endings: Endings;
   readonly #deployments: Deployments;
-  readonly #pruner: Pruner;
   readonly #undrain: () => void;
   readonly #over = new AbortController();
   /** Aborts when it closes and has no run left. */
@@ -100,7 +100,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.isolation = new Isolation(interruptionsMax, () => this.drivers.values());
     this.running = new RunningExecutors(node);
     const { retention, pollMs } = options;
-    this.#pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
+    this.pruner = new Pruner({ state, retention, clock: this.clock, signal: this.signal, graceMs: 4 * pollMs });
     this.#unhook = this.#hook();
     this.#undrain = onDrain(node, () => this.#drainWithNode());
     this.clock.defer(() => this.#begin());
@@ -269,7 +269,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   runEnded(run: Run): void {
-    if (run.summary.parent === null) this.#pruner.runEnded();
+    if (run.summary.parent === null) this.pruner.runEnded();
     this.#endings.tell(run);
     if (run.hold !== undefined) this.onHeldEnd?.(run);
   }
@@ -311,7 +311,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     this.#startJob("parents", () => (endedChildren.length > 0 ? wakeParents(this, endedChildren) : null));
     const { signals } = this.state;
     if (signals && this.#lookout.hasSignals) this.#startJob("signals", () => applyQueuedSignals(this, signals));
-    this.#startJob("retention", () => this.#pruner.pruneIfDue());
+    this.#startJob("retention", () => this.pruner.pruneIfDue());
   }
 
   /** Does nothing while the last job of this name is running. */
@@ -369,7 +369,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     const drain = async (): Promise<void> => {
       if (this.phase === "running") await this.#enter("draining", this.options.drainMs);
       await this.#enter("leaving", LEAVE_MS);
-      if (this.#hasJoined && this.options.runsMax > 0) await this.#within(LEAVE_MS, this.#pruner.close());
+      if (this.#hasJoined && this.options.runsMax > 0) await this.#within(LEAVE_MS, this.pruner.close());
     };
     return (this.#draining ??= drain());
   }

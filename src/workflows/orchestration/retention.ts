@@ -1,5 +1,6 @@
 /** Deletes runs that have ended, on request and by the retention. */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import { isSameData } from "../../../machines/state/plain-data.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { sleep } from "../../async/sleep.js";
 import type { Clock } from "../../time/clock.js";
@@ -96,19 +97,33 @@ export interface PrunerOptions extends Omit<Pruning, "nowMs"> {
 
 /** Applies an orchestrator's retention: at its start, in step with the runs that it ends, periodically, and at its close. */
 export class Pruner {
-  readonly #options: PrunerOptions;
-  readonly #endsMax: number;
-  /** How long after an end it prunes at the latest. */
-  readonly #delayMs: number;
+  #options: PrunerOptions;
   #dueMs = -Infinity;
   #ends = 0;
   #lastEndMs = -Infinity;
 
   constructor(options: PrunerOptions) {
-    const { endedMs = Infinity, endedMax = Infinity } = options.retention;
     this.#options = options;
-    this.#endsMax = Math.max(1, Math.min(PRUNE_ENDS_MAX, Math.ceil(endedMax / 2)));
-    this.#delayMs = Math.min(PRUNE_MS, Math.max(endedMs, options.graceMs));
+  }
+
+  get retention(): Retention {
+    return this.#options.retention;
+  }
+
+  /** A retention that differs is applied at the next call of `pruneIfDue`. */
+  setRetention(retention: Retention): void {
+    if (isSameData(retention, this.retention)) return;
+    this.#options = { ...this.#options, retention };
+    this.#dueMs = -Infinity;
+  }
+
+  get #endsMax(): number {
+    return Math.max(1, Math.min(PRUNE_ENDS_MAX, Math.ceil((this.retention.endedMax ?? Infinity) / 2)));
+  }
+
+  /** How long after an end it prunes at the latest. */
+  get #delayMs(): number {
+    return Math.min(PRUNE_MS, Math.max(this.retention.endedMs ?? Infinity, this.#options.graceMs));
   }
 
   runEnded(): void {

@@ -1,0 +1,55 @@
+/** The limits that replace the defaults of retention while the record of the application's settings is incomplete. */
+import type { Effects, LogMachine, Tables } from "../state/log-machine.js";
+import type { Progress } from "../store/ledger.js";
+import type { SettingValues } from "./requests.js";
+
+/** The keys of the alarms by which the tasks machine deletes what is past its retention. */
+export const RETENTION_ALARMS: readonly string[] = ["forget", "dead", "trail"];
+
+/** The longest retention that an option accepts: 100 years. */
+export const FOREVER_MS = 100 * 365 * 86_400_000;
+
+/** The root's memory stays bounded, so each collection may only grow by this many entries or bytes. */
+const GROWTH_MAX = 100_000;
+const GROWTH_BYTES_MAX = 67_108_864;
+
+const ALARM_MAX_MS = 3_600_000;
+
+/** Returns limits that keep all that the log has now. `tables` are those of the whole log. */
+export function lenientLimits(tables: Tables): SettingValues {
+  const [firstEntry = 0, nextEntry = 0] = (tables.get("tasks.trail span", "") ?? []) as readonly number[];
+  const { first = 0, last = 0, pastBytes = 0 } = (tables.get("store.progress", "") ?? {}) as Partial<Progress>;
+  return {
+    "parts.services.tasks.endedMs": FOREVER_MS,
+    "parts.services.tasks.endedMax": tables.size("tasks.ends") + GROWTH_MAX,
+    "parts.services.tasks.deadMs": FOREVER_MS,
+    "parts.services.tasks.deadMax": tables.size("tasks.dead") + GROWTH_MAX,
+    "parts.services.tasks.trailMs": FOREVER_MS,
+    "parts.services.tasks.trailMax": nextEntry - firstEntry + GROWTH_MAX,
+    "parts.services.store.historyMax": last - first + GROWTH_MAX,
+    "parts.services.store.pastBytesMax": pastBytes + GROWTH_BYTES_MAX,
+  };
+}
+
+/** Alarms are stored. A root of an earlier release would wait for one that `FOREVER_MS` has set, and delete nothing. */
+export function withEarlyRetentionAlarms<Request, Answer, Told>(
+  tasks: LogMachine<Request, Answer, Told>,
+): LogMachine<Request, Answer, Told> {
+  return {
+    ...tasks,
+    decide: (tables, proposal, facts) => {
+      const decision = tasks.decide(tables, proposal, facts);
+      return "refusal" in decision ? decision : early(decision, facts.nowMs);
+    },
+    left: (tables, lease, facts) => early(tasks.left(tables, lease, facts), facts.nowMs),
+    rang: (tables, key, facts) => early(tasks.rang(tables, key, facts), facts.nowMs),
+  };
+}
+
+function early<Decided extends Effects<unknown>>(effects: Decided, nowMs: number): Decided {
+  const alarms = (effects.alarms ?? []).map((alarm) => {
+    const isLate = RETENTION_ALARMS.includes(alarm.key) && (alarm.afterMs ?? 0) > ALARM_MAX_MS;
+    return isLate ? { key: alarm.key, afterMs: ALARM_MAX_MS, atMs: nowMs + ALARM_MAX_MS } : alarm;
+  });
+  return { ...effects, alarms };
+}

@@ -1,0 +1,175 @@
+/**
+ * The settings machine: records what the replicas of an application give as settings and schedules, and decides what
+ * applies. A replica counts as running while it has a lease.
+ *
+ * AS1. A setting or schedule has the value of the replica that started last, among the running ones that give it.
+ * AS2. A setting or schedule that no running replica gives keeps its recorded value.
+ * AS3. A replica keeps its place in the order of starts when it replaces its lease or joins again.
+ * AS4. Replicas of an earlier release do not join. For an hour after a root has found signs of them, the record counts as
+ *      incomplete, and no default deletes anything.
+ */
+import type { LinkedFacts, LinkedMachine } from "../state/linked-machine.js";
+import type { Facts, Proposal, Refusal } from "../state/log-machine.js";
+import { isSameData } from "../state/plain-data.js";
+import { STORE_HOST } from "../store/requests.js";
+import { healthOf } from "./health.js";
+import {
+  type AppliedSettings,
+  type BeginRequest,
+  type Joined,
+  type ListRequest,
+  type ReplicaClaim,
+  SETTINGS,
+  type SettingsAnswer,
+  type SettingsNotice,
+  type SettingsRequest,
+} from "./requests.js";
+import {
+  type ApplicationRow,
+  type Listing,
+  type ReplicaRow,
+  schedulesOf,
+  sendListing,
+  SettingsTables,
+} from "./tables.js";
+
+type Outcome = SettingsAnswer | { readonly refusal: Refusal };
+
+/** How long a replica that is known to run has for joining under a new lease, in milliseconds. */
+const REJOIN_MS = 10_000;
+const INCOMPLETE_MS = 3_600_000;
+
+/** The alarm that ends AS4. Every other alarm is the path of a replica to drop. */
+const COMPLETE = "$complete";
+
+/** `pool` is the path below which the replicas are. */
+export function createSettings(pool: string): LinkedMachine<SettingsRequest, SettingsAnswer, SettingsNotice> {
+  return {
+    name: SETTINGS,
+    version: 1,
+    isLinked: true,
+    maySpanRecords: true,
+    decide: (stored, proposal, facts) => {
+      const tables = new SettingsTables(stored);
+      const outcome = answer(tables, proposal, facts, pool);
+      return "refusal" in outcome ? outcome : tables.answering(outcome);
+    },
+    // The schedules machine ends the lease in the same decision, so the replica's schedules change in a later one.
+    left: (stored, lease, { isLeaseReplaced = false }) => {
+      const tables = new SettingsTables(stored);
+      const replica = tables.replicas().find((each) => each.lease === lease);
+      if (replica !== undefined) dropAfter(tables, replica.path, isLeaseReplaced ? REJOIN_MS : 0); // AS3
+      return tables.effects;
+    },
+    rang: (stored, key, facts) => {
+      const tables = new SettingsTables(stored);
+      if (key === COMPLETE) record(tables, facts, { isIncomplete: false });
+      else drop(tables, key, facts);
+      return tables.effects;
+    },
+  };
+}
+
+function answer(
+  tables: SettingsTables,
+  { request, lease, caller }: Proposal<SettingsRequest>,
+  facts: LinkedFacts,
+  pool: string,
+): Outcome {
+  if (request.type === "settings.health") return { type: request.type, health: healthOf(tables, facts) };
+  if (request.type === "settings.begin" && lease === "") return begin(tables, request, facts);
+  if (caller === null || !caller.startsWith(`${pool}.`))
+    return { refusal: { code: "FORBIDDEN", message: `only the replicas below ${pool} give settings` } };
+  if (request.type === "settings.join") return join(tables, caller, lease, request.claim, facts);
+  if (request.type === "settings.list") return list(tables, caller, request, facts);
+  return { refusal: { code: "ROOT_TOO_OLD", message: "the root does not know this request: upgrade the root" } };
+}
+
+/** A root of an earlier release ends leases without this machine, and rejects the replicas that try to join. */
+function begin(tables: SettingsTables, { replica, claim, leases, isInherited }: BeginRequest, facts: Facts): Joined {
+  const leaseByPath = new Map(leases.map(([lease, path]) => [path, lease]));
+  for (const { path, lease } of tables.replicas()) {
+    if (lease !== null && lease !== leaseByPath.get(path))
+      dropAfter(tables, path, leaseByPath.has(path) || path === replica ? REJOIN_MS : 0);
+  }
+  for (const [lease, path] of leases)
+    if (tables.replica(path)?.lease !== lease) tables.tell(lease, { type: "settings.wanted" });
+  const hasUnknownReplica = leases.some(([, path]) => path !== replica && tables.replica(path) === undefined);
+  const isIncomplete = hasUnknownReplica || (isInherited && tables.application === undefined); // AS4
+  if (isIncomplete) tables.wake(COMPLETE, INCOMPLETE_MS, facts.nowMs + INCOMPLETE_MS);
+  if (tables.replica(replica) === undefined) {
+    tables.set("replicas", replica, newRow(tables, claim, facts));
+    dropAfter(tables, replica, REJOIN_MS);
+  }
+  record(tables, facts, { root: replica, ...(isIncomplete && { isIncomplete }) });
+  // The root before this one may have ended before it acted on the latest change.
+  tables.tell(STORE_HOST, { type: "settings.applied", applied: appliedIn(tables, facts) });
+  return joined(tables, replica, facts);
+}
+
+function join(tables: SettingsTables, path: string, lease: string, claim: ReplicaClaim, facts: Facts): Joined {
+  const row = tables.replica(path) ?? newRow(tables, claim, facts);
+  tables.set("replicas", path, { ...row, lease });
+  tables.wake(path, null);
+  record(tables, facts);
+  return joined(tables, path, facts);
+}
+
+function newRow(tables: SettingsTables, claim: ReplicaClaim, { nowMs }: Facts): ReplicaRow {
+  const { values, rootOptions, startedAtMs, ageMs } = claim;
+  const afterAllMs = Math.max(nowMs, (tables.replicas()[0]?.startedAtMs ?? 0) + 1);
+  return { lease: null, values, rootOptions, startedAtMs: startedAtMs ?? (ageMs > 0 ? nowMs - ageMs : afterAllMs) }; // AS3
+}
+
+function joined(tables: SettingsTables, path: string, facts: Facts): Joined {
+  const { startedAtMs } = tables.replica(path) as ReplicaRow;
+  return { type: "settings.joined", applied: appliedIn(tables, facts), startedAtMs };
+}
+
+function list(tables: SettingsTables, path: string, request: ListRequest, facts: LinkedFacts): Outcome {
+  const { name, spec, isPaused, mode } = request;
+  if (tables.replica(path) === undefined)
+    return { refusal: { code: "LEASE_LOST", message: `${path} has not joined under its present lease` } };
+  tables.set(schedulesOf(path), name, spec);
+  const [winner] = tables.listings(name, tables.replicas()) as [Listing]; // AS1
+  if (mode === "adopt") sendListing(facts, name, { ...winner, spec }, { mode });
+  const outcome = sendListing(facts, name, winner, { mode: mode === "start" ? mode : "follow", isPaused });
+  return mode === "start" && "refusal" in outcome ? outcome : { type: "settings.listed" };
+}
+
+function dropAfter(tables: SettingsTables, path: string, afterMs: number): void {
+  tables.set("replicas", path, { ...tables.replica(path), lease: null });
+  tables.wake(path, afterMs);
+}
+
+function drop(tables: SettingsTables, path: string, facts: LinkedFacts): void {
+  const replicas = tables.replicas();
+  for (const name of tables.scheduleNames(path)) {
+    const [first, next] = tables.listings(name, replicas);
+    tables.delete(schedulesOf(path), name);
+    if (first?.replica.path !== path || next === undefined || isSameData(first.spec, next.spec)) continue; // AS2
+    sendListing(facts, name, next, { mode: "follow" }); // AS1
+  }
+  tables.delete("replicas", path);
+  record(tables, facts);
+}
+
+/** Records the values of the running replicas, and announces a change to them and to the root. */
+function record(tables: SettingsTables, facts: Facts, change: Partial<ApplicationRow> = {}): void {
+  const before = tables.application ?? { values: {}, isIncomplete: false, root: "" };
+  const replicas = tables.replicas();
+  const values = { ...before.values }; // AS2
+  for (const replica of replicas.toReversed()) Object.assign(values, replica.values); // AS1
+  const after: ApplicationRow = { ...before, ...change, values };
+  if (isSameData(before, after)) return;
+  tables.set("application", "", after);
+  if (isSameData(before.values, values) && before.isIncomplete === after.isIncomplete) return;
+  const notice: SettingsNotice = { type: "settings.applied", applied: appliedIn(tables, facts) };
+  tables.tell(STORE_HOST, notice);
+  for (const { lease } of replicas) if (lease !== null) tables.tell(lease, notice);
+}
+
+function appliedIn(tables: SettingsTables, facts: Facts): AppliedSettings {
+  const { values, isIncomplete } = tables.application as ApplicationRow;
+  return { revision: facts.token(), values, isIncomplete };
+}

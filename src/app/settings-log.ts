@@ -1,0 +1,57 @@
+/** Writes the log lines of a replica about the application's settings. */
+import { describeDisagreement } from "../../machines/settings/health.js";
+import type { SettingValues } from "../../machines/settings/requests.js";
+import { isSameData, textOfData } from "../../machines/state/plain-data.js";
+import { textOf, toError } from "../mishaps.js";
+import type { Node } from "../node/node.js";
+import { settingsHealth } from "../services/client/job-health.js";
+import type { ResolvedAppOptions } from "./options.js";
+import { usesSetting } from "./setting-values.js";
+
+export class SettingsLog {
+  readonly #node: Node;
+  readonly #options: ResolvedAppOptions;
+  #lastProblem = "";
+
+  constructor(node: Node, options: ResolvedAppOptions) {
+    this.#node = node;
+    this.#options = options;
+  }
+
+  /** Warns of each disagreement, and of values that apply although no running replica gives them. */
+  async report(): Promise<void> {
+    const { name: app, logger } = this.#options;
+    const { disagreements = [], settings = [] } = (await settingsHealth(this.#node)) ?? {};
+    for (const disagreement of disagreements) {
+      const { setting, given, winner } = disagreement;
+      logger.warn({ event: "app.settingsDiffer", app, setting, given, winner }, describeDisagreement(disagreement));
+    }
+    for (const { setting, value, givenBy } of settings) {
+      if (givenBy > 0 || !usesSetting(this.#options, setting)) continue;
+      logger.warn(
+        { event: "app.settingKept", app, setting, value },
+        `no running replica gives ${setting}, so it keeps its recorded value ${value}; to return to the default, give the default`,
+      );
+    }
+  }
+
+  changed(before: SettingValues, after: SettingValues): void {
+    const { name: app, logger } = this.#options;
+    for (const [setting, applied] of Object.entries(after)) {
+      if (isSameData(before[setting], applied) || !usesSetting(this.#options, setting)) continue;
+      const value = textOfData(applied);
+      logger.info({ event: "app.settingApplied", app, setting, value }, `the application's ${setting} is ${value}`);
+    }
+  }
+
+  /** A failure that repeats is logged once. */
+  delayed(error: unknown): void {
+    const { name: app, logger } = this.#options;
+    if (this.#lastProblem === textOf(error)) return;
+    this.#lastProblem = textOf(error);
+    logger.warn(
+      { event: "app.settingsDelayed", app, err: toError(error) },
+      `this replica cannot give its settings to the root, and keeps trying: ${this.#lastProblem}`,
+    );
+  }
+}

@@ -1,0 +1,290 @@
+/** Several replicas with different options, on one log in memory and in virtual time. */
+import { beforeEach, describe, expect, it } from "vitest";
+import { createMachine } from "xstate";
+import type { ActorKindOptions } from "../../src/actors/kind/actor-kind.js";
+import { logActors } from "../../src/actors/state/log/log-actors.js";
+import { actorKind, type App, type AppOptions } from "../../src/app.js";
+import { Closers } from "../../src/app/closers.js";
+import { resolveAppOptions } from "../../src/app/options.js";
+import { Replica } from "../../src/app/replica.js";
+import { checkSettings } from "../../src/cli/doctor/settings.js";
+import type { Log } from "../../src/log/log.js";
+import { memoryLog } from "../../src/log/memory-log.js";
+import { createNode } from "../../src/node/create-node.js";
+import type { Node } from "../../src/node/node.js";
+import { pool } from "../../src/node/pool.js";
+import { clientOf } from "../../src/services/client/client.js";
+import { hosting } from "../../src/services/host/hosting.js";
+import { SimulatedClock } from "../../src/testing/index.js";
+import { memoryTransport } from "../../src/transport/memory.js";
+import type { Transport } from "../../src/transport/transport.js";
+import { double, recorder, type Warning } from "./shop.js";
+
+type Options = Omit<AppOptions, "name" | "storage">;
+
+const HOUR_MS = 3_600_000;
+
+let clock: SimulatedClock;
+let log: Log;
+let transport: Transport;
+let logger: ReturnType<typeof recorder>["logger"];
+let warnings: readonly Warning[];
+
+beforeEach(() => {
+  clock = new SimulatedClock();
+  log = memoryLog({ clock });
+  transport = memoryTransport({ tree: "shop", clock });
+  ({ logger, warnings } = recorder());
+});
+
+async function settled<Value>(promise: Promise<Value>): Promise<Value> {
+  let isSettled = false;
+  const note = (): void => void (isSettled = true);
+  promise.then(note, note);
+  expect(await clock.runUntil(() => isSettled, { withinMs: 120_000 })).toBe(true);
+  return promise;
+}
+
+async function start(given: Options = {}): Promise<App> {
+  const resolved = resolveAppOptions({ ...given, canBeRoot: true, name: "shop", storage: "memory", clock, logger });
+  const options = { ...resolved, canBeRoot: given.canBeRoot ?? true, address: { kind: "jetstream" } as const };
+  const closers = new Closers(clock, () => {});
+  const storage = { transport, log, actors: closers.add(logActors(log)), workflows: undefined };
+  const replica = new Replica(options, storage, closers);
+  await settled(replica.start(new AbortController().signal));
+  return replica;
+}
+
+async function stop(app: App): Promise<void> {
+  await settled(app.stop());
+  await clock.advance(2_000);
+}
+
+/** As the root of an earlier release, it records no settings. */
+async function startPlainRoot(endedMs: number): Promise<Node> {
+  const hosted = hosting(log, { tasks: { endedMs } });
+  const root = createNode({ path: "shop", transport, clock, logger, children: [pool("replicas")], ...hosted });
+  await settled(root.start());
+  return root;
+}
+
+/** As after an outage of the storage that outlasts the lease. */
+async function replaceLease(app: App): Promise<void> {
+  (await clientOf(app.node).lease()).end("the test ends it");
+  await clock.advance(15_000);
+}
+
+function keeping(tasks: { endedMs?: number; endedMax?: number }): Options {
+  return { tasks: double.handler(({ input }) => input), parts: { services: { tasks } } };
+}
+
+async function complete(app: App, count: number): Promise<void> {
+  for (let done = 0; done < count; done++) await settled(app.tasks.create(double, 1).then(({ result }) => result));
+}
+
+async function completed(app: App): Promise<number> {
+  return (await settled(app.tasks.stats())).tasks.completed;
+}
+
+describe("the limits of the root", () => {
+  it("are those of a replica that is not the root, and outlast it", async () => {
+    const web = await start();
+    const worker = await start(keeping({ endedMax: 3 }));
+    await complete(worker, 5);
+    expect([web.isRoot, await completed(web)]).toEqual([true, 3]);
+    await stop(worker);
+    await stop(web);
+    expect(warnings).toEqual([]);
+
+    const next = await start({ tasks: double.handler(({ input }) => input) });
+    await complete(next, 2);
+    expect(await completed(next)).toBe(3);
+    expect(warnings).toMatchObject([{ event: "app.settingKept", setting: "parts.services.tasks.endedMax" }]);
+  });
+
+  it("keep tasks that are past the default when a replica without options becomes the root", async () => {
+    const worker = await start(keeping({ endedMs: 24 * HOUR_MS }));
+    await complete(worker, 2);
+    await stop(worker);
+    await clock.advance(2 * HOUR_MS);
+    const tasks = double.handler(({ input }) => input);
+    const web = await start({ tasks });
+    await clock.advance(2_000);
+    expect(await completed(web)).toBe(2);
+  });
+
+  it("follow the root's own replica from its first decision", async () => {
+    const before = await start(keeping({ endedMs: 60_000 }));
+    await complete(before, 2);
+    await stop(before);
+    await clock.advance(HOUR_MS);
+    const after = await start(keeping({ endedMs: 24 * HOUR_MS }));
+    await clock.advance(2_000);
+    expect(await completed(after)).toBe(2);
+  });
+
+  it("follow the latest start, through a new lease and a new root, until that replica stops", async () => {
+    const root = await start();
+    const older = await start(keeping({ endedMs: 1_000 }));
+    const newer = await start({ ...keeping({ endedMs: HOUR_MS }), canBeRoot: false });
+    await complete(newer, 2);
+    await replaceLease(newer);
+    await replaceLease(older);
+    await stop(root);
+    expect([older.isRoot, await completed(older)]).toEqual([true, 2]);
+    await stop(newer);
+    expect(await completed(older)).toBe(0);
+  });
+
+  it("include the length of leases", async () => {
+    await start();
+    const worker = await start({ failoverMs: 60_000 });
+    expect((await clientOf(worker.node).lease()).leaseMs).toBe(60_000);
+    expect(warnings).toMatchObject([{ event: "app.settingsDiffer", setting: "failoverMs (for moving actors)" }]);
+  });
+});
+
+describe("after a root that records nothing", () => {
+  it("no default deletes anything for an hour", async () => {
+    const root = await startPlainRoot(24 * HOUR_MS);
+    const worker = await start({ tasks: double.handler(({ input }) => input), canBeRoot: false });
+    await complete(worker, 2);
+    await stop(worker);
+    await settled(root.stop());
+    await clock.advance(2 * HOUR_MS);
+
+    const web = await start();
+    await clock.advance(5_000);
+    expect(await completed(web)).toBe(2);
+    await stop(web);
+    await clock.advance(HOUR_MS);
+    const later = await start();
+    await clock.advance(5_000);
+    expect(await completed(later)).toBe(0);
+  });
+
+  it("running replicas give their values and schedules in the order of their starts", async () => {
+    const root = await startPlainRoot(HOUR_MS);
+    const older = await start({ ...keeping({ endedMax: 1 }), ...purging(1), canBeRoot: false });
+    await clock.advance(1_000);
+    const newer = await start({ ...keeping({ endedMax: 3 }), ...purging(2), canBeRoot: false });
+    expect(warnings).toEqual([]);
+    await settled(root.stop());
+    await start();
+    await clock.advance(2_000);
+    await complete(older, 5);
+    expect([await completed(older), await purgeOf(older)]).toEqual([3, 2]);
+    await stop(newer);
+    expect(await purgeOf(older)).toBe(1);
+  });
+});
+
+/** The schedule's interval in days tells its version. */
+function purge(days: number): { everyMs: number; task: { type: string; input: string } } {
+  return { everyMs: days * 24 * HOUR_MS, task: { type: "purge", input: "secret" } };
+}
+
+function purging(days: number): Options {
+  return { schedules: { purge: purge(days) } };
+}
+
+async function purgeOf(app: App): Promise<number | null> {
+  const schedule = await settled(app.schedules.get("purge"));
+  return schedule !== null && "everyMs" in schedule.timing ? schedule.timing.everyMs / (24 * HOUR_MS) : null;
+}
+
+describe("a schedule", () => {
+  it("returns to the running replicas' version when a replica that started later stops", async () => {
+    const newer = await start(purging(2));
+    const restarted = await start(purging(1));
+    await replaceLease(newer);
+    expect(await purgeOf(newer)).toBe(1);
+    await stop(restarted);
+    expect(await purgeOf(newer)).toBe(2);
+  });
+
+  it("returns when the replica that stops is the root", async () => {
+    const web = await start();
+    const newer = await start({ ...purging(2), canBeRoot: false });
+    const restarted = await start(purging(1));
+    await stop(web);
+    expect(restarted.isRoot).toBe(true);
+    await settled(restarted.stop());
+    await start();
+    await clock.advance(2_000);
+    expect(await purgeOf(newer)).toBe(2);
+  });
+
+  it.each([
+    ["a declaration", (app: App): Promise<unknown> => app.schedules.declare("purge", purge(9)), 9],
+    ["a declaration of the same", (app: App): Promise<unknown> => app.schedules.declare("purge", purge(2)), 2],
+    ["a removal", (app: App): Promise<unknown> => app.schedules.remove("purge"), null],
+  ])("keeps %s at run time until the next start of a replica that lists it", async (_, change, expected) => {
+    const older = await start(purging(1));
+    const newer = await start(purging(2));
+    await settled(change(older));
+    await replaceLease(newer);
+    await stop(newer);
+    await replaceLease(older);
+    await start();
+    expect(await purgeOf(older)).toBe(expected);
+    await start(purging(3));
+    expect(await purgeOf(older)).toBe(3);
+  });
+
+  it("stays paused while its version changes", async () => {
+    const older = await start(purging(1));
+    await settled(older.schedules.pause("purge"));
+    await stop(await start(purging(2)));
+    expect([await purgeOf(older), (await settled(older.schedules.get("purge")))?.isPaused]).toEqual([1, true]);
+  });
+});
+
+describe("the retention", () => {
+  it("of runs is that of the latest start, and not the strictest", async () => {
+    const older = await start({ workflows: { retention: { endedMs: 1_000 } } });
+    const newer = await start({ workflows: { retention: {} } });
+    await settled(older.workflows.run([{ id: "wait", sleep: 1 }]));
+    await clock.advance(5_000);
+    expect(await settled(older.workflows.list())).toHaveLength(1);
+    await stop(newer);
+    expect(await settled(older.workflows.list())).toEqual([]);
+  });
+
+  const machine = createMachine({
+    initial: "open",
+    states: { open: { on: { close: "closed" } }, closed: { type: "final" } },
+  });
+  const hostOf = (options: ActorKindOptions): Options => ({ actors: [actorKind("order", machine, options)] });
+
+  it("of actors and their history is that of the latest start, on the shards of every replica", async () => {
+    const older = await start(hostOf({ retention: { doneMs: 1_000 }, history: { keepMs: 1_000 } }));
+    await start(hostOf({ retention: {}, history: { keepMs: HOUR_MS } }));
+    const orders = older.actors.of(actorKind("order", machine));
+    const ids = ["a", "b", "c", "d", "e", "f"];
+    for (const id of ids) await settled(orders.create(id).then(() => orders.send(id, { type: "close" })));
+    await clock.advance(65_000);
+    for (const id of ids) expect(await settled(orders.history(id))).toHaveLength(2);
+  });
+});
+
+it("names each disagreement and the value that applies, in the log and for doctor", async () => {
+  const older = await start({ ...purging(1), parts: { services: { tasks: { endedMax: 1 }, ignoreBacklog: true } } });
+  const newer = await start({ ...purging(2), parts: { services: { tasks: { endedMax: 2 } } } });
+  const [one, two] = [older.node.path, newer.node.path];
+  const messages = [
+    `parts.services.tasks.endedMax: 2 in ${two}, but 1 in ${one}; 2 applies, because its replica started last`,
+    `parts.services.ignoreBacklog: true in ${one}, but none in ${two}; true applies, because the root uses its own`,
+    `schedules.purge: version 2 (task purge every 172800000 ms) in ${two}, but version 1 (task purge every 86400000 ms) in ${one}; version 2 (task purge every 172800000 ms) applies, because its replica started last`,
+  ].map((text) => `running replicas disagree on ${text}`);
+  expect(warnings).toMatchObject(messages.map((message) => ({ event: "app.settingsDiffer", message })));
+  expect(await settled(checkSettings(older.node))).toMatchObject([
+    ...messages.map((found) => ({ status: "warn", found })),
+    { status: "ok", found: "parts.services.tasks.endedMax is 2" },
+  ]);
+
+  await settled(older.schedules.remove("purge"));
+  expect((await settled(checkSettings(older.node)))[2]?.found).toMatch(/none applies, .* at run time$/);
+  await stop(newer);
+  expect(await settled(checkSettings(older.node))).toMatchObject([{ found: "parts.services.tasks.endedMax is 1" }]);
+});
