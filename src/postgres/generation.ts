@@ -4,17 +4,20 @@
  * still stored for as long as its statements meet that generation, which they check without writing anything.
  */
 import { propertyOf, textOf } from "../mishaps.js";
+import { SERVER } from "./identity.js";
 
 /**
- * The server also recovers from the crash of one backend, which keeps its start time but resets its statistics. Before
- * version 15, reading those is too slow for each commit.
+ * The server also recovers from the crash of one backend, and keeps its start time. The position up to which it has
+ * replayed its WAL changes with each recovery, and with nothing else. Aurora rejects functions on the WAL, so there the
+ * time of the last reset of the statistics stands in. Before version 15, reading that is too slow for each commit.
  */
-const STARTED = `greatest(pg_postmaster_start_time(),
-  case when current_setting('server_version_num')::integer >= 150000 then pg_stat_get_bgwriter_stat_reset_time() end)`;
+const RECOVERED = `case when to_regproc('aurora_version') is null then pg_last_wal_replay_lsn()::text
+  when current_setting('server_version_num')::integer >= 150000
+  then encode(timestamptz_send(pg_stat_get_bgwriter_stat_reset_time()), 'hex') end`;
 
 /** An expression for the generation of a primary. On a standby, `txid_current` makes it fail as a write does. */
 export const GENERATION = `case when pg_is_in_recovery() then txid_current()::text
-  else encode(timestamptz_send(${STARTED}), 'hex') end`;
+  else concat(${SERVER}, ${RECOVERED}) end`;
 
 const OTHER_GENERATION = "the server has restarted or failed over";
 

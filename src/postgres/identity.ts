@@ -7,7 +7,10 @@ export interface DatabaseIdentity {
   readonly database: string;
 }
 
+/** An expression for the `server` of a connection. */
+export const SERVER = "encode(timestamptz_send(pg_postmaster_start_time()), 'hex')";
+
 /** An expression for the `DatabaseIdentity` of a connection. */
 export const IDENTITY = `json_build_object(
-  'server', encode(timestamptz_send(pg_postmaster_start_time()), 'hex'),
+  'server', ${SERVER},
   'database', (select datname || ' ' || oid from pg_database where datname = current_database()))`;

@@ -198,14 +198,23 @@ it("messages pass between kinds in two databases", async () => {
   await expect.poll(cents).toBe(3);
 });
 
-it("the crash of one backend, which loses asynchronous commits, ends a claim", async () => {
+it("a reset of the server's statistics ends no claim", async () => {
+  await using state = postgresActors({ pool: primary.pool, schema: "reset" });
+  const shard = await (await state.open("order")).claim(0);
+  await primary.pool.query("select pg_stat_reset(), pg_stat_reset_shared('bgwriter'); checkpoint");
+  expect(await shard.commit({ actors: [actor("a")] })).toEqual(COMMITTED);
+});
+
+it("each crash of one backend, which loses asynchronous commits, ends a claim", async () => {
   await using state = postgresActors({ pool: primary.pool, schema: "crash" });
   const kind = await state.open("order");
-  const before = await kind.claim(0);
-  const { rows } = await primary.pool.query<{ pid: number }>("select pg_backend_pid() as pid");
-  for (const { pid } of rows) process.kill(pid, "SIGKILL");
-  await eventually(() => expect(before.load([])).rejects.toThrow("restarted"));
-  await before.ended;
+  for (let crashes = 0; crashes < 2; crashes++) {
+    const before = await eventually(() => kind.claim(0));
+    const { rows } = await primary.pool.query<{ pid: number }>("select pg_backend_pid() as pid");
+    for (const { pid } of rows) process.kill(pid, "SIGKILL");
+    await eventually(() => expect(before.load([])).rejects.toThrow("restarted"));
+    await before.ended;
+  }
 });
 
 // It is the last test, because the replica stays a standby.
