@@ -5,6 +5,8 @@
  *      rollback also undoes what the application has written meanwhile.
  * JT2. Nothing is written to another database, or once the transaction has ended.
  * JT3. The statements for one transaction run one at a time, in the order of the calls.
+ * JT4. A result travels as text behind a prefix, so that a database library takes it for no JSON, number or date. One
+ *      that parses JSON may also rename its keys and convert its values, which cannot be undone.
  */
 import { randomUUID } from "node:crypto";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError, WrongStateError } from "../errors.js";
@@ -22,7 +24,10 @@ export interface TransactionNeeds {
   readonly ledger: Ledger;
 }
 
-/** Pass values as strings and cast them from text (`$1::text::json`): database libraries convert other types differently. */
+/**
+ * Runs statements for `queryJson`. Pass values as strings and cast them from text (`$1::text::json`): database libraries
+ * convert other types differently.
+ */
 export interface JoinedTransaction extends SqlSession {
   /**
    * Runs a statement as `queryJson` does. The statement must write and return nothing unless the SQL condition `isOpen`
@@ -41,6 +46,8 @@ interface Inspection {
 }
 
 const MARKER = "current_setting('fractal_tree.transaction', true)";
+
+const RESULT_PREFIX = "json:";
 
 const INSPECTION = `select json_build_object(
   'identity', ${IDENTITY},
@@ -68,8 +75,8 @@ export async function joinTransaction(
   needs: TransactionNeeds,
 ): Promise<JoinedTransaction> {
   const session = toSession(transaction);
-  const marker = await inTurn(session, () => check(database, withRows(session), needs));
-  const query: SqlSession["query"] = (text, values) => inTurn(session, () => withRows(session).query(text, values));
+  const marker = await inTurn(session, () => check(database, withTextRows(session), needs));
+  const query: SqlSession["query"] = (text, values) => inTurn(session, () => withTextRows(session).query(text, values));
   return {
     query,
     async write<Row>(statementOf: (isOpen: string) => string, values: readonly unknown[]): Promise<Row[]> {
@@ -93,14 +100,24 @@ function toSession(transaction: unknown): SqlSession {
   return transaction as SqlSession;
 }
 
-function withRows(session: SqlSession): SqlSession {
+/** Returns each row as the server has sent it, whatever the adapter does to results (JT4). */
+function withTextRows(session: SqlSession): SqlSession {
   return {
     async query(text, values = []) {
-      const result = await session.query(text, values);
-      if (Array.isArray(propertyOf(result, "rows"))) return result;
+      const statement = `with result as (${text}) select '${RESULT_PREFIX}' || json as json from result`;
+      const rows = propertyOf(await session.query(statement, values), "rows");
+      if (Array.isArray(rows)) return { rows: rows.map((row) => ({ json: jsonIn(row) })) };
       throw rejection("an adapter whose query resolves with { rows }", "got a result without rows");
     },
   };
+}
+
+/** The adapter may have renamed the column, made the row an array, or left the text as bytes. */
+function jsonIn(row: unknown): string {
+  const [value] = Object.values(row ?? {}) as unknown[];
+  const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
+  if (typeof text === "string" && text.startsWith(RESULT_PREFIX)) return text.slice(RESULT_PREFIX.length);
+  throw rejection("an adapter that returns a column of type text as a string", "got a row without that string");
 }
 
 /** Runs `work` after all earlier work for this transaction (JT3). */

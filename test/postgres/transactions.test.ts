@@ -98,7 +98,7 @@ describe("post", () => {
     await newTill("ended");
     const client = await begin();
     const query = async (text: string, values?: unknown[]) => {
-      if (text.startsWith("insert")) await client.query("rollback");
+      if (text.includes("insert into")) await client.query("rollback");
       return client.query(text, values);
     };
     const tills = app.actors.of(till);
@@ -164,6 +164,56 @@ describe("signal", () => {
     await transaction.query("commit");
     await expect.poll(() => warnings.at(-1)).toMatchObject({ event: "workflows.signalDropped", runId: id });
     expect(await count("workflow_signals")).toBe(0);
+  });
+});
+
+describe("the id of a run", () => {
+  it("stays with the transaction that has committed it", async () => {
+    const transaction = await begin();
+    await app.workflows.start(approval, { id: "kept", tags: ["committed"], transaction });
+    await transaction.query("commit");
+    await app.workflows.start(approval, { id: "kept", tags: ["later"] });
+    expect(await app.workflows.list({ tag: "committed" })).toMatchObject([{ id: "kept" }]);
+  });
+});
+
+describe("an adapter that changes results", () => {
+  const inCamelCase = (text: string): string => text.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase());
+  const parsed = (text: string): unknown => (/^[[{"\dt]/.test(text) ? JSON.parse(inCamelCase(text)) : text);
+  const CHANGES: Record<string, (text: string) => unknown> = {
+    "parses JSON and renames its keys": (text) => ({ json: parsed(text) }),
+    "renames columns": (text) => ({ JSON: text }),
+    "returns arrays": (text) => [text],
+    "returns bytes": (text) => ({ json: new TextEncoder().encode(text) }),
+  };
+
+  function adapterOf(client: PoolClient, change: (text: string) => unknown) {
+    return {
+      query: async (text: string, values?: unknown[]) => ({
+        rows: (await client.query<{ json: string }>(text, values)).rows.map(({ json }) => change(json)),
+      }),
+    };
+  }
+
+  it.for(Object.entries(CHANGES))("serves every call if it %s", async ([name, change]) => {
+    const id = `an_id_${name.replaceAll(" ", "_")}`;
+    await app.actors.of(till).create(id);
+    const client = await begin();
+    const transaction = adapterOf(client, change);
+    await app.tasks.create({ type: "mail", id, input: id, transaction });
+    await app.actors.of(till).post(id, sold(id), { transaction });
+    await app.workflows.start("approval", { id, transaction });
+    await app.workflows.start("approval", { id, transaction });
+    await app.workflows.signal(id, "approved", id, { transaction });
+    await client.query("commit");
+    expect(await app.tasks.get(id)).toMatchObject({ input: id });
+    expect(await salesUpTo(app, id, id)).toEqual([id]);
+    expect((await app.workflows.result(id)).steps["approve"]?.result).toBe(id);
+  });
+
+  it("is rejected if it loses the text", async () => {
+    const transaction = adapterOf(await begin(), () => ({ json: null }));
+    await expect(app.tasks.create({ type: "mail", transaction })).rejects.toMatchObject({ code: "INVALID_OPTION" });
   });
 });
 
