@@ -1,6 +1,7 @@
 /** Checks connections out of any pool so that no event of the database ends the process, and no silence lasts for ever. */
 import { StateManagerError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
+import { type ConnectRequest, type ServerLimit, serverLimitOf } from "./server-limit.js";
 import type { SqlConnection, SqlPool, SqlSession } from "./session.js";
 import { within } from "./within.js";
 
@@ -32,29 +33,39 @@ function ignoreErrors(emitter: Emitter): void {
 export class Checkout implements SqlSession {
   /** The pool's own object, without the limit. */
   readonly connection: SqlConnection;
+  readonly #limit: ServerLimit;
   readonly #silenceMs: number;
   readonly #signal: AbortSignal | undefined;
   #givenUp: Error | null = null;
 
-  private constructor(connection: SqlConnection, silenceMs: number, signal: AbortSignal | undefined) {
+  private constructor(
+    connection: SqlConnection,
+    limit: ServerLimit,
+    silenceMs: number,
+    signal: AbortSignal | undefined,
+  ) {
     this.connection = connection;
+    this.#limit = limit;
     this.#silenceMs = silenceMs;
     this.#signal = signal;
     connection.on("error", ignore);
   }
 
-  /** Waits for a connection for `silenceMs` at most. `signal` gives up the statements. */
-  static async from(pool: SqlPool, silenceMs: number, signal?: AbortSignal): Promise<Checkout> {
+  /** Waits for a connection for `silenceMs` at most. `signal` gives up the statements. An urgent caller goes first. */
+  static async from(pool: SqlPool, silenceMs: number, signal?: AbortSignal, isUrgent = false): Promise<Checkout> {
     guard(pool);
-    const connecting = pool.connect();
-    const connection = await within(connecting, silenceMs, undefined, () => {
-      connecting.then((late) => late.release()).catch(ignore);
+    const limit = serverLimitOf(pool);
+    const request: ConnectRequest = { isUrgent, isAbandoned: false };
+    const connecting = limit.connect(request).then((connection) => new Checkout(connection, limit, silenceMs, signal));
+    return within(connecting, silenceMs, undefined, () => {
+      request.isAbandoned = true;
+      connecting.then((late) => late.release(false)).catch(ignore);
+      if (limit.rejection instanceof Error) return limit.rejection;
       return new StateManagerError(
         `there was no connection to PostgreSQL within ${silenceMs} ms`,
         "check that the server runs, and that the pool has a free connection",
       );
     });
-    return new Checkout(connection, silenceMs, signal);
   }
 
   /** Whether a statement was given up, which the server may still be running. */
@@ -78,8 +89,11 @@ export class Checkout implements SqlSession {
 
   /** Returns the connection to its pool, which closes it if it is broken or still owes an answer. */
   release(isBroken: boolean): void {
-    if (isBroken || this.#givenUp !== null) return this.connection.release(true);
-    this.connection.off("error", ignore);
-    this.connection.release();
+    if (isBroken || this.#givenUp !== null) this.connection.release(true);
+    else {
+      this.connection.off("error", ignore);
+      this.connection.release();
+    }
+    this.#limit.released();
   }
 }

@@ -250,7 +250,8 @@ export class Database {
       const max = lane === "work" ? this.#limit.max : 1;
       const pool =
         this.#options.pool ?? (await (this.#pools[lane] ??= createPool(this.#options.connectionString, max)));
-      return await Checkout.from(lane === "work" ? pool : heartbeatPoolOf(pool), this.silenceMs, signal);
+      const isHeartbeat = lane === "heartbeat";
+      return await Checkout.from(isHeartbeat ? heartbeatPoolOf(pool) : pool, this.silenceMs, signal, isHeartbeat);
     } catch (thrown) {
       const error = explainError(thrown, this.#options);
       if (this.#connections === 0) this.#limit.rejectWaiting(error);

@@ -10,7 +10,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "3D000": "create the database, or name another one",
   "42501": "grant the privilege to this user, or call migrate() as a user who has it",
   "25006": "connect to the primary, not to a standby",
-  "53300": "raise max_connections, or use smaller pools",
+  "53300": "raise max_connections or the connection limit of the role or database, or use smaller pools",
   ERR_INVALID_URL: "write the connection string as a URL, and percent-encode special characters in the password",
   ERR_MODULE_NOT_FOUND: "run npm install pg",
 };
@@ -36,6 +36,11 @@ const SSL_REMEDIES: readonly (readonly [RegExp, string])[] = [
 /** Whether a statement has failed by its `lock_timeout`. Takes an error of `pg`, or the result of `toStateError`. */
 export function isLockTimeout(error: unknown): boolean {
   return codeOf(error instanceof StateManagerError ? error.cause : error) === "55P03";
+}
+
+/** Whether the server or PgBouncer has rejected a login because of a connection limit. Takes an error of `pg`. */
+export function isTooManyConnections(error: unknown): boolean {
+  return codeOf(error) === "53300" || textOf(error).includes("no more connections allowed");
 }
 
 /** Returns the password of a connection string, and the pieces into which a malformed URL would split it. */
