@@ -7,11 +7,12 @@ import { POOL_SIZE } from "../postgres/connection-limit.js";
 import { type Address, Connections } from "../postgres/connections.js";
 import { createPool, Database } from "../postgres/database.js";
 import { isOutage } from "../postgres/errors.js";
+import type { DatabaseIdentity } from "../postgres/identity.js";
 import { keepConnection } from "../postgres/kept-connection.js";
 import { postgresBacklog } from "../services/backlog/postgres-backlog.js";
 import { partsOf } from "../services/host/backlog/table.js";
 import { notificationArrives } from "../transport/postgres/listen-probe.js";
-import { postgresTransport } from "../transport/postgres/postgres-transport.js";
+import { PostgresTransport, postgresTransport } from "../transport/postgres/postgres-transport.js";
 import type { Transport } from "../transport/transport.js";
 import { postgresState } from "../workflows/state/postgres-state.js";
 import { APP_LEDGER, claimSchema } from "./app-schema.js";
@@ -41,7 +42,10 @@ export async function openPostgres(
   const shared = { pool, schema, autoMigrate };
   const database = closers.add(new Database(shared, APP_LEDGER, STATEMENT_TIMEOUT_MS));
   const transport = await openTransport(address, { ...options, schema }, closers, signal);
-  const registration = closers.add(new Registration(database, pool, options));
+  const onRenewed = (identity: DatabaseIdentity): void => {
+    if (transport instanceof PostgresTransport) transport.wroteTo(identity);
+  };
+  const registration = closers.add(new Registration(database, pool, options, onRenewed));
   const workflows = closers.add(postgresState({ ...shared, leaseMs }));
   const backlog = closers.add(postgresBacklog({ ...options.parts.backlog, ...shared }));
   const prepare = async (): Promise<void> => {

@@ -12,6 +12,7 @@ import { hostname } from "node:os";
 import { sleep } from "../async/sleep.js";
 import { InvalidOptionError } from "../errors.js";
 import type { Database } from "../postgres/database.js";
+import { type DatabaseIdentity, IDENTITY } from "../postgres/identity.js";
 import { PoolBackends } from "../postgres/pool-backends.js";
 import { queryJson, type SqlPool, type SqlSession } from "../postgres/session.js";
 import { realClock } from "../time/real-clock.js";
@@ -34,6 +35,7 @@ export class Registration {
   readonly #options: ResolvedAppOptions;
   readonly #id: string;
   readonly #backends: PoolBackends;
+  readonly #onRenewed: (database: DatabaseIdentity) => void;
   readonly #closed = new AbortController();
   #revoke: (error: Error) => void = () => {};
   /** Null until the row is written. */
@@ -43,8 +45,14 @@ export class Registration {
   /** Ends the wait for the next renewal. */
   #pause = new AbortController();
 
-  /** `pool` is the one that `database` uses. */
-  constructor(database: Database, pool: SqlPool, options: ResolvedAppOptions) {
+  /** `pool` is the one that `database` uses. `onRenewed` learns which database has taken each renewal. */
+  constructor(
+    database: Database,
+    pool: SqlPool,
+    options: ResolvedAppOptions,
+    onRenewed: (database: DatabaseIdentity) => void = () => {},
+  ) {
+    this.#onRenewed = onRenewed;
     this.#id = options.path;
     this.#backends = new PoolBackends(pool, () => {
       const { pids } = this.#backends;
@@ -142,15 +150,17 @@ export class Registration {
 
   async #renew(): Promise<Error | null> {
     // The ids are the server's own if they include that of this session, or one that was accepted before (AY1).
-    const renewed = await this.#database.heartbeat(
+    const [renewedIn] = await this.#database.heartbeat<DatabaseIdentity>(
       `update ${this.#database.schema}.replicas
        set renewed_at = clock_timestamp(), server_started_at = pg_postmaster_start_time(),
          pids = case when pg_backend_pid() = any ($2::integer[]) or pids && $2::integer[] then $2::integer[] end
-       where id = $1 returning 'true' as json`,
+       where id = $1 returning ${IDENTITY}::text as json`,
       [this.#id, this.#listed],
       Math.ceil(this.#options.failoverMs),
     );
-    return renewed.length > 0 ? null : this.#join(this.#closed.signal);
+    if (renewedIn === undefined) return this.#join(this.#closed.signal);
+    this.#onRenewed(renewedIn);
+    return null;
   }
 
   #conflictWith({ host }: Rival): Error {

@@ -1,4 +1,5 @@
 /** Tells one database from another, also from its copies. It needs no table and no privilege. */
+import { queryJson, type SqlSession } from "./session.js";
 
 export interface DatabaseIdentity {
   /** When the server has started. It changes with a restart or a failover. */
@@ -14,3 +15,12 @@ export const SERVER = "encode(timestamptz_send(pg_postmaster_start_time()), 'hex
 export const IDENTITY = `json_build_object(
   'server', ${SERVER},
   'database', (select datname || ' ' || oid from pg_database where datname = current_database()))`;
+
+export async function identityOf(session: SqlSession): Promise<DatabaseIdentity> {
+  const [identity] = await queryJson<DatabaseIdentity>(session, `select ${IDENTITY}::text as json`);
+  return identity as DatabaseIdentity;
+}
+
+export function isSameIdentity(one: DatabaseIdentity | undefined, other: DatabaseIdentity): boolean {
+  return one?.server === other.server && one.database === other.database;
+}

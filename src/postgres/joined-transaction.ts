@@ -12,7 +12,7 @@ import { randomUUID } from "node:crypto";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError, WrongStateError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import type { Database } from "./database.js";
-import { type DatabaseIdentity, IDENTITY } from "./identity.js";
+import { type DatabaseIdentity, IDENTITY, isSameIdentity } from "./identity.js";
 import type { Ledger } from "./migrations.js";
 import { queryJson, type SqlSession } from "./session.js";
 import { within } from "./within.js";
@@ -155,8 +155,7 @@ async function requireBegun(session: SqlSession, marker: string): Promise<void> 
 
 /** The server may have restarted since the library has last asked. If it cannot ask now, the database alone decides. */
 async function isSameDatabase(database: Database, other: DatabaseIdentity, hasTables: boolean): Promise<boolean> {
-  const isSame = (own: DatabaseIdentity | undefined): boolean =>
-    own?.server === other.server && own.database === other.database;
+  const isSame = (own: DatabaseIdentity | undefined): boolean => isSameIdentity(own, other);
   if (isSame(database.identity)) return true;
   try {
     return isSame(await within(database.identify(), IDENTIFY_MS, undefined, notIdentified));

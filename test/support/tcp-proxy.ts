@@ -12,11 +12,14 @@ export interface TcpProxy extends AsyncDisposable {
   cut(): void;
   /** Breaks so many of the next connections when the client first says something: in the middle of a handshake. */
   cutNext(count: number): void;
+  /** New connections go to `target`, and open ones stay where they are, as after a change in DNS. */
+  moveTo(target: number | string): void;
   close(): Promise<void>;
 }
 
-/** `target` is a port on 127.0.0.1, or the path of a socket. */
-export async function startTcpProxy(target: number | string): Promise<TcpProxy> {
+/** A target is a port on 127.0.0.1, or the path of a socket. */
+export async function startTcpProxy(firstTarget: number | string): Promise<TcpProxy> {
+  let target = firstTarget;
   const sockets = new Set<Socket>();
   const silent = new Set<Socket>();
   let paused = false;
@@ -82,6 +85,9 @@ export async function startTcpProxy(target: number | string): Promise<TcpProxy> 
     },
     cutNext: (count) => {
       toCut = count;
+    },
+    moveTo: (next) => {
+      target = next;
     },
     close,
     [Symbol.asyncDispose]: close,

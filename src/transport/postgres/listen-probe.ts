@@ -35,7 +35,8 @@ export function notificationArrives(from: Connections, to: Connections): Promise
   });
 }
 
-async function withConnection<Result>(
+/** Lends `work` a connection, and closes it afterwards. @throws StateManagerError */
+export async function withConnection<Result>(
   connections: Connections,
   work: (checkout: Checkout) => Promise<Result>,
 ): Promise<Result> {

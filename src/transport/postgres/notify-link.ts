@@ -6,8 +6,10 @@
  * NL2. The statement only notifies. Such transactions commit one at a time, so none may also wait for the disk.
  * NL3. The server ends the session of a frozen process, which would keep it from trimming its queue of notifications.
  */
+import { propertyOf } from "../../mishaps.js";
 import type { Checkout } from "../../postgres/checkout.js";
 import type { Connections } from "../../postgres/connections.js";
+import { type DatabaseIdentity, identityOf } from "../../postgres/identity.js";
 import { realClock } from "../../time/real-clock.js";
 import { type Message, type Packet, PacketReader, PacketWriter } from "./packets.js";
 
@@ -39,9 +41,12 @@ const BATCH_BYTES = 1_048_576;
 /** In milliseconds. Servers before version 14 lack the second setting. */
 const LIMIT_SESSION = `select set_config(name, '30000', false) from pg_settings
   where name in ('tcp_user_timeout', 'idle_session_timeout')`;
-const NOTIFY = "select count(pg_notify(channel, piece)) from unnest($1::text[], $2::text[]) as t (channel, piece)";
+const NOTIFY = `select count(pg_notify(channel, piece)), current_setting('transaction_read_only') as read_only
+  from unnest($1::text[], $2::text[]) as t (channel, piece)`;
 
 export class NotifyLink {
+  /** The database in which the link listens. */
+  readonly identity: DatabaseIdentity;
   readonly #port: NotifyLinkPort;
   readonly #checkout: Checkout;
   readonly #writer: PacketWriter;
@@ -51,14 +56,16 @@ export class NotifyLink {
   #waitingBytes = 0;
   #sending: Promise<void> | null = null;
   #isEnded = false;
+  #isReadOnly = false;
 
-  private constructor(checkout: Checkout, port: NotifyLinkPort) {
+  private constructor(checkout: Checkout, identity: DatabaseIdentity, port: NotifyLinkPort) {
+    this.identity = identity;
     this.#port = port;
     this.#checkout = checkout;
     this.#writer = new PacketWriter(port.id);
     const reader = new PacketReader();
     const listener = checkout.connection as unknown as Listener;
-    listener.on("error", (error) => this.#lose(error));
+    listener.on("error", (error) => this.lose(error));
     listener.on("notification", ({ payload = "" }) => {
       const packet = this.#isEnded ? null : reader.read(payload);
       if (packet !== null) port.received(packet);
@@ -68,14 +75,20 @@ export class NotifyLink {
   static async open(connections: Connections, port: NotifyLinkPort): Promise<NotifyLink> {
     const checkout = await connections.open(SILENCE_MS);
     try {
+      const identity = await identityOf(checkout);
       await checkout.query(`listen ${port.sharedChannel}; listen ${port.ownChannel}; ${LIMIT_SESSION}`); // NL3
       // A link that can listen but not notify is of no use. Readers ignore this piece.
       await checkout.query(NOTIFY, [[port.ownChannel], [""]]);
+      return new NotifyLink(checkout, identity, port);
     } catch (error) {
       checkout.release(true);
       throw error;
     }
-    return new NotifyLink(checkout, port);
+  }
+
+  /** Whether the database rejected writes when the link last sent. It still carries notifications. */
+  get isReadOnly(): boolean {
+    return this.#isReadOnly;
   }
 
   /** Whether so much waits that the caller should drop what it can. */
@@ -99,6 +112,11 @@ export class NotifyLink {
     this.#end();
   }
 
+  /** Ends the connection at once, and reports `error` to `lost`. */
+  lose(error: unknown): void {
+    if (this.#end()) this.#port.lost(error);
+  }
+
   #runOf(channel: string): Run {
     const open = this.#openRuns.get(channel);
     if (open !== undefined && open.bytes < BATCH_BYTES) return open;
@@ -114,10 +132,11 @@ export class NotifyLink {
     try {
       do {
         await new Promise<void>((resolve) => realClock.defer(resolve));
-        await this.#checkout.query(NOTIFY, this.#takeRuns()); // NL1, NL2
+        const { rows } = await this.#checkout.query(NOTIFY, this.#takeRuns()); // NL1, NL2
+        this.#isReadOnly = propertyOf(rows[0], "read_only") === "on";
       } while (this.#runs.length > 0 && !this.#isEnded);
     } catch (error) {
-      this.#lose(error);
+      this.lose(error);
     }
     this.#sending = null;
   }
@@ -135,10 +154,6 @@ export class NotifyLink {
     this.#openRuns.clear();
     this.#waitingBytes -= bytes;
     return [channels, pieces];
-  }
-
-  #lose(error: unknown): void {
-    if (this.#end()) this.#port.lost(error);
   }
 
   /** Returns false if the link had ended before. */

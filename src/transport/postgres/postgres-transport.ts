@@ -7,13 +7,16 @@
  * PX3. Nothing is sent to the channel of a peer that has been silent for several heartbeats, until it is heard again.
  *      Time without a connection does not count.
  * PX4. Under overload, messages are dropped and their sessions send them again. Announcements are never dropped.
+ * PX5. The link follows a database that has moved, although its old server keeps the connection open. While the link's
+ *      database is read-only, or is not the one that its owner writes to, a new connection shows where the address leads.
  */
 import { createHash } from "node:crypto";
 import { sleep } from "../../async/sleep.js";
-import { InvalidOptionError, PayloadTooLargeError, TransportClosedError } from "../../errors.js";
+import { InvalidOptionError, PayloadTooLargeError, StateManagerError, TransportClosedError } from "../../errors.js";
 import { callUser, codeOf, surface } from "../../mishaps.js";
 import { callable, knownOptions } from "../../option-checks.js";
 import { type Address, Connections } from "../../postgres/connections.js";
+import { type DatabaseIdentity, identityOf, isSameIdentity } from "../../postgres/identity.js";
 import { assertToken } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
 import { realClock } from "../../time/real-clock.js";
@@ -21,7 +24,7 @@ import { ConnectionListeners } from "../connection-listeners.js";
 import { Outbox } from "../outbox.js";
 import { patternsOf, SubscriptionTable } from "../subscriptions.js";
 import type { MessageListener, PublishOptions, Subscription, Transport } from "../transport.js";
-import { probeListen } from "./listen-probe.js";
+import { probeListen, withConnection } from "./listen-probe.js";
 import { NotifyLink } from "./notify-link.js";
 import type { Message, Packet } from "./packets.js";
 import { Peers } from "./peers.js";
@@ -103,6 +106,7 @@ export class PostgresTransport implements Transport {
   #local: (Message & { readonly stamp: number })[] = [];
   #link: NotifyLink | null = null;
   #connectedAtMs = 0;
+  #isFollowing = false;
   #closing: Promise<void> | null = null;
 
   constructor(connections: Connections, { namespace, tree, onError }: Settings) {
@@ -148,6 +152,11 @@ export class PostgresTransport implements Transport {
 
   check(): void {
     this.#control(this.#sharedChannel, CONTROL.beat);
+  }
+
+  /** Tells the transport which database has just taken a write of its owner (PX5). */
+  wroteTo(database: DatabaseIdentity): void {
+    if (this.#link !== null && !isSameIdentity(this.#link.identity, database)) void this.#follow(this.#link);
   }
 
   close(): Promise<void> {
@@ -223,7 +232,18 @@ export class PostgresTransport implements Transport {
       await sleep(realClock, beatMs, signal);
       if (this.connected) this.#peers.age(); // PX3
       this.check();
+      if (this.#link?.isReadOnly === true) void this.#follow(this.#link); // PX5
     }
+  }
+
+  /** Ends the link if its address now leads to another database. Otherwise it is still where the peers are. */
+  async #follow(link: NotifyLink): Promise<void> {
+    if (this.#isFollowing) return;
+    this.#isFollowing = true;
+    const current = await withConnection(this.#connections, identityOf).catch(() => link.identity);
+    this.#isFollowing = false;
+    if (isSameIdentity(link.identity, current)) return;
+    link.lose(new StateManagerError("the database has moved", "the transport connects to it again"));
   }
 
   async #connect(): Promise<void> {
