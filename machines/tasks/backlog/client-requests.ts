@@ -5,6 +5,7 @@ import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
 import { holdOf } from "../holds.js";
 import { notEnded, refuseValue } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
+import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
 import { statsOf } from "../stats.js";
 import type { Lookup, StoredRow } from "./contract.js";
@@ -28,16 +29,30 @@ const SWEEP_ROWS_MAX = 400;
 
 /** Returns null if the request can be decided at once, as nearly all can. */
 export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
-  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), list: null, heads: [], needsInbox: false };
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
+  const followsInbox = requests.some(joinsSequence);
+  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), list: null, heads: [], needsInbox: false, followsInbox };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
-  const mustWait = isOutboxFull(board) && requests.some(isCreation);
+  const mustWait = followsInbox || (isOutboxFull(board) && requests.some(isCreation));
   return mustWait || lookup.needsInbox || lookup.ids.length + lookup.keys.length > 0 ? lookup : null;
 }
 
 function isCreation({ type }: TaskRequest): boolean {
   return type === "task.create" || type === "task.add" || type === "task.submit" || type === "handoff.start";
+}
+
+function joinsSequence(request: TaskRequest): boolean {
+  switch (request.type) {
+    case "task.create":
+    case "task.add":
+    case "task.submit":
+      return serialLimitOf(request.task) !== undefined;
+    case "handoff.start":
+      return request.starts.some(({ task }) => serialLimitOf(task) !== undefined);
+    default:
+      return false;
+  }
 }
 
 function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lookup): void {

@@ -95,6 +95,8 @@ export interface Lookup {
   readonly heads: LaneRead[];
   /** The answer covers all tasks, so the inbox is read first. */
   needsInbox: boolean;
+  /** The request creates a task of a sequence, which comes after all that were committed before it (TK14). */
+  followsInbox: boolean;
 }
 
 /** The rows that were read for one decision. */

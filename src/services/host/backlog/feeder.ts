@@ -115,10 +115,20 @@ export class Feeder {
     if (request.type === "task.list" || request.type === "task.latest")
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
     // BKF1: the queue is held until the decision is made, but not until it counts.
-    const loading = this.#serial.run(
-      async () => [decideWith(await this.#load(first, lookUp).catch(unavailable))] as const,
-    );
-    return loading.then(([deciding]) => deciding);
+    const load = async (): Promise<readonly [Promise<Result>]> => [
+      decideWith(await this.#load(first, lookUp).catch(unavailable)),
+    ];
+    const inTurn = (): Promise<Result> => this.#serial.run(load).then(([deciding]) => deciding);
+    return first.followsInbox ? this.#drainInbox().then(inTurn, unavailable) : inTurn();
+  }
+
+  /** Each batch takes its own turn, so that a large import holds up no admission. */
+  async #drainInbox(): Promise<void> {
+    let count = ROWS_MAX;
+    while (count === ROWS_MAX) {
+      this.#closed.signal.throwIfAborted();
+      count = await this.#serial.run(() => this.#ingest());
+    }
   }
 
   /** A page with a large offset takes long, and holds up no admission. */

@@ -1,6 +1,7 @@
 /**
  * One seed: tasks are created directly and in transactions that end out of order, and are read and cancelled, while the
  * root changes and the table's statements are late or fail. Each accepted task must start once, unless it is cancelled.
+ * Tasks under one limit keep their order, and the worker is not left idle while a task is due.
  */
 import { NO_CREATOR, NOT_CREATED } from "../../../../machines/tasks/backlog/contract.js";
 import type { SweepRest, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../../machines/tasks/requests.js";
@@ -11,14 +12,19 @@ import type { Outcome } from "../../../../src/services/host/host-contract.js";
 import { seededRandom, SimulatedClock } from "../../../../src/testing/index.js";
 import type { BrokenRule, SeedReport } from "../../../simulation/seed-worker.js";
 import { pick } from "../../simulation/stage.js";
+import { comesBefore, type Creation } from "./order.js";
 import { Roots } from "./roots.js";
 import { SimulatedTable } from "./simulated-table.js";
 
-/** `mail` has a worker. `held` is paused and its ids repeat, and `bulk` is cancelled in bulk: both start only at the end. */
-type TaskType = "mail" | "held" | "bulk";
+/**
+ * `mail` and `note` have a worker, and share their limits. `held` is paused and its ids repeat, and `bulk` is cancelled in
+ * bulk: both start only at the end.
+ */
+type TaskType = "mail" | "note" | "held" | "bulk";
 
 interface Accepted {
   readonly type: string;
+  readonly creation: Creation;
   /** The tasks of one lane that were created directly start in order. */
   readonly lane: string | null;
   readonly dueMs: number;
@@ -30,6 +36,11 @@ const OPERATIONS = 40;
 /** Above what the windows of all lanes and the tasks that were fetched out of turn can hold. */
 const HELD_MAX = 30;
 const REST_MS = 20_000;
+/** How long the worker may be idle beside a due task once the faults are over: a retry and a poll of the feeder. */
+const IDLE_MAX_MS = 1_200;
+/** A quarter of `tasksMax`. */
+const REMINDERS = 12;
+const SERVED = ["mail", "note"];
 
 export class BacklogRun {
   readonly journal: string[] = [];
@@ -42,6 +53,10 @@ export class BacklogRun {
   readonly #broken: BrokenRule[] = [];
   #ids = 0;
   #sweeps = 0;
+  #events = 0;
+  #running = 0;
+  /** Since when no task has run, or the faults are over. */
+  #idleSinceMs = 0;
 
   constructor(seed: number) {
     const [clock, random] = [this.#clock, seededRandom(seed)];
@@ -72,25 +87,38 @@ export class BacklogRun {
   async #play(): Promise<void> {
     await this.#roots.begin();
     await this.#roots.send({ type: "type.pause", taskType: "held", reason: "" });
-    await this.#register("w1", ["mail", "held"]);
+    await this.#register("w1", ["mail", "note", "held"]);
+    const reminders = await this.#remind(this.#random() < 0.2 ? REMINDERS : 0);
     const operations: Promise<void>[] = [];
     for (let count = 0; count < OPERATIONS; count += 1) {
       operations.push(this.#operate().catch((error: unknown) => this.breaks(String(error))));
       await sleep(this.#clock, this.#random() ** 3 * 120);
-      if (this.#roots.held > HELD_MAX) this.breaks("the root holds too many tasks");
+      if (this.#roots.held > HELD_MAX + reminders.length) this.breaks("the root holds too many tasks");
       if (this.#random() > 0.12) continue;
       this.#note("a new root");
       this.#roots.elect();
     }
     await Promise.all(operations);
     this.#table.isCalm = true;
-    await this.#drain(["mail"]);
+    this.#idleSinceMs = this.#clock.now();
+    await this.#drain(SERVED);
+    for (const id of reminders) await this.#roots.send({ type: "task.cancel", id, reason: "" });
     await this.#roots.send({ type: "type.resume", taskType: "held" });
     await this.#register("w2", ["bulk"]);
-    await this.#drain(["mail", "held", "bulk"]);
+    await this.#drain([...SERVED, "held", "bulk"]);
     await this.#until("the backlog is not empty", () => this.#table.rows.length + this.#roots.held === 0);
     const counted = answerIn<"task.counted">(await this.#roots.send({ type: "task.stats" }));
     if (counted?.stats.backlog !== 0) this.breaks("the root counts rows that the table lacks");
+  }
+
+  /** Creates tasks that stay at the root and are due tomorrow, and returns their ids. */
+  async #remind(count: number): Promise<readonly string[]> {
+    const ids = Array.from({ length: count }, (_, index) => `r${index}`);
+    for (const id of ids) {
+      const task = { id, type: "mail", delayMs: 86_400_000, replace: { key: id } };
+      await this.#roots.send({ type: "task.create", task });
+    }
+    return ids;
   }
 
   #operate(): Promise<void> {
@@ -102,30 +130,46 @@ export class BacklogRun {
   }
 
   #wish(): TaskWish {
-    const type = pick<TaskType>(this.#random, "mail", "mail", "mail", "held", "bulk");
+    const type = pick<TaskType>(this.#random, "mail", "mail", "mail", "note", "held", "bulk");
     const few = (count: number): number => Math.floor(this.#random() * count);
     if (type === "held") return { id: `h${few(8)}`, type };
     const wish = { id: `t${++this.#ids}`, type };
+    if (type === "note" || (type === "mail" && this.#random() < 0.3)) return this.#inSequence(wish, `k${few(2)}`);
     if (this.#random() < 0.15) return { ...wish, delayMs: 1 + few(1_500) };
     if (type === "mail" && this.#random() < 0.3) return { ...wish, fairKey: `f${few(2)}` };
     return type === "mail" && this.#random() < 0.6 ? { ...wish, limit: { key: `k${few(5)}`, max: 1 } } : wish;
   }
 
+  #inSequence(wish: TaskWish, key: string): TaskWish {
+    const limited = { ...wish, limit: { key, max: 1 }, priority: pick(this.#random, 0, 0, 0, 5) };
+    const chance = this.#random();
+    if (chance < 0.3) return { ...limited, runAtMs: 500 * Math.ceil(this.#clock.wallNow() / 500) };
+    return chance < 0.4 ? { ...limited, delayMs: Math.ceil(this.#random() * 500) } : limited;
+  }
+
+  /** Call the result when the creation counts. */
+  #begin(wish: TaskWish, isTransaction: boolean): () => Creation {
+    const start = { wish, isTransaction, began: ++this.#events, beganMs: this.#clock.wallNow() };
+    return () => ({ ...start, counted: ++this.#events, countedMs: this.#clock.wallNow() });
+  }
+
   async #create(): Promise<void> {
     const task = this.#wish();
     const sentMs = this.#clock.now();
+    const creation = this.#begin(task, false);
     const isTaken = this.#accepted.has(task.id);
     await this.#roots.send({ type: "task.create", task }, (outcome) => {
       if (outcome.status !== "answered") return this.breaks(`${task.id} was rejected: ${outcome.refusal.message}`);
       if (isTaken && answerIn(outcome)?.type === "task.created")
         this.breaks(`${task.id} is taken from its first writer`);
-      const isOrdered = task.type === "mail" && task.delayMs === undefined;
-      this.#accept(task, isOrdered ? (task.limit?.key ?? task.fairKey ?? "") : null, sentMs);
+      const isOrdered = task.type === "mail" && task.delayMs === undefined && task.limit === undefined;
+      this.#accept(creation(), isOrdered ? (task.fairKey ?? "") : null, sentMs);
     });
   }
 
   async #transact(): Promise<void> {
     const wish = this.#wish();
+    const creation = this.#begin(wish, true);
     const commit = this.#table.insert({
       id: wish.id,
       task: [wish.type, termsOf(wish), null, NO_CREATOR, NOT_CREATED, null],
@@ -133,13 +177,15 @@ export class BacklogRun {
     await sleep(this.#clock, this.#random() ** 2 * 800);
     if (this.#random() < 0.2) return;
     commit();
-    this.#accept(wish, null, this.#clock.now());
+    this.#accept(creation(), null, this.#clock.now());
   }
 
-  #accept({ id, type, delayMs = 0 }: TaskWish, lane: string | null, sinceMs: number): void {
-    this.#note(`${id} is accepted`);
+  #accept(creation: Creation, lane: string | null, sinceMs: number): void {
+    const { id, type, delayMs = 0, runAtMs = 0 } = creation.wish;
+    this.#note(`${id} is accepted: ${JSON.stringify(creation)}`);
+    const dueMs = Math.max(sinceMs + delayMs, runAtMs - this.#clock.wallNow() + this.#clock.now()) - 1;
     const fate = type === "bulk" && this.#sweeps > 0 ? "either" : "runs";
-    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, lane, dueMs: sinceMs + delayMs - 1, starts: 0, fate });
+    if (!this.#accepted.has(id)) this.#accepted.set(id, { type, creation, lane, dueMs, starts: 0, fate });
   }
 
   #any(types: readonly string[]): readonly [string, Accepted] | undefined {
@@ -148,12 +194,12 @@ export class BacklogRun {
   }
 
   async #describe(): Promise<void> {
-    const [id, task] = this.#any(["mail", "held", "bulk"]) ?? [];
+    const [id, task] = this.#any([...SERVED, "held", "bulk"]) ?? [];
     if (id !== undefined && task !== undefined) await this.#find({ type: "task.describe", id }, id, task);
   }
 
   async #cancel(): Promise<void> {
-    const [id, task] = this.#any(["mail"]) ?? [];
+    const [id, task] = this.#any(SERVED) ?? [];
     if (id !== undefined && task !== undefined) await this.#find({ type: "task.cancel", id, reason: "" }, id, task);
   }
 
@@ -184,8 +230,24 @@ export class BacklogRun {
     const { id, token } = notice.assignment;
     this.#note(`${id} starts`);
     this.#checkStart(id);
-    const complete = (): void => void this.#roots.send({ type: "task.complete", token });
-    this.#clock.setTimeout(complete, this.#random() * (this.#table.isCalm ? 5 : 150));
+    this.#running += 1;
+    this.#clock.setTimeout(() => void this.#settle(id, token), this.#random() * (this.#table.isCalm ? 5 : 150));
+  }
+
+  /** Some tasks with a limit are given back, as at a stop. */
+  async #settle(id: string, token: number): Promise<void> {
+    const task = this.#accepted.get(id);
+    const isReleased = task?.creation.wish.limit !== undefined && this.#random() < 0.15;
+    const request: TaskRequest = isReleased
+      ? { type: "task.release", token, isDeclined: false }
+      : { type: "task.complete", token };
+    await this.#roots.send(request, (outcome) => {
+      this.#running -= 1;
+      this.#idleSinceMs = this.#clock.now();
+      if (!isReleased || answerIn(outcome)?.type !== "claim.noted") return;
+      this.#note(`${id} is released`);
+      task.starts -= 1;
+    });
   }
 
   #checkStart(id: string): void {
@@ -193,10 +255,20 @@ export class BacklogRun {
     if (task === undefined) return this.breaks(`${id} starts, but was never accepted`);
     if (task.fate === "cancelled") this.breaks(`${id} starts after it was cancelled`);
     if (this.#clock.now() < task.dueMs) this.breaks(`${id} starts before it is due`);
-    const waits = ({ lane, starts, fate }: Accepted): boolean => lane === task.lane && starts === 0 && fate === "runs";
+    const waits = (each: Accepted): boolean => each.lane === task.lane && isWaiting(each);
     if (++task.starts > 1) return this.breaks(`${id} starts twice`);
     const all = [...this.#accepted.values()];
     if (task.lane !== null && all.slice(0, all.indexOf(task)).some(waits)) this.breaks(`${id} overtakes its lane`);
+    const passed = all.find((each) => isWaiting(each) && comesBefore(each.creation, task.creation));
+    if (passed !== undefined) this.breaks(`${id} overtakes an earlier task of its limit`);
+  }
+
+  #checkIdle(): void {
+    const sinceMs = this.#clock.now() - IDLE_MAX_MS;
+    if (this.#running > 0 || this.#idleSinceMs > sinceMs) return;
+    for (const [id, task] of this.#accepted)
+      if (SERVED.includes(task.type) && isWaiting(task) && task.dueMs < sinceMs && isDueKnown(task))
+        return this.breaks(`${id} is due, and its worker is idle`);
   }
 
   async #register(worker: string, types: readonly TaskType[]): Promise<void> {
@@ -211,13 +283,24 @@ export class BacklogRun {
   }
 
   async #until(fault: string, holds: () => boolean): Promise<void> {
-    for (const endMs = this.#clock.now() + REST_MS; !holds(); await sleep(this.#clock, 100))
+    for (const endMs = this.#clock.now() + REST_MS; !holds(); await sleep(this.#clock, 100)) {
       if (this.#clock.now() > endMs) return this.breaks(fault);
+      this.#checkIdle();
+    }
   }
 
   #note(what: string): void {
     this.journal.push(`${this.#clock.now().toFixed(0)} ${what}`);
   }
+}
+
+function isWaiting({ starts, fate }: Accepted): boolean {
+  return starts === 0 && fate === "runs";
+}
+
+/** A delay counts from the decision that creates the task, which faults may hold up. */
+function isDueKnown({ creation }: Accepted): boolean {
+  return creation.wish.delayMs === undefined;
 }
 
 function answerIn<Type extends TaskAnswer["type"]>(outcome: Outcome): Extract<TaskAnswer, { type: Type }> | undefined {

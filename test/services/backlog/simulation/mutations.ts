@@ -57,6 +57,27 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     replace: "",
   },
   {
+    name: "overtakes-inbox",
+    bug: "a task with a limit of 1 is created before the committed rows of the inbox",
+    file: FEEDER,
+    find: "return first.followsInbox ?",
+    replace: "return false ?",
+  },
+  {
+    name: "overtakes-other-lane",
+    bug: "a task passes its limit of 1 although another type has an earlier row",
+    file: "machines/tasks/predecessors.ts",
+    find: "return stall === null ?",
+    replace: "return true ?",
+  },
+  {
+    name: "reminders-fill-window",
+    bug: "delayed tasks that never leave the root keep due ones out",
+    file: "machines/tasks/backlog/window.ts",
+    find: "if (isRootBound(row[1])) return;",
+    replace: "",
+  },
+  {
     name: "sweep-skips-backlog",
     bug: "a bulk cancellation ends with the first page of the backlog",
     file: "machines/tasks/backlog/client-requests.ts",

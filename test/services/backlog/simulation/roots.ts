@@ -37,7 +37,7 @@ interface Root {
 
 const LIMITS = { windowSize: 2, windowBytes: 1_000, keysMax: 3 };
 /** Ended tasks are forgotten at once, so that their ids hide no second admission. */
-const TASKS = { endedMax: 1, trailMax: 0 };
+const TASKS = { endedMax: 1, trailMax: 0, tasksMax: 48 };
 const NO_BYTES = new Uint8Array();
 
 const ignore = (): void => {};

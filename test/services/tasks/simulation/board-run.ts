@@ -13,6 +13,7 @@ import { Harm, type Place } from "../../simulation/harm.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 import { BoardUsers } from "./board-users.js";
 import { ENDED_MAX } from "./flow-users.js";
+import { AGEING_MS } from "./orders.js";
 import { wrongClock } from "./wrong-clock.js";
 
 interface Size {
@@ -45,7 +46,7 @@ export class BoardRun implements Stage {
   readonly #size: Size;
   readonly #clock = new SimulatedClock();
   readonly #truth = new Truth(this);
-  readonly #candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks: { endedMax: ENDED_MAX } });
+  readonly #candidates: Candidates;
   readonly #network: SimulatedNetwork;
   readonly #server: SimulatedServer;
   readonly #users: BoardUsers;
@@ -60,7 +61,10 @@ export class BoardRun implements Stage {
     this.random = seededRandom(2 * seed);
     this.#network = new SimulatedNetwork({ clock: this.#clock, random: seededRandom(2 * seed + 1) });
     this.#server = new SimulatedServer(this.#clock, this.random, this.#truth);
-    this.#users = new BoardUsers(this);
+    const hasOrders = seed % 3 === 0;
+    const tasks = { endedMax: ENDED_MAX, ...(hasOrders && { ageingMs: AGEING_MS }) };
+    this.#candidates = new Candidates(this, this.#truth, { leaseMs: 2_000, tasks });
+    this.#users = new BoardUsers(this, { hasOrders });
   }
 
   get nowMs(): number {

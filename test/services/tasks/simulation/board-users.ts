@@ -4,6 +4,7 @@ import { tasks, type TaskWorker, type TrailEntry } from "../../../../src/service
 import type { Leaf, Stage } from "../../simulation/stage.js";
 import { claimsDuringPauses, FlowUsers } from "./flow-users.js";
 import { Jobs } from "./jobs.js";
+import { Orders, overtakenEntries, starvedTasks } from "./orders.js";
 import { Races } from "./races.js";
 import { exceededLimits, skippedTurns, Tenants } from "./tenants.js";
 
@@ -21,15 +22,17 @@ export class BoardUsers {
   readonly #races: Races;
   readonly #flow: FlowUsers;
   readonly #tenants: Tenants;
+  readonly #orders: Orders | null;
   /** Numbers of the entries that have reached the sink; null in a run without one. */
   readonly #witnessed: Set<number> | null;
 
-  constructor(stage: Stage) {
+  constructor(stage: Stage, { hasOrders }: { readonly hasOrders: boolean }) {
     this.#stage = stage;
     this.#jobs = new Jobs(stage);
     this.#races = new Races(stage);
     this.#flow = new FlowUsers(stage);
     this.#tenants = new Tenants(stage);
+    this.#orders = hasOrders ? new Orders(stage) : null;
     this.#witnessed = stage.random() < 0.25 ? new Set() : null;
   }
 
@@ -44,6 +47,7 @@ export class BoardUsers {
     void this.#try(board.work({}, { types: ["pulled"] }).then((worker) => this.#pull(worker)));
     void this.#try(this.#flow.work(leaf));
     void this.#try(this.#tenants.work(leaf));
+    if (this.#orders !== null) void this.#try(this.#orders.work(leaf));
     const sink = async (entries: readonly TrailEntry[]): Promise<void> => {
       await leaf.pause(700);
       for (const { number } of entries) this.#witnessed?.add(number);
@@ -62,6 +66,7 @@ export class BoardUsers {
         this.#flow.act(leaf),
         this.#tenants.act(leaf),
         ...pulled,
+        ...(this.#orders === null ? [] : [this.#orders.act(leaf)]),
       ];
       await Promise.all(acts.map((act) => this.#try(act)));
       await leaf.pause(random() * 3_000);
@@ -88,7 +93,7 @@ export class BoardUsers {
     await this.#flow.settle(leaf);
     const stats = await board.stats();
     const isIdle = stats.used === 0 && stats.tasks.running + stats.tasks.delayed === 0;
-    if (!isIdle || stats.workers !== leaves * WORKERS_OF_LEAF)
+    if (!isIdle || stats.workers !== leaves * (WORKERS_OF_LEAF + Number(this.#orders !== null)))
       return [`the board does not come to rest: ${JSON.stringify(stats)}`];
     const [waiting, jobs, flow, tenants, trail] = await Promise.all([
       board.list({ state: "waiting" }),
@@ -130,6 +135,8 @@ export class BoardUsers {
       ...this.#flow.claimsAfterSuccessors(entries),
       ...skippedTurns(entries),
       ...exceededLimits(entries),
+      ...overtakenEntries(entries),
+      ...starvedTasks(entries),
     ];
   }
 }
