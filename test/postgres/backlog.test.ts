@@ -120,6 +120,41 @@ it("keeps the order of a transaction's tasks when a call names a later one", asy
   expect(starts).toEqual([0, 1, 2, 3]);
 });
 
+it("keeps a key's order across types, due times and a commit of several batches", async () => {
+  await using app = await start({ parts: { backlog: { windowSize: 20 } } });
+  const limit = { key: "account", max: 1 };
+  const dated = await createMany(app, { type: "post", limit, runAt: Date.now() + 50 }, 30);
+  await eventually(async () => expect((await app.tasks.stats()).tasks.delayed).toBe(0));
+  const transaction = await begin();
+  await createMany(app, { type: "import", transaction }, 500);
+  const committed = await createMany(app, { type: "adjust", limit, transaction }, 2);
+  await transaction.query("commit");
+  const created = [...dated, ...committed, await app.tasks.create({ type: "close", limit })];
+  const starts: string[] = [];
+  const record = ({ id }: RunningTask): unknown => starts.push(id);
+  await app.tasks.work({ post: record, adjust: record, close: record });
+  await resultsOf(created);
+  expect(starts).toEqual(created.map(({ id }) => id));
+});
+
+it("runs a due task although replaceable tasks for tomorrow have filled tasksMax", async () => {
+  await using app = await start({ tasks: { mail: echo }, parts: { services: { tasks: { tasksMax: 20 } } } });
+  await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 20);
+  expect(await resultsOf(await createMany(app, { type: "mail" }, 3))).toEqual([0, 1, 2]);
+});
+
+it("names tasksMax while retries keep a type's due tasks in the backlog", async () => {
+  const { logger, warnings } = recorder();
+  await using app = await start({ logger, parts: { services: { tasks: { tasksMax: 16 } } } });
+  const failing = await createMany(app, { type: "mail", retry: { initialDelayMs: 3_600_000 } }, 12);
+  await app.tasks.work({ mail: () => Promise.reject(new Error("the partner is down")) });
+  await eventually(async () => {
+    expect((await app.tasks.explain(failing[11]?.id ?? "")).explanation).toMatch(/wait for a retry.*tasksMax \(16\)/);
+    expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("tasksMax keeps") }]);
+    expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "tasksMax" }));
+  });
+});
+
 it("runs a type's tasks while tasks that cannot start have all of its keysMax", async () => {
   await using app = await start();
   const rateLimit = (index: number) => ({ key: `k${index % 8}`, max: 1, perMs: 3_600_000 });
@@ -132,7 +167,8 @@ it("runs a type's tasks while tasks that cannot start have all of its keysMax", 
 });
 
 it("runs further keys while limited keys have all of keysMax, and reports one that holds up later keys", async () => {
-  await using app = await start({ tasks: { mail: echo } });
+  const { logger, warnings } = recorder();
+  await using app = await start({ logger, tasks: { mail: echo } });
   const limited = (key: string) => createMany(app, { type: "mail", rateLimit: { key, max: 1, perMs: 3_600_000 } }, 6);
   for (const key of ["k0", "k1", "k2", "k3"]) await limited(key);
   const free = await createMany(app, (index) => ({ type: "mail", fairKey: `f${index % 3}` }));
@@ -142,6 +178,7 @@ it("runs further keys while limited keys have all of keysMax, and reports one th
   await eventually(async () => {
     expect((await app.tasks.explain(later.id)).explanation).toMatch(/keysMax.*waits for the limit k4/);
     expect(await checkTaskLimits(app.node)).toMatchObject([{ found: expect.stringContaining("beyond keysMax") }]);
+    expect(warnings).toContainEqual(expect.objectContaining({ event: "tasks.heldUp", bound: "keysMax" }));
   });
   for (const { id } of beyond.slice(3)) await app.tasks.cancel(id);
   expect(await later.result).toBe("later");

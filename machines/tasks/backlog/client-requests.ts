@@ -31,7 +31,15 @@ const SWEEP_ROWS_MAX = 400;
 export function lookupOf(board: Board, request: TaskRequest, lease: string): Lookup | null {
   const requests = request.type === "batch" ? request.requests.map(fullRequest) : [request];
   const followsInbox = requests.some(joinsSequence);
-  const lookup: Lookup = { ids: [], keys: [], pages: new Map(), list: null, heads: [], needsInbox: false, followsInbox };
+  const lookup: Lookup = {
+    ids: [],
+    keys: [],
+    pages: new Map(),
+    list: null,
+    heads: [],
+    needsInbox: false,
+    followsInbox,
+  };
   const ownIds = `${Number(lease).toString(36)}.`;
   for (const each of requests) addNeeds(board, each, ownIds, lookup);
   const mustWait = followsInbox || (isOutboxFull(board) && requests.some(isCreation));
