@@ -80,9 +80,9 @@ export function positionOfRow({ number, task }: StoredRow): Position | undefined
 
 /** Call it when a row joins a due lane or an overflow. Returns what the lane has to store. */
 export function addToLane(board: Board, lane: LaneOrder, [, terms]: TaskRow): Partial<LaneOrder> {
-  const sequence = terms?.position === undefined ? null : sequenceOf(terms);
-  if (sequence === null) return {};
-  const position = lane.position ?? (lane.count === 0 ? (terms?.position as Position) : [lane.sinceMs, 0]);
+  if (terms?.position === undefined) return {};
+  const sequence = sequenceOf(terms) as string;
+  const position = lane.position ?? (lane.count === 0 ? terms.position : [lane.sinceMs, 0]);
   if (lane.sort === "overflow") {
     countOverflow(board, sequence, lane.number, 1);
     return { position };

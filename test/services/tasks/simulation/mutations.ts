@@ -284,6 +284,20 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     find: "mayDeadlock(board, [gate, held]);",
     replace: "false;",
   },
+  {
+    name: "limit-ignores-order",
+    bug: "tasks pass a limit of 1 in the order in which they reach its line",
+    file: "machines/tasks/predecessors.ts",
+    find: "if (row[1]?.position === undefined) return null;",
+    replace: "if (row.length > 0) return null;",
+  },
+  {
+    name: "aged-tasks-starve-urgent",
+    bug: "all tasks that have aged past a higher priority go before it",
+    file: "machines/tasks/urgency.ts",
+    find: "if (board.overtaken.get(rival.task) !== undefined) return rival;",
+    replace: "",
+  },
 ];
 
 export const BOARD_MUTATIONS: readonly Mutation[] = BUGS.map(({ name, bug, ...edit }) => ({
