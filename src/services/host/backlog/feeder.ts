@@ -5,6 +5,7 @@
  * BKF1. A row is read and decided on without a flush in between, so it is still in the table or has a receipt. One
  *       serial queue orders the reads and the flushes.
  * BKF2. The inbox is always read from its start, because transactions commit out of the order of their rows.
+ * BKF3. Clients' requests enter that queue one at a time, so that a crowd of them cannot keep due tasks in the table.
  */
 import {
   type BacklogFacts,
@@ -56,6 +57,7 @@ export class Feeder {
   readonly #machine: MachineCalls;
   readonly #writer: TableWriter;
   readonly #serial = new SerialQueue();
+  readonly #requests = new SerialQueue();
   readonly #closed = new AbortController();
   /** Ends the wait for the next poll. */
   #idle: AbortController | null = null;
@@ -118,8 +120,11 @@ export class Feeder {
     const load = async (): Promise<readonly [Promise<Result>]> => [
       decideWith(await this.#load(first, lookUp).catch(unavailable)),
     ];
-    const inTurn = (): Promise<Result> => this.#serial.run(load).then(([deciding]) => deciding);
-    return first.followsInbox ? this.#drainInbox().then(inTurn, unavailable) : inTurn();
+    const inTurn = async (): Promise<readonly [Promise<Result>]> => {
+      if (first.followsInbox) await this.#drainInbox().catch(unavailable);
+      return await this.#serial.run(load);
+    };
+    return this.#requests.run(inTurn).then(([deciding]) => deciding); // BKF3
   }
 
   /** Each batch takes its own turn, so that a large import holds up no admission. */
@@ -133,7 +138,7 @@ export class Feeder {
 
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
-    await this.#serial.run(() => this.#load(first, lookUp));
+    await this.#requests.run(() => this.#serial.run(() => this.#load(first, lookUp)));
     const read = lookUp()?.list ?? null;
     return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
   }

@@ -1,0 +1,33 @@
+/** The feeder shares its table between the admission of tasks and the requests of clients. */
+import { expect, it } from "vitest";
+import type { TaskNotice } from "../../../machines/tasks/requests.js";
+import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
+import { Roots } from "./simulation/roots.js";
+import { SimulatedTable } from "./simulation/simulated-table.js";
+
+it("admits due tasks while a crowd of requests waits for the table", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  let starts = 0;
+  const told = (notice: TaskNotice): void => {
+    if (notice.type !== "task.assigned") return;
+    starts += 1;
+    void roots.send({ type: "task.complete", token: notice.assignment.token });
+  };
+  const roots: Roots = new Roots({ clock, random, table, told, breaks: expect.fail });
+  let startsBeforeLastAnswer: number | undefined;
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    for (let n = 0; n < 20; n++) await roots.send({ type: "task.create", task: { id: `t${n}`, type: "mail" } });
+    const reads = Array.from({ length: 500 }, (_, n) => roots.send({ type: "task.describe", id: `other-${n}` }));
+    const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 1, isPulling: false };
+    await roots.send({ type: "worker.register", ...worker });
+    await Promise.all(reads);
+    startsBeforeLastAnswer = starts;
+  };
+  void play();
+  await clock.runUntil(() => startsBeforeLastAnswer !== undefined, { withinMs: 60_000 });
+  expect(startsBeforeLastAnswer).toBe(20);
+});
