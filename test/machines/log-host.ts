@@ -67,8 +67,8 @@ export class LogHost<Request, Answer, Told> {
     return "answer" in decision ? decision.answer : decision.refusal.code;
   }
 
-  leave(lease: string): void {
-    this.#apply(this.#machine.left(this.tables, lease, this.facts));
+  leave(lease: string, facts: Partial<Facts> = {}): void {
+    this.#apply(this.#machine.left(this.tables, lease, { ...this.facts, ...facts }));
     this.#told.delete(lease);
   }
 

@@ -16,6 +16,7 @@ import type { Timer } from "../../time/clock.js";
 import { whenAborted } from "../../async/abort.js";
 import { type Deadline, deadlineOf, withDeadline } from "../../async/deadline.js";
 import type { HostWaitOptions } from "../client/client.js";
+import { logInterruption } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, FailTaskOptions, RunningTask } from "./claimed-task.js";
 import type { Replay } from "./local-attempts.js";
@@ -292,6 +293,8 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
       await claim.complete(result);
     } catch (error) {
       if (!claim.isOpen) return this.#keepIfLost(claim, error, () => result);
+      if (claim.isAborted && codeOf(claim.signal.reason) === "LEASE_LOST")
+        logInterruption(this.#crew.board.node, assignment, error);
       // An attempt that ends with its node has not failed.
       if (claim.isAborted) return await claim.giveBack();
       await this.#fail(claim, error, how);
@@ -302,7 +305,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     try {
       await claim.fail(thrown, how);
     } catch (error) {
-      this.#keepIfLost(claim, error, () => Promise.reject(thrown as Error));
+      this.#keepIfLost(claim, error, () => Promise.reject(thrown));
       throw error;
     }
   }

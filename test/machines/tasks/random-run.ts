@@ -61,6 +61,7 @@ export const happening = fc.oneof(
   { weight: 1, arbitrary: fc.record({ what: fc.constant("update" as const), worker, capabilities }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("unregister" as const), worker }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("leave" as const), worker }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constant("outage" as const), worker, which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("doubt" as const, "doubted" as const), worker }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("cancel" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("redrive" as const, "resolve" as const), which }) },
@@ -119,6 +120,8 @@ export class RandomRun {
         return board.pass(happened.ms);
       case "leave":
         return board.leave(clientOf(happened.worker));
+      case "outage":
+        return this.#outage(clientOf(happened.worker), happened.which);
       case "doubt":
         return board.doubt(clientOf(happened.worker));
       case "cancel":
@@ -150,6 +153,30 @@ export class RandomRun {
         const { what, ...rest } = happened;
         return void board.ask(clientOf(happened.worker), { type: `worker.${what}`, ...rest } as never);
       }
+    }
+  }
+
+  /** The client replaces its lease twice, so that it has its name again. Some of its handlers go on (TK16). */
+  #outage(client: string, place: number): void {
+    const { board } = this;
+    const before = board.stands;
+    const workers = board.workers.filter((each) => each.worker.lease === client);
+    const tokens = board.claims
+      .filter(({ lease, token }) => lease === client && (token + place) % 3 > 0)
+      .map(({ token }) => token);
+    for (const [lease, next] of [
+      [client, "between"],
+      ["between", client],
+    ] as const) {
+      board.leave(lease, { isLeaseReplaced: true });
+      same(board.ask(next, { type: "task.resume", leases: [lease], tokens }), { type: "task.resumed", tokens });
+      board.pass(0);
+      judge(board);
+    }
+    for (const each of workers) board.register(each.id, each.worker);
+    for (const [id, { interruptions }] of before) {
+      const count = board.view.has(id) ? board.view.stand(id).interruptions : 0;
+      same(count >= 0 && count <= interruptions, true);
     }
   }
 

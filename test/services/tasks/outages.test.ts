@@ -71,7 +71,7 @@ test("a task stays with its handler through outages of the root, and keeps its p
 });
 
 test("a handler that throws after its lease has ended uses no attempt, and counts no crash", async () => {
-  const { shop, started, stall, explain, create } = await setUp();
+  const { shop, warnings, started, stall, explain, create } = await setUp();
   await create({ retry: { maxAttempts: 1 } });
   const first = await started(1);
   await stall(shop, () => first.end(fail));
@@ -80,6 +80,7 @@ test("a handler that throws after its lease has ended uses no attempt, and count
   second.end(fail);
   await started(3);
   expect(await explain()).toMatchObject({ state: "running", attempts: 0, interruptions: 0 });
+  expect(warnings).toContainEqual(expect.objectContaining({ event: "task.interrupted", task: "x" }));
 });
 
 test("a worker that is closing keeps its task through an outage", async () => {
