@@ -1,5 +1,5 @@
 /** Tasks under a limit of 1, and urgent tasks behind old ones, and what the root's own record must show of their order. */
-import { type TaskOptions, tasks, type TrailEntry } from "../../../../src/services.js";
+import { type RunningTask, type TaskOptions, tasks, type TrailEntry } from "../../../../src/services.js";
 import { type Leaf, pick, type Stage } from "../../simulation/stage.js";
 
 /** The root's `ageingMs` in the runs with these tasks. */
@@ -20,7 +20,11 @@ export class Orders {
 
   work(leaf: Leaf): Promise<unknown> {
     const handler = (): Promise<void> => leaf.pause(this.#stage.random() * 200);
-    return tasks(leaf.node).work({ debit: handler, credit: handler, campaign: handler, urgent: handler }, { slots: 1 });
+    const credit = async ({ attempt }: RunningTask): Promise<void> => {
+      await handler();
+      if (attempt === 1) throw new Error("conflict");
+    };
+    return tasks(leaf.node).work({ debit: handler, credit, campaign: handler, urgent: handler }, { slots: 1 });
   }
 
   async act(leaf: Leaf): Promise<void> {
@@ -40,7 +44,7 @@ export class Orders {
 
   #entry(key: string): TaskOptions {
     const type = pick(this.#stage.random, "debit", "credit");
-    return { type, id: `entry ${key} ${++this.#created}`, limit: { key, max: 1 } };
+    return { type, id: `entry ${key} ${++this.#created}`, limit: { key, max: 1 }, retry: { initialDelayMs: 0 } };
   }
 }
 
