@@ -3,6 +3,8 @@ import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { postgresActors } from "../../src/actors.js";
 import { type App, startApp } from "../../src/app.js";
+import { postgresBacklog } from "../../src/postgres.js";
+import { partsOf } from "../../src/services/host/backlog/table.js";
 import { recorder } from "../app/shop.js";
 import { findPostgres, type Postgres, startPostgres } from "../support/postgres.js";
 import { approval, salesUpTo, sold, startTills, till } from "./till.js";
@@ -164,6 +166,16 @@ describe("signal", () => {
     await transaction.query("commit");
     await expect.poll(() => warnings.at(-1)).toMatchObject({ event: "workflows.signalDropped", runId: id });
     expect(await count("workflow_signals")).toBe(0);
+  });
+});
+
+describe("the id or key of a task", () => {
+  it("names the inbox's first row, wherever the table has stored it", async () => {
+    await using backlog = postgresBacklog({ pool, schema: "repeated" });
+    await backlog.migrate();
+    await pool.query(`insert into repeated.task_inbox (number, id, key, task) overriding system value
+      values (2, 'id', 'key', ''), (1, 'id', 'key', '')`);
+    expect(await partsOf(backlog).table.find(["id"], ["key"])).toMatchObject([{ number: 1 }]);
   });
 });
 

@@ -36,7 +36,7 @@ function nameOf(sort: LaneSort, type: string, terms: TaskRow[1]): string {
   return `${sort} ${sort === "due" ? laneOf(type, terms) : groupOf(type, terms)}`;
 }
 
-export function hasLanes(board: Board): boolean {
+function hasLanes(board: Board): boolean {
   return board.size(LANES) > 0;
 }
 

@@ -102,10 +102,11 @@ export class PostgresTable implements BacklogTable {
     return status as TableStatus;
   }
 
+  /** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
   find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
     const first = (columns: string, table: string, column: string, values: string): string =>
       `select found.* from unnest(${values}::bytea[]) wanted,
-         lateral (select ${columns} from ${this.#s}.${table} ${column} = wanted limit 1) found`;
+         lateral (select ${columns} from ${this.#s}.${table} ${column} = wanted order by number + 0 limit 1) found`;
     const inbox = `task_inbox where ${IS_READABLE} and`;
     return this.#read(
       `select ${ROW} from (
