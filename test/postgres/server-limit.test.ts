@@ -36,6 +36,9 @@ function poolOf(connectionString: string): Pool {
 it.for(["a URL", "a pool"])("a burst takes turns on the connections of a replica with %s", async (kind) => {
   const url = await limitedTo(5);
   await using app = await startShop({ storage: kind === "a URL" ? url : poolOf(url) });
+  // Writes share statements, whereas each of these reads takes a connection.
+  const lists = await Promise.all(Array.from({ length: 40 }, () => app.workflows.list()));
+  expect(lists.flat()).toEqual([]);
   const runs = await Promise.all(Array.from({ length: 40 }, () => app.workflows.of(welcome).run({ name: "Ada" })));
   expect(runs.map(({ output }) => output)).toEqual(runs.map(() => ({ text: "hello Ada" })));
 });
