@@ -8,7 +8,7 @@ import { toText } from "./report.js";
 import { runAppChaos } from "./run.js";
 
 /** The promises that the library does not keep yet. */
-const KNOWN_TO_FAIL = [2, 3, 4, 5, 6, 7, 8, 9];
+const KNOWN_TO_FAIL = [3, 4, 6, 7, 8];
 
 it("keeps the application's promises under faults and an operator", async () => {
   const plan = { seed: 7, pace: "fast", storage: "postgres" } as const;
