@@ -206,7 +206,7 @@ export class Fleet implements Disposable {
   }
 }
 
-export function nextMessage<Message>(child: ChildProcess, role: string): Promise<Message> {
+function nextMessage<Message>(child: ChildProcess, role: string): Promise<Message> {
   return new Promise((resolve, reject) => {
     const gone = (): void => reject(new Error(`a ${role} ended without an answer`));
     if (child.connected) child.once("message", (message) => resolve(message as Message)).once("close", gone);

@@ -1,4 +1,5 @@
 /** What the task queue does with any window. With a window of 2, nearly every task here is in the backlog. */
+import type { InTransaction } from "../../../src/services/tasks/task-api.js";
 import { expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
 import { actorKind, type App, type AppOptions, fromTask, operation, task } from "../../../src/app.js";
@@ -19,7 +20,7 @@ const never = ({ signal }: RunningTask): Promise<void> =>
 /** Creates tasks with the inputs 0, 1, …. */
 export function createMany(
   { tasks }: App,
-  options: TaskOptions | ((index: number) => TaskOptions),
+  options: (TaskOptions & InTransaction) | ((index: number) => TaskOptions),
   count = MANY,
 ): Promise<Task[]> {
   const optionsOf = typeof options === "function" ? options : () => options;

@@ -16,7 +16,7 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
     starts += 1;
     void roots.send({ type: "task.complete", token: notice.assignment.token });
   };
-  const roots: Roots = new Roots({ clock, random, table, told, breaks: expect.fail });
+  const roots: Roots = new Roots({ clock, random, table, told, breaks: (what) => expect.fail(what) });
   let startsBeforeLastAnswer: number | undefined;
   const play = async (): Promise<void> => {
     await roots.begin();

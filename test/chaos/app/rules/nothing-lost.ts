@@ -55,7 +55,7 @@ function hasEnded({ executions, isCancelled, timeoutMs }: Task): boolean {
   return isCancelled || executions.some(({ end }) => end?.outcome === "returned" || timeoutMs !== undefined);
 }
 
-export function isForTomorrow({ dueMs = 0, creating }: Task): boolean {
+function isForTomorrow({ dueMs = 0, creating }: Task): boolean {
   return dueMs > creating.atMs + 3_600_000;
 }
 
