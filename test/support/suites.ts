@@ -3,22 +3,24 @@
 /** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
   "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
+  "test/{actors/{cluster/bulk,shard/overload},app/failover,observe/services,testing/test-actor}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
   "test/dashboard/{inspector,machines,nodes,services}.test.ts",
   "test/{log/simulation/simulation,machine-node/rejected-events}.test.ts",
   "test/machines/{coordination-paths,supervisor-properties,{conflicts,tasks}/properties}.test.ts",
-  "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,generated-paths,half-open}.test.ts",
+  "test/nats/{actor-state,actors,backup,chaos,cluster,deploys,direct-permissions,fuzz,generated-paths,half-open}.test.ts",
   "test/nats/{jet-stream-*,outage,overload,permissions,processes/*,raft-log,raft-recovery,schedules}.test.ts",
   "test/nats/{server-errors,services,versions,watch,workflow-features,workstream*}.test.ts",
   "test/node/{detection,generated-paths,unacknowledged}.test.ts",
   "test/package/{docstrings,required-programs,site}.test.ts",
-  "test/postgres/{actor-state,log,moves,server-limit,settings,transport,workflows}.test.ts",
+  "test/postgres/{actor-state,going-back,log,moves,server-limit,settings,transport,workflows}.test.ts",
   "test/{actors,pools,raft,services,services/tasks,workflows}/simulation/simulation.test.ts",
-  "test/services/{faults,schedules/schedules,store-watch,tasks/{flow-control,late-result}}.test.ts",
+  "test/services/{faults,schedules/schedules,store-watch,tasks/{flow-control,late-result,workers}}.test.ts",
   "test/simulation/{clients/simulation,determinism,rollouts,routes/{capacity,simulation}}.test.ts",
-  "test/supervision/{scale,separate-{children,exits,load-errors,processes}}.test.ts",
-  "test/{protocol/payload,workflows/{features/saga-simulation,store},workstreams/merge-recovery}.test.ts",
+  "test/supervision/{random-lives,scale,separate-{children,exits,load-errors,processes}}.test.ts",
+  "test/{protocol/payload,workflows/{features/saga-simulation,places,store}}.test.ts",
+  "test/workstreams/{fidelity,merge-recovery,stuck}.test.ts",
 ];
 
 /** Long seeded runs. `npm test` runs them with `FEW_SEEDS`, and `npm run test:slow` with all their seeds. */
