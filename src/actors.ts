@@ -49,6 +49,7 @@ export type {
   ActorDeadLetter,
   ActorExplanation,
   ActorHandoff,
+  HandoffStatus,
   ActorPause,
   ActorRetry,
   ActorView,

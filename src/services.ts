@@ -69,14 +69,20 @@ export type {
   TaskDefaults,
   TaskDefinition,
 } from "./services/tasks/task-definition.js";
-export type { CancelTaskOptions, TaskActionOptions, TaskDetails } from "./services/tasks/task-api.js";
+export type { CancelTaskOptions, RedriveOptions, TaskActionOptions, TaskDetails } from "./services/tasks/task-api.js";
 export type { TaskRateLimit, TaskRetry } from "./services/tasks/task-policies.js";
 export type { StoredError } from "../machines/state/stored-error.js";
 export type { ClaimedTask, FailTaskOptions, RunningTask } from "./services/tasks/claimed-task.js";
 export type { TypedEntry, TypedStore, TypedVersion } from "./services/store/typed-store.js";
 export type { Blocker, BlockerOptions, OpenBlocker, Severity } from "./services/tasks/task-blockers.js";
 export type { TaskOptions, WorkOptions } from "./services/tasks/task-options.js";
-export type { ListOptions, QueueListOptions, TaskListOptions, TaskSelection } from "./services/tasks/task-lists.js";
+export type {
+  ListOptions,
+  QueueListOptions,
+  RedriveResult,
+  TaskListOptions,
+  TaskSelection,
+} from "./services/tasks/task-lists.js";
 export type { TrailOptions } from "./services/tasks/task-trail.js";
 export type { NextTaskOptions, TaskHandler, TaskWorker } from "./services/tasks/task-worker.js";
 export type { Witness, WitnessOptions, WitnessSink } from "./services/tasks/task-witness.js";

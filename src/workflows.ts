@@ -43,7 +43,7 @@ export type { TriggerRule } from "../machines/workflows/trigger-rules.js";
 export type { RunExplanation, StepExplanation, StepState, WorkflowState } from "../machines/workflows/views.js";
 export type { FirstSignal } from "../machines/workflows/waits.js";
 export type { Workflows } from "./workflows/api.js";
-export type { ChangeOptions, RerunOptions, SendSignalOptions } from "./workflows/change-options.js";
+export type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./workflows/change-options.js";
 export type {
   DeclaredWorkflow,
   Payload,

@@ -8,6 +8,8 @@ import type { Board } from "./board.js";
 import { successorOf } from "./coalescing.js";
 import { cancelTask, redriveTask } from "./creation.js";
 import { matching } from "./filters.js";
+import { refuseGivenUp } from "./owners.js";
+import type { TaskRefusalCode } from "./refusals.js";
 import type { RequestOf, TaskOutcome } from "./requests.js";
 
 type Sweep = RequestOf<"task.sweep">;
@@ -27,7 +29,23 @@ export function sweep(board: Board, request: Sweep, startMs = board.logMs): Task
     }
     count += 1;
   }
-  return { type: "task.swept", count, rest: null };
+  const skipped = action === "redrive" ? countSkipped(board, request, untilMs) : {};
+  return { type: "task.swept", count, rest: null, ...(Object.keys(skipped).length > 0 && { skipped }) };
+}
+
+/** The tasks that a redrive has skipped still match its filter at the end. */
+function countSkipped(board: Board, { filter }: Sweep, untilMs: number): Record<string, number> {
+  const counts: Record<string, number> = {};
+  for (const id of matching(board, filter, false)) {
+    const code = board.stand(id).sinceMs <= untilMs ? whySkipped(board, id) : undefined;
+    if (code !== undefined) counts[code] = (counts[code] ?? 0) + 1;
+  }
+  return counts;
+}
+
+function whySkipped(board: Board, id: string): TaskRefusalCode | undefined {
+  if (successorOf(board, board.task(id)) !== undefined) return "REPLACED";
+  return (refuseDeadLetter(board, id) ?? refuseGivenUp(board, id))?.code;
 }
 
 export function countTargets(board: Board, request: Sweep, untilMs = board.logMs): number {
@@ -42,9 +60,7 @@ function* targets(board: Board, request: Sweep, untilMs: number): Iterable<strin
     const isTarget =
       action === "cancel"
         ? board.row(id)[4] <= untilMs && board.end(id) === undefined
-        : board.stand(id).sinceMs <= untilMs &&
-          successorOf(board, board.task(id)) === undefined &&
-          refuseDeadLetter(board, id) === null;
+        : board.stand(id).sinceMs <= untilMs && whySkipped(board, id) === undefined;
     if (isTarget) yield id;
   }
 }

@@ -18,6 +18,7 @@ import {
 import { endEarly, shortEnd } from "./ends.js";
 import { withdrawResult } from "./holds.js";
 import { findObstacle } from "./obstacles.js";
+import { refuseGivenUp } from "./owners.js";
 import { dequeue, findQueue, joinQueue, queueFor } from "./queues.js";
 import { notEnded, notWaiting, refuseMore, refuseNamedWorker, refuseTask, refuseValue, replaced } from "./refusals.js";
 import type { RequestOf, Signed, TaskOutcome, TaskWish } from "./requests.js";
@@ -227,7 +228,7 @@ export function pinTask(board: Board, id: string, worker: string | null): TaskOu
 }
 
 /** Queues an ended task again with all its attempts. A due time in the future stays. */
-export function redriveTask(board: Board, id: string): TaskOutcome {
+export function redriveTask(board: Board, id: string, isForced = false): TaskOutcome {
   const { state, round } = board.stand(id);
   const task = board.task(id);
   const refusal =
@@ -237,6 +238,8 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   if (refusal !== null) return { refusal };
   const successor = successorOf(board, task);
   if (successor !== undefined) return { refusal: replaced(id, successor) }; // TK11
+  const givenUp = refuseGivenUp(board, id);
+  if (givenUp !== null && !isForced) return { refusal: givenUp };
   const dueMs = retryDueMs(board, task);
   restore(board, id);
   withdrawResult(board, id);
@@ -250,7 +253,7 @@ export function redriveTask(board: Board, id: string): TaskOutcome {
   board.ends.delete(id);
   countUnfinished(board, task.type, 1);
   board.delete("progress", id);
-  board.note("task.redriven", id, null);
+  board.note("task.redriven", id, null, givenUp === null ? undefined : { message: "forced" });
   replacePredecessor(board, task);
   rememberLatest(board, task);
   if (dueMs > board.nowMs) wakeWhenDue(board, id, dueMs);

@@ -16,6 +16,13 @@ export interface TaskSummary {
   readonly sinceMs: number;
   /** Who runs it, or ran it last. */
   readonly worker: string | null;
+  /** The durable actor that started it with `fromTask`. */
+  readonly actor?: { readonly kind: string; readonly id: string };
+  /**
+   * Whether the actor or workflow step that started it still waits for it. If not, `redrive` needs `force`. Absent for
+   * any other task.
+   */
+  readonly isAwaited?: boolean;
 }
 
 export interface TaskDescription extends TaskSummary {
@@ -26,8 +33,8 @@ export interface TaskDescription extends TaskSummary {
   readonly createdMs: number;
   /** When a delayed task is due, in milliseconds since 1970; null in any other state. */
   readonly dueMs: number | null;
-  /** The durable actor that started it with `fromTask`. */
-  readonly actor?: { readonly kind: string; readonly id: string };
+  /** Present while it waits because its type is paused. */
+  readonly isPaused?: true;
   /** The node that created it, if known. */
   readonly by: string | null;
   readonly priority: number;

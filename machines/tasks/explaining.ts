@@ -15,6 +15,7 @@ import {
   linesAt,
 } from "./limit-lines.js";
 import { findObstacle } from "./obstacles.js";
+import { ownerOf } from "./owners.js";
 import { describePause } from "./pauses.js";
 import { permitsOf, queueFor } from "./queues.js";
 import { oldestWindowMs, throttledTable } from "./rate-limits.js";
@@ -23,8 +24,10 @@ import { isRate, limitsOf, type Stand, type Task } from "./rows.js";
 import { positionOf, sequenceOf } from "./sequences.js";
 import { describeTurns } from "./turns.js";
 
-export function summaryOf({ id, type }: Task, { state, sinceMs, worker }: Stand): TaskSummary {
-  return { id, type, state, sinceMs, worker };
+export function summaryOf(board: Board, id: string): TaskSummary {
+  const row = board.row(id);
+  const { state, sinceMs, worker } = board.stand(id);
+  return { id, type: row[0], state, sinceMs, worker, ...ownerOf(board, id, row) };
 }
 
 export function describeTask(board: Board, id: string): TaskDescription {
@@ -33,15 +36,15 @@ export function describeTask(board: Board, id: string): TaskDescription {
   const { attempts, interruptions } = stand;
   const known = { createdMs, by, priority, cost, needs, attempts, attemptsMax, interruptions };
   const progress = board.progress(id);
-  const actor = board.row(id)[1]?.actor;
+  const isPaused = board.isPaused(task.type) && stand.state !== "running" && board.end(id) === undefined;
   return {
-    ...summaryOf(task, stand),
+    ...summaryOf(board, id),
     explanation: explain(board, id),
     obstacle: stand.state === "waiting" ? (findObstacle(board, task)?.message ?? null) : null,
     ...known,
     dueMs: stand.state === "delayed" ? dueMsOf(board, task, stand) : null,
     ...(progress !== undefined && { progress }),
-    ...(actor !== undefined && { actor }),
+    ...(isPaused && { isPaused }),
     ...(task.fairKey !== null && { fairKey: task.fairKey }),
     ...(task.limits !== null && { limits: limitsOf(task) }),
     failures: board.failures(id),

@@ -73,14 +73,14 @@ export function endHeld(board: Board, { source, ends, confirmed = 0 }: RequestOf
   return { type: "handoff.taken", through };
 }
 
-/** A task that an operator has redriven since its result was read goes on. */
+/** A task that an operator has redriven since its result was read is cancelled too. */
 function release(board: Board, { task: id, isCancel }: HeldTaskEnd): void {
   withdrawResult(board, id);
   board.holds.delete(id);
   board.drop("kept", id);
   const stored = isCancel ? rowById(board, id) : undefined;
   if (stored !== undefined) pullToEnd(board, stored);
-  if (isCancel && board.has(id)) cancelTask(board, id, { reason: "its actor no longer waits for it" });
+  if (board.has(id)) cancelTask(board, id, { reason: "its actor no longer waits for it" });
 }
 
 export function watchHeld(board: Board, { source, isWatching }: RequestOf<"handoff.watch">): TaskOutcome {

@@ -10,7 +10,7 @@ import { PAGE_BYTES_MAX, type PageWish, type RequestOf, type TaskAnswer } from "
 
 export function listTasks(board: Board, request: RequestOf<"task.list" | "task.latest">): TaskAnswer {
   const ids = matching(board, request, request.type === "task.latest");
-  return { type: "task.listed", ...pageOf(ids, request, (id) => summaryOf(board.task(id), board.stand(id))) };
+  return { type: "task.listed", ...pageOf(ids, request, (id) => summaryOf(board, id)) };
 }
 
 export function listPaused(board: Board, request: PageWish): TaskAnswer {
@@ -88,7 +88,7 @@ export function listBlockers(board: Board, request: PageWish): TaskAnswer {
   const ids = keysOf(board, "blocks");
   const page = pageOf(ids, request, (id) => {
     const task = board.task(id);
-    return { ...summaryOf(task, board.stand(id)), explanation: explain(board, id), input: task.input };
+    return { ...summaryOf(board, id), explanation: explain(board, id), input: task.input };
   });
   return { type: "blocker.listed", ...page };
 }

@@ -23,6 +23,7 @@ export type TaskRefusalCode =
   | "NOT_WAITING"
   | "ROOT_TOO_OLD"
   | "REPLACED"
+  | "GIVEN_UP"
   | "UNREADABLE_TASK"
   | "NOT_ENDED";
 

@@ -261,7 +261,7 @@ export type TaskRequest =
     } & Signed)
   /** It is done, without a worker or whatever that does. */
   | { readonly type: "task.resolve"; readonly id: string; readonly result?: unknown }
-  | { readonly type: "task.redrive"; readonly id: string }
+  | { readonly type: "task.redrive"; readonly id: string; readonly force?: true }
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
   | { readonly type: "worker.block"; readonly worker: string; readonly task: TaskWish; readonly message: string }
@@ -410,7 +410,13 @@ export type TaskAnswer =
       readonly last: number;
       readonly hasMore: boolean;
     }
-  | { readonly type: "task.swept"; readonly count: number; readonly rest: SweepRest | null }
+  /** `skipped`, in the last answer to a redrive: how many matching tasks stay as they are, by the code of the rejection. */
+  | {
+      readonly type: "task.swept";
+      readonly count: number;
+      readonly rest: SweepRest | null;
+      readonly skipped?: Readonly<Record<string, number>>;
+    }
   | { readonly type: "type.switched"; readonly isChanged: boolean }
   | ({ readonly type: "type.listed" } & Page<PausedType>)
   | { readonly type: "task.limits"; readonly valueBytesMax: number }

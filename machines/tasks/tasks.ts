@@ -284,7 +284,7 @@ function ofTask(board: Board, request: OfTask): TaskOutcome {
     case "task.resolve":
       return resolveTask(board, request);
     case "task.redrive":
-      return redriveTask(board, id);
+      return redriveTask(board, id, request.force);
     default:
       return { refusal: ROOT_TOO_OLD };
   }

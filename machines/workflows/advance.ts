@@ -19,6 +19,7 @@ export const STEPS_MAX = 100_000;
 
 export function advance(run: Run): void {
   if (run.status !== "running" && run.status !== "cancelling") return;
+  if (run.hasPredecessor) return; // WGU2
   const { unreviewed } = run.steps;
   for (const step of unreviewed) review(run, step);
   unreviewed.length = 0;

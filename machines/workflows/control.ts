@@ -71,8 +71,9 @@ export function cancel(run: Run, options: CancelOptions): Refusal {
   const first = branch === undefined ? null : run.steps.byId.get(branch);
   if (first === undefined) return `it has no step ${branch}`;
   if (first !== null && first.undone !== null) return `step ${first.id} is an undo step; skip it with updateStep()`;
-  const hasStarted = run.status !== "pending";
+  const hasStarted = run.status !== "pending" && !run.hasPredecessor;
   if (first === null) run.turn("run.cancelled");
+  if (first === null && run.hasPredecessor) run.closeRecalls(({ isPredecessor }) => isPredecessor === true);
   for (const step of first === null ? run.steps.byId.values() : branchOf(first)) {
     const isCleanup =
       hasStarted && step.definition.runOnCancel === true && step !== first && (first === null || step.group !== first);
@@ -108,6 +109,12 @@ export function signal(run: Run, name: string, value: unknown, { step: id, by = 
   reviewMembers(run, step);
   run.note({ type: "step.signalled", step: step.id, by, reason });
   return null;
+}
+
+/** Whether `updateStep` of this step would let steps run that the step's failure has stopped. */
+export function reopensRun(run: Run, id: string): boolean {
+  const step = run.steps.byId.get(id);
+  return step?.undone === null && step.record.status === "failed";
 }
 
 export function updateStep(run: Run, id: string, update: StepUpdate): Refusal {

@@ -55,7 +55,7 @@ export interface RunSummary {
   readonly owner: string | null;
   /** From when on it needs an orchestrator: 0 for now, null for not until somebody acts on it. */
   readonly dueMs: number | null;
-  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `sleep`, `workflow`, `retryUndo`, `actor:<shard>`. */
+  /** What its steps wait for, 100 at most: `signal:<name>`, `executor:<type>`, `retry`, `sleep`, `workflow`, `retryUndo`, `actor:<shard>`, `earlierRun`, `undo:<key>`. */
   readonly waitsFor: readonly string[];
   /** Counts steps; the total grows when a mapped step gets its elements. */
   readonly progress: { readonly ended: number; readonly total: number };
@@ -80,6 +80,8 @@ export interface RunSummary {
   readonly actor?: { readonly kind: string; readonly id: string };
   /** Present until that actor has applied the result, or no longer waits for it. */
   readonly hold?: RunHold;
+  /** Whether that actor still waits for it. If not, `rerun` needs `force`. */
+  readonly isAwaited?: boolean;
 }
 
 /** A step to which nothing has happened has none. */
@@ -145,6 +147,8 @@ export interface Recall {
   readonly token: number;
   /** The child workflow may have steps to undo, so the recall stays open until the child has ended. */
   readonly isAwaited?: true;
+  /** It stands for the run's predecessors, and names no step. Earlier releases find no such child, and close it. */
+  readonly isPredecessor?: true;
 }
 
 /** Who changes a run, and why. Both are recorded in the run's history. */

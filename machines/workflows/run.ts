@@ -7,6 +7,7 @@
  *      begins its own undo nor ends.
  */
 import { FORMAT, HELD_FORMAT, sealPlan, unsealPlan, withFormat } from "./format.js";
+import { hasCompensation, undoMarkOf } from "./given-up.js";
 import { hasEnded, type RunEvent, type RunStatus, runTable, type StepEvent, stepTable } from "./lifecycles.js";
 import {
   HELD_PREFIX,
@@ -94,6 +95,16 @@ export class Run {
     // While it is cancelling, only clean-up and undo steps are left to start.
     const isActive = this.status === "running" || this.status === "cancelling";
     return isActive && this.steps.running < this.plan.maxParallel ? this.steps.nextReady : undefined;
+  }
+
+  /** Whether its steps wait for the undo of an earlier run of its actor. */
+  get hasPredecessor(): boolean {
+    return this.recalls[0]?.isPredecessor === true;
+  }
+
+  /** Keeps the steps of a pending run from starting until this recall is closed. */
+  awaitPredecessor(): void {
+    this.recalls.unshift({ kind: "workflow", step: "", token: 0, isPredecessor: true });
   }
 
   /** From when on it needs an orchestrator. */
@@ -198,6 +209,8 @@ export class Run {
     const { format, definition } = this.plan;
     const waitsFor = waits.size === 0 ? [] : [...waits.keys()].toSorted().slice(0, WAITS_MAX);
     if (undo === "failed") waitsFor.push("retryUndo");
+    if (this.hasPredecessor) waitsFor.push("earlierRun");
+    if (this.#isPredecessor) waitsFor.push(undoMarkOf(this.summary));
     const isHeld = hold !== undefined && hasEnded(this);
     if (isHeld) waitsFor.push(HELD_PREFIX + hold.holder);
     const dueMs = this.dueMs ?? (isHeld ? HELD_DUE_MS : null);
@@ -227,6 +240,13 @@ export class Run {
       ...(actor !== undefined && { actor }),
       ...(hold !== undefined && { hold }),
     };
+  }
+
+  get #isPredecessor(): boolean {
+    if (this.summary.actor === undefined || this.hold !== undefined) return false;
+    const { undoStatus } = this.steps;
+    if (undoStatus === "running" || undoStatus === "failed") return true;
+    return this.status === "cancelling" && hasCompensation(this.plan.definition);
   }
 
   /** Older releases do not keep the start time; for their runs it is the creation time. */

@@ -1,6 +1,7 @@
 /** A run as users see it, and why it does not go on. */
 import { failuresOf, verdictOn } from "./advance.js";
 import { failurePolicyOf, signalsOf, type WorkflowDefinition } from "./definition.js";
+import { withAwaited } from "./given-up.js";
 import { hasEnded, type RunStatus, type StepStatus } from "./lifecycles.js";
 import type { RunSummary, StepRecord, Values } from "./records.js";
 import { partOf } from "./references.js";
@@ -47,7 +48,7 @@ export function stateOf(run: Run): WorkflowState {
   const { status, createdMs, startedMs = status === "pending" ? null : createdMs } = run.summary;
   const steps: Record<string, StepState> = {};
   for (const step of all) steps[step.id] = stepStateOf(step);
-  return Object.assign({}, run.summary, {
+  return Object.assign({}, withAwaited(run.summary), {
     definition: run.plan.definition,
     variables: run.plan.variables,
     context: run.plan.context,
@@ -108,8 +109,10 @@ export interface RunExplanation {
   readonly explanation: string;
   /** Of steps that have not completed, 100 unless more were asked for: first those that hold up others. */
   readonly steps: readonly StepExplanation[];
-  /** The durable actor that started it with `fromWorkflow`. */
+  /** The durable actor that started it, or the top run above it, with `fromWorkflow`. */
   readonly actor?: { readonly kind: string; readonly id: string };
+  /** Whether that actor still waits for it. If not, `rerun` needs `force`. */
+  readonly isAwaited?: boolean;
 }
 
 const EXPLAINED_MAX = 100;
@@ -181,6 +184,7 @@ function explainStep(run: Run, step: Step): string {
     return `was ${status}${by === undefined ? "" : ` by ${by}`}${reason === undefined ? "" : `: ${reason}`}`;
   }
   if (step.isPaused) return "is paused: resume it";
+  if (run.hasPredecessor) return "waits until the actor's earlier run has undone its steps";
   if (run.awaited.has(step.id)) return "waits until its previous child workflow has ended";
   if (status === "unrunnable") return `cannot run: ${reason}; it continues once its executor is available`;
   if (status === "waiting" && step.signal === undefined) return explainWait(step);

@@ -6,7 +6,7 @@ import type { RerunDifference } from "../../machines/workflows/rewind.js";
 import type { RunExplanation, WorkflowState } from "../../machines/workflows/views.js";
 import type { WaitOptions } from "../async/deadline.js";
 import type { Given } from "../node/options/operation.js";
-import type { ChangeOptions, RerunOptions, SendSignalOptions } from "./change-options.js";
+import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
 import type { TypedRuns } from "./declarations/run-types.js";
 import type { StepType, TypedExecutor } from "./declarations/step-type.js";
@@ -100,7 +100,7 @@ export interface Workflows extends AsyncDisposable {
    * Sets the outcome of a step by hand. If the step is running, its attempt is aborted. If it had failed, the steps that
    * its failure stopped can run.
    */
-  updateStep(id: string, stepId: string, update: StepUpdate & ChangeOptions): Promise<void>;
+  updateStep(id: string, stepId: string, update: StepUpdate & RestartOptions): Promise<void>;
   /**
    * Starts the failed undo step of a run again, with the same idempotency key, and then the undo steps after it.
    * `list({ waitsFor: "retryUndo" })` finds such runs.
@@ -108,7 +108,8 @@ export interface Workflows extends AsyncDisposable {
   retryUndo(id: string, options?: ChangeOptions): Promise<void>;
   /**
    * Runs some steps again and keeps the rest, also inside a child workflow that failed. Steps that were undone run again
-   * with new idempotency keys. It is rejected while an undo is running or has failed.
+   * with new idempotency keys. It is rejected while an undo is running or has failed, and without `force` for a run
+   * that its durable actor no longer waits for.
    *
    * @example
    * ```ts
@@ -119,7 +120,7 @@ export interface Workflows extends AsyncDisposable {
    */
   rerun(id: string, options?: RerunOptions): Promise<RerunDifference>;
   /** Makes a new, paused version with the steps, definition and variables of an earlier one. It reverses no effects. */
-  rollback(id: string, version: number, options?: ChangeOptions): Promise<void>;
+  rollback(id: string, version: number, options?: RestartOptions): Promise<void>;
   /** Deletes a run that has ended or never started, with its history and its children. Returns false if there is no such run. */
   delete(id: string, options?: WaitOptions): Promise<boolean>;
   /** Deletes the runs that are beyond a retention now, and returns their number. @default the orchestrator's retention */

@@ -47,6 +47,7 @@ const RUN = {
   ...WAIT,
 };
 const CHANGE = { by: checkName, reason, expectedVersion: positiveInteger, writes: list, ...WAIT };
+const RESTART = { ...CHANGE, force: flag };
 
 export const CHECKS = {
   wait: fields(WAIT),
@@ -58,11 +59,11 @@ export const CHECKS = {
   pause: fields({ ...CHANGE, step: checkStepId, branch: checkStepId }),
   cancel: fields({ ...CHANGE, mode: words("graceful", "immediate"), branch: checkStepId }),
   signal: fields({ ...CHANGE, step: checkStepId, transaction: anything }),
-  update: fields({ ...CHANGE, status: words("completed", "failed", "skipped"), result: anything, error: checkError }, [
+  update: fields({ ...RESTART, status: words("completed", "failed", "skipped"), result: anything, error: checkError }, [
     "status",
   ]),
   rerun: fields({
-    ...CHANGE,
+    ...RESTART,
     from: oneOrMore(checkStepId),
     downstream: flag,
     variables: record,
@@ -71,6 +72,7 @@ export const CHECKS = {
     dryRun: flag,
   }),
   change: fields(CHANGE),
+  rollback: fields(RESTART),
   list: fields({
     ids: listOf(checkName),
     status: oneOrMore(words(...Object.keys(runTable))),

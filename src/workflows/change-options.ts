@@ -24,7 +24,13 @@ export interface SendSignalOptions extends SignalOptions, ChangeOptions {
   readonly transaction?: SqlSession;
 }
 
-export interface RerunOptions extends ChangeOptions {
+/** What the changes take that let steps of a run start again. */
+export interface RestartOptions extends ChangeOptions {
+  /** Also applies to a run that its durable actor no longer waits for. The actor does not get the result. @default false */
+  readonly force?: boolean;
+}
+
+export interface RerunOptions extends RestartOptions {
   /** Steps that run again, besides those that are changed. @default those that failed the run */
   readonly from?: string | readonly string[];
   /** All that depends on them runs again, too. @default true */

@@ -1,5 +1,6 @@
 /** Runs as they are written, for whoever looks. */
 import { unsealPlan } from "../../machines/workflows/format.js";
+import { isGivenUp } from "../../machines/workflows/given-up.js";
 import { type RunChange, snapshotOf } from "../../machines/workflows/records.js";
 import { Run } from "../../machines/workflows/run.js";
 import { explain, type RunExplanation, type StepExplanation } from "../../machines/workflows/views.js";
@@ -9,6 +10,8 @@ import { tasks } from "../services/tasks/tasks.js";
 import { checkName } from "./definition/json.js";
 import { attemptId } from "./execution/assignment.js";
 import { wallMs } from "./execution/waiting.js";
+import { topRunOf } from "./held/owners.js";
+import { predecessorOf } from "./orchestration/predecessors.js";
 import { runNotFound } from "./orchestration/run-writer.js";
 import type { StateManager } from "./state/state-manager.js";
 
@@ -51,15 +54,35 @@ export async function explainRun(
   id: string,
   limit?: number,
 ): Promise<RunExplanation> {
-  const run = await loadRun(state, id);
+  return await explainLoaded(node, state, await loadRun(state, id), limit);
+}
+
+export async function explainLoaded(
+  node: Endpoint,
+  state: StateManager,
+  run: Run,
+  limit?: number,
+): Promise<RunExplanation> {
   run.nowMs = wallMs(node.clock);
-  const explained = explain(
-    run,
-    (await state.peers()).map((peer) => peer.id),
-    limit,
-  );
+  const orchestrators = (await state.peers()).map((peer) => peer.id);
+  const explained = explain(run, orchestrators, limit);
   const placed = await Promise.all(explained.steps.slice(0, PLACED_MAX).map((step) => withPlace(node, run, step)));
-  return { ...explained, steps: [...placed, ...explained.steps.slice(PLACED_MAX)] };
+  const top = await topRunOf(state, run.summary);
+  return {
+    ...explained,
+    explanation: explained.explanation + (await explainPredecessor(state, run, orchestrators)),
+    steps: [...placed, ...explained.steps.slice(PLACED_MAX)],
+    ...(top?.actor !== undefined && { actor: top.actor, isAwaited: !isGivenUp(top) }),
+  };
+}
+
+async function explainPredecessor(state: StateManager, run: Run, orchestrators: readonly string[]): Promise<string> {
+  const found = run.hasPredecessor ? await predecessorOf(state, run.summary) : undefined;
+  const stored = found === undefined ? null : await state.load(found.id);
+  if (stored === null) return "";
+  const earlier = new Run(stored.summary, stored);
+  earlier.nowMs = run.nowMs;
+  return `: ${explain(earlier, orchestrators, 1).explanation}`;
 }
 
 /** Says where an attempt is, and what the board knows of its task. */

@@ -3,12 +3,14 @@ import {
   cancel,
   type CancelOptions,
   type PauseOptions,
+  reopensRun,
   setPaused,
   signal,
   type StepUpdate,
   updateStep,
 } from "../../machines/workflows/control.js";
 import type { Workflow, WorkflowDefinition, WorkflowName } from "../../machines/workflows/definition.js";
+import { withAwaited } from "../../machines/workflows/given-up.js";
 import { hasEnded } from "../../machines/workflows/lifecycles.js";
 import type { RunChange, RunSummary } from "../../machines/workflows/records.js";
 import { type RerunDifference, rollBack } from "../../machines/workflows/rewind.js";
@@ -31,7 +33,7 @@ import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
 import type { Workflows } from "./api.js";
-import type { ChangeOptions, RerunOptions, SendSignalOptions } from "./change-options.js";
+import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
 import type { DeclaredWorkflow, WorkflowTypes } from "./declarations/builder-types.js";
 import { isDeclaredWorkflow } from "./declarations/builder.js";
@@ -45,6 +47,7 @@ import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
 import { HeldRuns } from "./held/held-runs.js";
+import { topRunOf, whyGivenUp } from "./held/owners.js";
 import { begin, creation } from "./orchestration/creation.js";
 import { checkRetention, resolveOptions, type RunOptions, type WorkflowsOptions } from "./orchestration/options.js";
 import { Orchestrator } from "./orchestration/orchestrator.js";
@@ -217,7 +220,8 @@ class WorkflowsOfNode implements Workflows {
   async list(query: RunQuery = {}, wait: WaitOptions = {}): Promise<readonly RunSummary[]> {
     CHECKS.list("query", query);
     CHECKS.wait("options", wait);
-    return this.#reading(wait, "the list of runs", () => this.#state.list(query));
+    const runs = await this.#reading(wait, "the list of runs", () => this.#state.list(query));
+    return runs.map(withAwaited);
   }
 
   async pause(id: string, options: PauseOptions & ChangeOptions = {}): Promise<void> {
@@ -246,7 +250,7 @@ class WorkflowsOfNode implements Workflows {
     await this.#writing(options, "the signal", () => queueSignal(this.#orchestrator, transaction, sent, writes));
   }
 
-  async updateStep(id: string, stepId: string, update: StepUpdate & ChangeOptions): Promise<void> {
+  async updateStep(id: string, stepId: string, update: StepUpdate & RestartOptions): Promise<void> {
     CHECKS.update("update", update);
     checkStepId("stepId", stepId as never);
     const result = boundedJson(`the result of step ${stepId}`, update.result, this.#orchestrator.valueBytesMax);
@@ -255,7 +259,13 @@ class WorkflowsOfNode implements Workflows {
     const error = update.error && {
       error: readStepError(boundedJson("update.error", update.error, this.#orchestrator.valueBytesMax)),
     };
-    await this.#change("update", id, { ...update, result, ...error }, (run, signed) => updateStep(run, stepId, signed));
+    await this.#writing(update, "the change of the run", async () => {
+      const checkOwner = await this.#ownerCheck(id, update);
+      await this.#commit("update", id, { ...update, result, ...error }, (run, signed) => {
+        const refusal = reopensRun(run, stepId) ? checkOwner(run) : null;
+        return refusal ?? updateStep(run, stepId, signed);
+      });
+    });
   }
 
   async retryUndo(id: string, options: ChangeOptions = {}): Promise<void> {
@@ -269,7 +279,9 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #rerun(id: string, options: RerunOptions): Promise<RerunDifference> {
-    const decide = await replan(this.#orchestrator.options, id, options);
+    const replanned = await replan(this.#orchestrator.options, id, options);
+    const checkOwner = await this.#ownerCheck(id, options);
+    const decide = (run: Run): RerunDifference | string => checkOwner(run) ?? replanned(run);
     let difference: RerunDifference | string = "";
     if (options.dryRun === true) difference = decide(await loadRun(this.#state, id));
     else {
@@ -284,12 +296,21 @@ class WorkflowsOfNode implements Workflows {
     return difference;
   }
 
-  async rollback(id: string, version: number, options: ChangeOptions = {}): Promise<void> {
-    CHECKS.change("options", options);
+  async rollback(id: string, version: number, options: RestartOptions = {}): Promise<void> {
+    CHECKS.rollback("options", options);
     await this.#writing(options, "the rollback", async () => {
       const earlier = await loadVersion(this.#state, id, positiveInteger("version", version));
-      await this.#commit("roll back", id, options, (run, signed) => rollBack(run, earlier, signed));
+      const checkOwner = await this.#ownerCheck(id, options);
+      await this.#commit("roll back", id, options, (run, signed) => checkOwner(run) ?? rollBack(run, earlier, signed));
     });
+  }
+
+  /** Returns a function that says why the run's steps must not start again, or null. */
+  async #ownerCheck(id: string, { force }: RestartOptions): Promise<(run: Run) => string | null> {
+    if (force === true) return () => null;
+    const [stored] = await this.#state.list({ ids: [checkName("id", id)] });
+    const top = await topRunOf(this.#state, stored);
+    return (run) => whyGivenUp(run, top);
   }
 
   async delete(id: string, wait: WaitOptions = {}): Promise<boolean> {

@@ -4,6 +4,7 @@ import type { TaskDescription, TasksStats, TaskSummary } from "../descriptions.j
 import { describeTask } from "../explaining.js";
 import { matching } from "../filters.js";
 import { countQueues, firstOfEachGroup, listQueues, listTasks } from "../lists.js";
+import { ownerOf } from "../owners.js";
 import { findObstacle } from "../obstacles.js";
 import type { RequestOf, TaskAnswer } from "../requests.js";
 import { type TaskRow, toTask } from "../rows.js";
@@ -26,11 +27,12 @@ export function taskRowOf(board: Board, { lane: number, task }: StoredRow): Task
 }
 
 export function summaryOfRow(board: Board, stored: StoredRow): TaskSummary {
-  const task = toTask(stored.id, taskRowOf(board, stored));
+  const row = taskRowOf(board, stored);
+  const task = toTask(stored.id, row);
   const lane = laneAt(board, stored.lane);
   const state = lane === undefined ? "waiting" : stateOf(board, lane);
   const sinceMs = state === "delayed" ? task.createdMs : dueMsOf(task);
-  return { id: task.id, type: task.type, state, sinceMs, worker: null };
+  return { id: task.id, type: task.type, state, sinceMs, worker: null, ...ownerOf(board, task.id, row) };
 }
 
 /** Describes the task on a draft that is thrown away. */

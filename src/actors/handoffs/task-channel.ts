@@ -7,6 +7,7 @@ import type { HeldTasks } from "../../services/tasks/held-tasks.js";
 import { fitsTask } from "../../services/tasks/task-options.js";
 import { unpackValue } from "../../services/tasks/task-values.js";
 import { heldTasksOf } from "../../services/tasks/tasks.js";
+import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
@@ -63,6 +64,17 @@ export class TaskChannel implements HandoffChannel {
 
   repeat(id: string): void {
     this.#tasks.repeat(this.#holder.source, id);
+  }
+
+  async describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null> {
+    const task = await this.#tasks.describe(id, signal);
+    if (task === null) return null;
+    const { state, attempts, attemptsMax, explanation } = task;
+    const hasFailed = state === "dead" || state === "cancelled" || state === "expired";
+    const isBlocked = hasFailed || task.obstacle !== null || task.isPaused === true;
+    const failure = state === "dead" ? undefined : task.failures.at(-1);
+    const lastError = failure === undefined || attempts === 0 ? "" : `; the last error was: ${failure.message}`;
+    return { state, attempts, attemptsMax, isBlocked, explanation: explanation + lastError };
   }
 
   async #send(queue: "starts" | "ends", send: (sender: HeldSender) => Promise<number>): Promise<number> {

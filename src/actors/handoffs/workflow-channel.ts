@@ -19,6 +19,7 @@ import { type HeldRuns, refusalOf } from "../../workflows/held/held-runs.js";
 import { heldRunsOf } from "../../workflows/workflows.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import { handoffSpecsOf } from "../kind/handoff-logic.js";
+import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
@@ -63,6 +64,10 @@ export class WorkflowChannel implements HandoffChannel {
 
   repeat(id: string): void {
     heldRunsOf(this.#node)?.results.repeat(this.#holder.source, id);
+  }
+
+  describe(id: string): Promise<HandoffStatus | null> {
+    return this.#runs.describe(id);
   }
 
   /** A machine that no longer invokes workflows is hosted without them, and may still have runs. */

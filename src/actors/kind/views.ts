@@ -1,6 +1,8 @@
 /** What callers see of a durable actor. All of it is plain data, and all of it is committed. */
 import type { AnyStateMachine, EmittedFrom, EventObject, StateValue } from "xstate";
 import type { StoredError } from "../../../machines/state/stored-error.js";
+import type { TaskState } from "../../../machines/tasks/task.js";
+import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
 import type { MachineView } from "../../statechart/view.js";
 
 /** The committed state of one actor. */
@@ -62,8 +64,25 @@ export interface PendingTimer {
   readonly retry: ActorRetry | null;
 }
 
-/** The task or workflow run that does the work of a `fromTask` or `fromWorkflow` invocation. */
-export interface ActorHandoff {
+/** How far a task or workflow run is, as its service reports it. */
+export interface HandoffStatus {
+  /** The task's state or the run's status. `absent`: its service does not have it. `unknown`: the service did not answer. */
+  readonly state: TaskState | RunStatus | "absent" | "unknown";
+  /** Why it is in this state, and what would change that. */
+  readonly explanation: string;
+  /** The failed attempts of the task, or of the step that holds the run up. */
+  readonly attempts?: number;
+  /** How many attempts the task has. */
+  readonly attemptsMax?: number;
+  /** It needs an operator: it has failed, it is paused, or no process can run it. */
+  readonly isBlocked?: boolean;
+}
+
+/**
+ * The task or workflow run that does the work of a `fromTask` or `fromWorkflow` invocation. The first 20 of an actor
+ * have their status.
+ */
+export interface ActorHandoff extends Partial<HandoffStatus> {
   readonly type: "task" | "workflow";
   /** The task's type, or the workflow's name. */
   readonly name: string;
@@ -101,7 +120,7 @@ export interface UndeliveredMessages {
 
 /** What an actor waits for, and what has happened to it lately. */
 export interface ActorExplanation<Machine extends AnyStateMachine = AnyStateMachine> extends ActorView<Machine> {
-  /** One sentence for people. */
+  /** A sentence for people, and another about the task or run that the actor waits for. */
   readonly summary: string;
   readonly pause: ActorPause | null;
   /** The earliest first. */

@@ -36,13 +36,17 @@ export function handoffQueueOf(name: string): HandoffQueue | undefined {
   return QUEUES.get(name);
 }
 
+export function endsQueueOf(type: HandoffType): string {
+  return `@${type}-ends`;
+}
+
 /** @throws StepFailure */
 export function startCommand(from: ActorAddress, to: Target, prepared: unknown, meta?: Meta): EncodedMessage {
   return { ...encode(from, `@${to.type}-starts`, to.id, { type: "start", prepared }, meta), opens: 1 };
 }
 
 export function endCommand(from: ActorAddress, to: Target, type: "cancel" | "release"): EncodedMessage {
-  return { ...encode(from, `@${to.type}-ends`, to.id, { type }), opens: -1 };
+  return { ...encode(from, endsQueueOf(to.type), to.id, { type }), opens: -1 };
 }
 
 /** Releases a result that no actor waits for. Its hand-off no longer counts as open. */

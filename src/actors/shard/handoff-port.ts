@@ -1,6 +1,7 @@
 /** What a shard needs from the services that run its hand-offs: the task queue and the workflows. */
 import type { Meta } from "../../protocol/messages.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
+import type { HandoffStatus } from "../kind/views.js";
 
 export interface HandoffRef {
   /** Of the task or run. */
@@ -57,6 +58,8 @@ export interface HandoffChannel {
   watch(signal: AbortSignal): void;
   /** Offers a result again, if there is one. */
   repeat(id: string): void;
+  /** Returns null if the service has no such task or run. */
+  describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null>;
 }
 
 export type HandoffPort = (type: HandoffType, holder: HandoffHolder) => HandoffChannel;

@@ -4,6 +4,7 @@
  *
  * HSH1. A service is watched whenever the shard has open hand-offs there, and otherwise only briefly.
  * HSH2. No start is delivered while `heldResultsMax` results are unreleased. Ends are delivered in any case.
+ * HSH3. The start of a run is delivered after the ends that were committed before it, so that it finds its predecessor.
  */
 import { unlessAborted } from "../../async/abort.js";
 import { withDeadline } from "../../async/deadline.js";
@@ -12,6 +13,7 @@ import type { Meta } from "../../protocol/messages.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
+import type { ActorHandoff, HandoffStatus } from "../kind/views.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
 import { endsIn, type HandoffQueue, handoffQueueOf, startsIn } from "./handoff-commands.js";
@@ -34,6 +36,11 @@ export interface HandoffsPort {
   readonly heldResultsMax: number;
   source(): string;
   post(actor: string, input: HandoffInput): void;
+}
+
+/** The outbox queue of a service's ends. */
+interface DeliveredEnds {
+  deliveredThrough(sequence: number, signal: AbortSignal): Promise<void>;
 }
 
 const TYPES: readonly HandoffType[] = ["task", "workflow"];
@@ -76,13 +83,15 @@ export class Handoffs {
   }
 
   /** Returns the last sequence number that the service has taken. */
-  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch): Promise<number> {
+  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch, ends: DeliveredEnds | undefined): Promise<number> {
     const { clock, signal: ended } = this.#context;
     const service = this.#serviceOf(type);
     const wait = { clock, signal: ended, what: `an answer of the ${type} service` };
-    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, ({ signal }) =>
-      isEnds ? service.end(endsIn(batch), signal) : service.start(startsIn(batch), signal),
-    ).catch((cause: unknown) => {
+    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, async ({ signal }) => {
+      if (isEnds) return await service.end(endsIn(batch), signal);
+      if (type === "workflow") await ends?.deliveredThrough(batch.messages.at(-1)?.sequence ?? 0, signal); // HSH3
+      return await service.start(startsIn(batch), signal);
+    }).catch((cause: unknown) => {
       // The outbox would give up a message that is too large, and its actor would wait for ever.
       throw new Error(textOf(cause), { cause });
     });
@@ -91,6 +100,10 @@ export class Handoffs {
   /** Asks for a result again that its actor could not take. */
   repeat({ type, id }: Handoff): void {
     this.#serviceOf(type).repeat(id);
+  }
+
+  describe({ type, id }: ActorHandoff, signal: AbortSignal): Promise<HandoffStatus | null> {
+    return this.#serviceOf(type).describe(id, signal);
   }
 
   /** Makes a start continue the span of its step, which begins only after the commit. */
@@ -164,6 +177,10 @@ class Service implements HandoffHolder {
 
   repeat(id: string): void {
     this.#channel?.repeat(id);
+  }
+
+  describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null> {
+    return this.#requireChannel().describe(id, signal);
   }
 
   async offer(results: readonly HandoffResult[]): Promise<void> {

@@ -6,6 +6,7 @@
  * OQ2. A message leaves its lane, and then the storage, only after it is confirmed or its dead letter is committed.
  */
 import { exponentialDelayMs } from "../../../machines/state/exponential-delay.js";
+import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { textOf } from "../../mishaps.js";
 import type { StoredMessage } from "../state/state.js";
@@ -81,6 +82,8 @@ export class OutboxQueue {
   #last = 0;
   #isLoading = false;
   #isRouting = false;
+  /** Each is called once, when the queue has been loaded or a message has been settled. */
+  readonly #waiters: (() => void)[] = [];
 
   constructor(context: ShardContext, port: OutboxPort, options: QueueOptions) {
     this.#context = context;
@@ -95,6 +98,12 @@ export class OutboxQueue {
       through = Math.min(through, (messages[0]?.sequence ?? Infinity) - 1, behind ?? Infinity);
     }
     return through;
+  }
+
+  /** Resolves when no message up to this number is left to deliver. */
+  async deliveredThrough(sequence: number, signal: AbortSignal): Promise<void> {
+    while (this.#isLoading || (this.size > 0 && this.settled < sequence))
+      await unlessAborted(new Promise<void>((resolve) => this.#waiters.push(resolve)), signal);
   }
 
   /** For each message of this sender that waits in memory behind a failed attempt, the reason. */
@@ -117,6 +126,7 @@ export class OutboxQueue {
       this.#last = Math.max(this.#last, after);
     }
     this.#isLoading = false;
+    this.#wakeWaiters();
     await this.#route();
   }
 
@@ -307,6 +317,11 @@ export class OutboxQueue {
     lane.remove(count);
     this.size -= count;
     this.#port.onTrims();
+    this.#wakeWaiters();
+  }
+
+  #wakeWaiters(): void {
+    while (this.#waiters.length > 0) this.#waiters.pop()?.();
   }
 }
 

@@ -7,7 +7,7 @@ import type { UndeliveredMessages } from "../kind/views.js";
 import type { QueueTrim } from "../state/state.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
-import { handoffQueueOf } from "./handoff-commands.js";
+import { endsQueueOf, handoffQueueOf } from "./handoff-commands.js";
 import type { Handoffs } from "./handoffs.js";
 import type { EncodedMessage } from "./messages.js";
 import { type Numbered, type OutboxPort, OutboxQueue } from "./outbox-queue.js";
@@ -99,7 +99,8 @@ export class Outbox {
         const port: OutboxPort = {
           ...this.#port,
           shardOf: () => Promise.resolve(0),
-          deliver: (_kind, _shard, batch) => this.#handoffs.deliver(service, batch),
+          deliver: (_kind, _shard, batch) =>
+            this.#handoffs.deliver(service, batch, this.#queues.get(endsQueueOf(service.type))),
         };
         queue = new OutboxQueue(this.#context, port, { ...options, retryDelayMaxMs: HANDOFF_RETRY_DELAY_MAX_MS });
       }

@@ -16,7 +16,7 @@ const ROW_FORMAT = `1:${SNAPSHOT_FORMAT}`;
 /** The layout of an actor that waits for tasks or runs. Earlier releases leave such a row alone. */
 const HANDOFF_ROW_FORMAT = `2:${SNAPSHOT_FORMAT}`;
 
-export interface Handoff extends ActorHandoff {
+export interface Handoff extends Pick<ActorHandoff, "type" | "name" | "id"> {
   /** That of its invocation. */
   readonly serial: number;
 }

@@ -15,6 +15,7 @@ import { checkEvent, checkId, checkKey, validateEvent } from "./checks.js";
 import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
+import { withHandoffStatus } from "./handoff-status.js";
 import { Handoffs } from "./handoffs.js";
 import { readHistory } from "./history-reader.js";
 import { HistoryRecorder } from "./history-recorder.js";
@@ -127,7 +128,8 @@ class OwnedShard implements Shard {
   async explain(id: string): Promise<ActorExplanation> {
     const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: undefined });
     const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);
-    return withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
+    const stored = withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
+    return await withHandoffStatus(this.#context, this.#handoffs, stored);
   }
 
   async history(id: string, request: HistoryRequest): Promise<HistoryPage> {

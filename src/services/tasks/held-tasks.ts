@@ -3,6 +3,7 @@
  * single task: the root notifies it that a source has results, and it reads them a page at a time.
  */
 import { weigh } from "../../../machines/tasks/board.js";
+import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
 import type { HeldSender, HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
@@ -59,6 +60,16 @@ export class HeldTasks {
       if (reasonOf(error) !== "ROOT_TOO_OLD") throw error;
       const message = "the root runs an older release, which cannot hold the tasks of fromTask; upgrade the root first";
       throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
+    }
+  }
+
+  /** Returns null if there is no such task. */
+  async describe(id: string, signal: AbortSignal): Promise<TaskDescription | null> {
+    try {
+      return (await this.#board.ask<"task.described">({ type: "task.describe", id }, signal)).task;
+    } catch (error) {
+      if (reasonOf(error) === "UNKNOWN_TASK") return null;
+      throw error;
     }
   }
 

@@ -15,7 +15,14 @@ import type { SqlSession } from "../../postgres/session.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { OpenBlocker } from "./task-blockers.js";
 import type { DeclaredTask, DeclaredTaskOptions } from "./task-definition.js";
-import type { BulkOptions, ListOptions, QueueListOptions, TaskListOptions, TaskSelection } from "./task-lists.js";
+import type {
+  BulkOptions,
+  ListOptions,
+  QueueListOptions,
+  RedriveResult,
+  TaskListOptions,
+  TaskSelection,
+} from "./task-lists.js";
 import type { TaskOptions, WorkOptions } from "./task-options.js";
 import type { TrailOptions } from "./task-trail.js";
 import type { Witness, WitnessOptions, WitnessSink } from "./task-witness.js";
@@ -59,6 +66,11 @@ export interface TaskActionOptions extends HostWaitOptions {
 export interface CancelTaskOptions extends TaskActionOptions {
   /** Cancels the task only if it is in this state. @default any */
   readonly ifState?: TaskState;
+}
+
+export interface RedriveOptions extends HostWaitOptions {
+  /** Also retries a task that its actor or workflow step no longer waits for. Neither gets the result. @default false */
+  readonly force?: boolean;
 }
 
 /** A task type, by its name or its declaration. */
@@ -146,19 +158,19 @@ export interface Tasks {
    * Retries a task that is dead, cancelled or expired, with all its attempts. A due time in the future stays.
    *
    * @throws RequestRefusedError (`NOT_ENDED`; `REPLACED` if a newer task has its `debounce` or `replace` key, or a schedule has replaced it;
-   * `TOO_LARGE` or `UNREADABLE_TASK` if it died because the root could not admit its row)
+   * `GIVEN_UP` if its actor or workflow step no longer waits for it; `TOO_LARGE` or `UNREADABLE_TASK` if it died because the root could not admit its row)
    */
-  redrive(id: string, wait?: HostWaitOptions): Promise<void>;
+  redrive(id: string, options?: RedriveOptions): Promise<void>;
   /**
    * Retries all tasks that match, and counts them. `state` is `dead` by default, or else `cancelled` or `expired`.
-   * Skips tasks that `redrive` would reject. Not atomic: if it throws, the tasks that it has reached stay redriven.
+   * Skips and counts the tasks that `redrive` would reject. Not atomic: if it throws, the tasks that it has reached stay redriven.
    *
    * @throws RequestRefusedError (`TOO_MANY_TASKS`)
    */
   redriveMany(
     selection?: TaskSelection & BulkOptions & HostWaitOptions,
     wait?: HostWaitOptions,
-  ): Promise<{ readonly count: number }>;
+  ): Promise<RedriveResult>;
   /** Stops assigning tasks of a type. Running handlers go on, and `create` still works. Returns false if it was paused. */
   pause(type: TaskType, options?: TaskActionOptions, wait?: HostWaitOptions): Promise<boolean>;
   /** Assigns tasks of a type again. Returns false if it was not paused. */

@@ -46,6 +46,16 @@ export interface BulkOptions {
   readonly onProgress?: ((progress: { readonly count: number; readonly total: number }) => void) | undefined;
 }
 
+/** What `redriveMany` has done. */
+export interface RedriveResult {
+  /** How many tasks are queued again. */
+  readonly count: number;
+  /** How many matching tasks it has left as they are. Absent if there are none. */
+  readonly skipped?: number;
+  /** The skipped tasks, counted by the `reason` with which `redrive` rejects them, such as `GIVEN_UP` or `REPLACED`. */
+  readonly reasons?: Readonly<Record<string, number>>;
+}
+
 export const SELECTION = ["state", "type", "capability"];
 
 export function toFilter({ state, type, capability }: TaskSelection, states = TASK_STATES): TaskFilter {
@@ -111,7 +121,7 @@ export async function sweep(
   request: Omit<RequestOf<"task.sweep">, "type" | "rest" | "limit">,
   { onProgress }: BulkOptions,
   until: AbortSignal | undefined,
-): Promise<{ readonly count: number }> {
+): Promise<RedriveResult> {
   if (onProgress !== undefined) callable("onProgress", onProgress);
   let count = 0;
   let rest: SweepRest | null = null;
@@ -121,11 +131,16 @@ export async function sweep(
       count += answer.count;
       rest = answer.rest;
       onProgress?.({ count, total: count + (rest?.count ?? 0) });
-      if (rest === null) return { count };
+      if (rest === null) return resultOf(count, answer.skipped);
     } catch (error) {
       // The decision did not fit into a record of a log with small ones, and was not taken.
       if (propertyOf(error, "handlerCode") !== "ft.PAYLOAD_TOO_LARGE" || limit === 1) throw error;
       limit /= 4;
     }
   }
+}
+
+function resultOf(count: number, reasons: RedriveResult["reasons"]): RedriveResult {
+  if (reasons === undefined) return { count };
+  return { count, skipped: Object.values(reasons).reduce((sum, each) => sum + each, 0), reasons };
 }

@@ -14,7 +14,7 @@ import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
 import { InvalidOptionError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
-import { callable, known, oneOf, record } from "../../option-checks.js";
+import { callable, flag, known, oneOf, record } from "../../option-checks.js";
 import { partsOf, type TaskBacklog } from "../host/backlog/table.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
@@ -22,7 +22,15 @@ import { text } from "../client/request-checks.js";
 import type { AnswerTo, BoardLine } from "./board-line.js";
 import { FollowedTasks } from "./followed-tasks.js";
 import { HeldTasks } from "./held-tasks.js";
-import type { CancelTaskOptions, InTransaction, Task, TaskActionOptions, TaskDetails, Tasks } from "./task-api.js";
+import type {
+  CancelTaskOptions,
+  InTransaction,
+  RedriveOptions,
+  Task,
+  TaskActionOptions,
+  TaskDetails,
+  Tasks,
+} from "./task-api.js";
 import type { Blocker, OpenBlocker } from "./task-blockers.js";
 import { reasonOf, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
@@ -35,6 +43,7 @@ import {
   listQueues,
   listTasks,
   type QueueListOptions,
+  type RedriveResult,
   SELECTION,
   sweep,
   type TaskListOptions,
@@ -180,12 +189,16 @@ class TasksOfNode implements Tasks {
     return (await this.#followed.waitFor(taskName("id", id), options, taskType)) as never;
   }
 
-  async redrive(id: string, wait?: HostWaitOptions): Promise<void> {
-    const request = { type: "task.redrive", id: taskName("id", id) } as const;
+  async redrive(id: string, given?: RedriveOptions): Promise<void> {
+    // `ids.map(redrive)` passes an index.
+    const options = typeof given === "object" && given !== null ? given : {};
+    const wait = waitIn(options, ["force"], undefined);
+    const forced = flag("force", options.force ?? false) && ({ force: true } as const);
+    const request = { type: "task.redrive", id: taskName("id", id), ...forced } as const;
     await this.#board.within(wait, async (until) => (await this.#board.line()).propose(request, until));
   }
 
-  async redriveMany(selection: TaskSelection & BulkOptions = {}, wait?: HostWaitOptions): Promise<Count> {
+  async redriveMany(selection: TaskSelection & BulkOptions = {}, wait?: HostWaitOptions): Promise<RedriveResult> {
     const within = waitIn(selection, [...SELECTION, "onProgress"], wait);
     const filter = toFilter({ ...selection, state: selection.state ?? "dead" }, REDRIVABLE);
     const request = { action: "redrive", filter, reason: "" } as const;

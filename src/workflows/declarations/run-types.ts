@@ -4,7 +4,7 @@ import type { RerunDifference } from "../../../machines/workflows/rewind.js";
 import type { StepState, WorkflowState } from "../../../machines/workflows/views.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import type { Failure } from "../../node/options/failures.js";
-import type { ChangeOptions, RerunOptions, SendSignalOptions } from "../change-options.js";
+import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "../change-options.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { WorkflowTypes } from "./builder-types.js";
 
@@ -57,7 +57,7 @@ export interface TypedRuns<Types extends WorkflowTypes> {
     id: string,
     stepId: Id,
     update: Omit<StepUpdate, "result"> &
-      ChangeOptions & { readonly result?: Id extends StepId<Types> ? Types["results"][Id] : unknown },
+      RestartOptions & { readonly result?: Id extends StepId<Types> ? Types["results"][Id] : unknown },
   ): Promise<void>;
   /** Cancels a run, as `Workflows.cancel` does. */
   cancel(id: string, options?: CancelOptions & ChangeOptions): Promise<void>;

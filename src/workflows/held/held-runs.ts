@@ -6,6 +6,7 @@ import type { StoredError } from "../../../machines/state/stored-error.js";
 import { cancelChild } from "../../../machines/workflows/children.js";
 import { cancel } from "../../../machines/workflows/control.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
+import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunHold, RunSummary, Values } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
@@ -22,6 +23,8 @@ import { begin, creation, type NewRun } from "../orchestration/creation.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { Orchestrator } from "../orchestration/orchestrator.js";
 import { HeldResults } from "./held-results.js";
+import { predecessorOf } from "../orchestration/predecessors.js";
+import { type HeldRunStatus, statusOfRun } from "./run-status.js";
 
 export interface NewHeldRun extends Pick<RunOptions, "context" | "tags" | "maxParallel"> {
   readonly id: string;
@@ -33,7 +36,7 @@ export interface NewHeldRun extends Pick<RunOptions, "context" | "tags" | "maxPa
 }
 
 /** One creation of a run. A later run with the same id has another time. */
-export type PendingRun = Pick<RunSummary, "id" | "createdMs">;
+export type PendingRun = Pick<RunSummary, "id" | "createdMs" | "name" | "actor">;
 
 type Creation = Awaited<ReturnType<typeof creation>> & { readonly isRefused?: true };
 
@@ -85,15 +88,22 @@ export class HeldRuns {
     return await (instrumentsOf(node)?.around(runActivity(node.path, wish), store) ?? store(null));
   }
 
-  /** Lets the steps run. A run that was refused ends instead. Returns false if the run was discarded meanwhile. */
-  async begin({ id, createdMs }: PendingRun): Promise<boolean> {
+  /**
+   * Lets the steps run, after the undo of any predecessor. A run that was refused ends instead. Returns false if the run
+   * was discarded meanwhile. The actor's earlier runs must have been released before.
+   */
+  async begin(pending: PendingRun): Promise<boolean> {
+    const { id, createdMs } = pending;
     const by = this.#orchestrator.node.path;
+    const predecessor = await predecessorOf(this.#orchestrator.state, pending);
     let isStored = false;
     await this.#change(id, (run) => {
       isStored = run.summary.createdMs === createdMs;
       if (run.status !== "pending" || !isStored) return false;
       const refusal = refusalOf({ ...run.summary, context: run.plan.context });
-      return refusal === undefined ? begin(run, by) : cancel(run, { by, reason: refusal.message }) === null;
+      if (refusal !== undefined) return cancel(run, { by, reason: refusal.message }) === null;
+      if (predecessor !== undefined) run.awaitPredecessor();
+      return begin(run, by);
     });
     return isStored;
   }
@@ -103,14 +113,23 @@ export class HeldRuns {
     await this.#orchestrator.state.delete(id, 1);
   }
 
-  /** Ends the hold. With `isCancel`, the run is cancelled and undoes its steps, even if it has completed. */
+  /** Returns null if there is no such run. */
+  describe(id: string): Promise<HeldRunStatus | null> {
+    return statusOfRun(this.#orchestrator.node, this.#orchestrator.state, id);
+  }
+
+  /**
+   * Ends the hold. With `isCancel`, the run is cancelled and undoes its steps, even if it has completed. So is a run that
+   * an operator has re-run since its result was read.
+   */
   async release(id: string, isCancel: boolean): Promise<void> {
     const by = this.#orchestrator.node.path;
     await this.#change(id, (run) => {
       const { hold } = run;
       if (hold === undefined) return false;
       const mode = run.status === "completed" ? "immediate" : hold.cancelMode;
-      if (isCancel) cancelChild(run, { mode, by, reason: UNWANTED });
+      const runsAgain = !hasEnded(run) && run.steps.undos.length === 0;
+      if (isCancel || runsAgain) cancelChild(run, { mode, by, reason: UNWANTED });
       run.hold = undefined;
       run.note({ type: "run.released", by });
       return true;
@@ -145,7 +164,7 @@ export class HeldRuns {
         return run;
       },
       apply: (run) => {
-        pending = run.status === "pending" ? { id, createdMs: run.summary.createdMs } : null;
+        pending = run.status === "pending" ? run.summary : null;
         return run.summary.version === 0 && apply(run);
       },
     });

@@ -1,5 +1,6 @@
 /** Who waits for the end of a run. One that ends in this process tells at once; for others the state is asked. */
 import { hasEnded } from "../../../machines/workflows/lifecycles.js";
+import type { RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
 import type { StateManager } from "../state/state-manager.js";
@@ -8,6 +9,12 @@ import { runNotFound } from "./run-writer.js";
 export interface Waiter {
   resolve(state: WorkflowState): void;
   reject(error: unknown): void;
+  /** The wait goes on while the run's undo is failed. */
+  readonly awaitsUndo?: true;
+}
+
+function isOverFor({ awaitsUndo }: Waiter, run: RunSummary): boolean {
+  return hasEnded(run) && !(awaitsUndo === true && run.undo === "failed");
 }
 
 export class Endings {
@@ -32,7 +39,7 @@ export class Endings {
   }
 
   tell(run: Run, waiters: Iterable<Waiter> = this.#waiters.get(run.summary.id) ?? []): void {
-    for (const waiter of waiters) waiter.resolve(stateOf(run));
+    for (const waiter of waiters) if (isOverFor(waiter, run.summary)) waiter.resolve(stateOf(run));
   }
 
   /** Only those are told who waited before it asked: later ones may wait for the end of a re-run. */
@@ -40,7 +47,7 @@ export class Endings {
     if (ids.length === 0) return;
     const waiting = new Map(ids.map((id) => [id, [...(this.#waiters.get(id) ?? [])]]));
     for (const summary of await this.#state.list({ ids, limit: ids.length }))
-      if (!hasEnded(summary)) waiting.delete(summary.id);
+      if (waiting.get(summary.id)?.some((waiter) => isOverFor(waiter, summary)) !== true) waiting.delete(summary.id);
     for (const [id, waiters] of waiting) {
       const stored = await this.#state.load(id);
       if (stored === null) for (const waiter of waiters) waiter.reject(runNotFound(id));

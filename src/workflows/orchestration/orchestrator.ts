@@ -2,7 +2,7 @@
 import type { AttemptOutcome, AttemptRules } from "../../../machines/workflows/attempts.js";
 import { cancelChild, type ChildEnd } from "../../../machines/workflows/children.js";
 import type { WorkflowDefinition, WorkflowName } from "../../../machines/workflows/definition.js";
-import type { Recall } from "../../../machines/workflows/records.js";
+import type { Recall, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { mayUndo } from "../../../machines/workflows/undo-steps.js";
@@ -14,6 +14,7 @@ import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf } from "../../node/options/instruments.js";
 import type { WaitOptions } from "../../node/wait.js";
 import type { Meta } from "../../protocol/messages.js";
+import { unlessAborted } from "../../async/abort.js";
 import { Deadline } from "../../async/deadline.js";
 import { tasks } from "../../services/tasks/tasks.js";
 import { onAbort } from "../../shared-listeners.js";
@@ -28,6 +29,7 @@ import { runAtNode } from "../execution/node-steps.js";
 import { RunningExecutors } from "../execution/running-executors.js";
 import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
 import { sleep } from "../../async/sleep.js";
+import { predecessorOf } from "./predecessors.js";
 import type { Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
 import { Deployments } from "./deployments.js";
@@ -268,6 +270,14 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     return null;
   }
 
+  async predecessorsEnded(run: RunSummary, signal: AbortSignal): Promise<null> {
+    for (;;) {
+      const earlier = await predecessorOf(this.state, run);
+      if (earlier === undefined) return null;
+      await this.#undoEnded(earlier.id, signal);
+    }
+  }
+
   runEnded(run: Run): void {
     if (run.summary.parent === null) this.pruner.runEnded();
     this.#endings.tell(run);
@@ -280,6 +290,21 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
     if (!isFault || this.clock.now() - this.#complainedMs < COMPLAIN_MS) return;
     this.#complainedMs = this.clock.now();
     callUser(this.options.onError, error, surface);
+  }
+
+  /** Also resolves if the run is deleted. */
+  async #undoEnded(id: string, signal: AbortSignal): Promise<void> {
+    let forget: (() => void) | undefined;
+    const ended = new Promise((resolve, reject) => {
+      forget = this.#waitFor(id, { resolve, reject, awaitsUndo: true });
+    });
+    try {
+      await unlessAborted(ended, signal);
+    } catch (error) {
+      if (codeOf(error) !== "WORKFLOW_NOT_FOUND") throw error;
+    } finally {
+      forget?.();
+    }
   }
 
   #waitFor(id: string, waiter: Waiter): () => void {

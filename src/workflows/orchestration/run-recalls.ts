@@ -3,7 +3,7 @@
  * run's record until it is done, so the next owner repeats it. Each proceeds on its own: the undo of a child may take long.
  */
 import { type ChildEnd, recallKey, settleRecalls } from "../../../machines/workflows/children.js";
-import type { Recall } from "../../../machines/workflows/records.js";
+import type { Recall, RunSummary } from "../../../machines/workflows/records.js";
 import type { Run } from "../../../machines/workflows/run.js";
 import { sleep } from "../../async/sleep.js";
 import { attemptId } from "../execution/assignment.js";
@@ -13,6 +13,8 @@ import type { RunWriter, WriterPort } from "./run-writer.js";
 export interface RecallsPort extends WriterPort {
   /** Cancels the task or child with this id. For an awaited recall, resolves with the child's end if it can undo steps. */
   recall(recall: Recall, id: string, signal: AbortSignal): Promise<ChildEnd | null>;
+  /** Resolves when the run has no predecessor left. */
+  predecessorsEnded(run: RunSummary, signal: AbortSignal): Promise<null>;
 }
 
 export class RunRecalls {
@@ -44,7 +46,7 @@ export class RunRecalls {
       if (this.#started.has(key)) continue;
       const abort = new AbortController();
       this.#started.set(key, abort);
-      void this.#perform(recall, attemptId(summary, recall.step, recall.token), abort.signal);
+      void this.#perform(recall, summary, abort.signal);
     }
   }
 
@@ -58,12 +60,15 @@ export class RunRecalls {
     this.#started.delete(key);
   }
 
-  async #perform(recall: Recall, id: string, signal: AbortSignal): Promise<void> {
+  async #perform(recall: Recall, run: RunSummary, signal: AbortSignal): Promise<void> {
+    const id = attemptId(run, recall.step, recall.token);
     await this.#creations.get(id)?.catch(() => {});
     this.#creations.delete(id);
     do {
       try {
-        const end = await this.#port.recall(recall, id, signal);
+        const end = await (recall.isPredecessor === true
+          ? this.#port.predecessorsEnded(run, signal)
+          : this.#port.recall(recall, id, signal));
         if (!signal.aborted) this.#settle(recall, end);
         return;
       } catch (error) {

@@ -8,6 +8,7 @@
  * `turn/<id>`       who has reserved it
  * `ended/<id>`      it is a child that has ended, and its parent may not know that yet
  * `held/<id>`       it has ended, and the actor that started it has not released it
+ * `undo:<key>/<id>` its actor has given it up, and it may still undo steps
  * `executor/<type>\n<id>`  it is parked until an orchestrator has this executor
  *
  * Runs in format 2 are indexed under `owned2/` and `due2/`, where releases that cannot run them do not look.
@@ -15,6 +16,7 @@
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { StoreCompare, StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
+import { UNDO_PREFIX } from "../../../machines/workflows/given-up.js";
 import type { RunChange, RunSummary } from "../../../machines/workflows/records.js";
 import { StateManagerError } from "../../errors.js";
 import type { Commit } from "./state-manager.js";
@@ -77,6 +79,7 @@ export const runKey = (id: string): string => `${PREFIX}run/${id}`;
 export const turnKey = (id: string): string => `${PREFIX}turn/${id}`;
 export const endedKey = (id: string): string => `${PREFIX}ended/${id}`;
 export const heldKey = (id: string): string => `${PREFIX}held/${id}`;
+export const undoKey = (mark: string, id: string): string => `${PREFIX}${mark}/${id}`;
 export const executorPrefix = (type: string): string => `${PREFIX}executor/${type}\n`;
 export const familyOf = (format = 1): string => (format === 1 ? "" : String(Math.min(format, 3)));
 export const duePrefix = (format: number | undefined, position?: number): string =>
@@ -189,6 +192,7 @@ export function planCommit(commit: Commit, unique: () => string): Planned {
   const operations: StoreOperation[] = [{ type: "put", key, value }, ...reindex(before, placed, change.writer)];
   if (summary.parent !== null && summary.endedMs !== null) operations.push(reportEnd(summary));
   operations.push(...reindexHeld(before?.summary, summary));
+  if (summary.actor !== undefined) operations.push(...reindexUndo(before?.summary, summary));
   if (paged !== null) operations.push(...paged.parts.slice(0, 1));
   if (isReserved) operations.push({ type: "delete", key: turn });
   return {
@@ -224,6 +228,15 @@ function reindexHeld(before: RunSummary | undefined, { id, version, hold, endedM
   if (hold !== undefined && endedMs !== null)
     return [{ type: "put", key, value: { id, version, holder: hold.holder } }];
   return before?.hold !== undefined && before.endedMs !== null ? [{ type: "delete", key }] : [];
+}
+
+function reindexUndo(before: RunSummary | undefined, after: RunSummary): StoreOperation[] {
+  const [old, mark] = [before, after].map((summary) => summary?.waitsFor.find((each) => each.startsWith(UNDO_PREFIX)));
+  if (old === mark) return [];
+  const operations: StoreOperation[] = [];
+  if (old !== undefined) operations.push({ type: "delete", key: undoKey(old, after.id) });
+  if (mark !== undefined) operations.push({ type: "put", key: undoKey(mark, after.id), value: after.id });
+  return operations;
 }
 
 function reindex(before: Placed | null, placed: Placed, writer: string): readonly StoreOperation[] {

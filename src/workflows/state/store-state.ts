@@ -1,6 +1,7 @@
 /** Runs in the store of the tree: nothing to install, and as durable as the root's log. */
 import type { StoreOperation, StoreVersion } from "../../../machines/store/requests.js";
 import type { WorkflowName } from "../../../machines/workflows/definition.js";
+import { UNDO_PREFIX, undoMarkOf } from "../../../machines/workflows/given-up.js";
 import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/workflows/records.js";
 import { InvalidOptionError, StateManagerError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
@@ -41,6 +42,7 @@ import {
   reportEnd,
   runKey,
   turnKey,
+  undoKey,
 } from "./store-layout.js";
 import { StoreSurvey } from "./store-survey.js";
 
@@ -156,6 +158,8 @@ class StoreState implements StateManager {
     if (head?.summary.version !== version) return false;
     const entries = await this.#parts(head);
     const keys = [runKey(id), turnKey(id), endedKey(id), indexKeys(head), entries.map(({ key }) => key)].flat();
+    // An earlier release that has ended the undo has left the key.
+    if (head.summary.actor !== undefined) keys.push(undoKey(undoMarkOf(head.summary), id));
     const compare = [{ key: runKey(id), revision: head.revision }];
     const { succeeded } = await this.#store.transaction({
       compare,
@@ -257,7 +261,11 @@ class StoreState implements StateManager {
     return entry && readHead(entry);
   }
 
-  async #heads({ ids, parent }: RunQuery): Promise<readonly StoreVersion[]> {
+  async #heads({ ids, parent, waitsFor }: RunQuery): Promise<readonly StoreVersion[]> {
+    if (waitsFor?.startsWith(UNDO_PREFIX) === true) {
+      const marked = await this.#store.list(undoKey(waitsFor, ""));
+      return await this.#heads({ ids: marked.entries.map(({ value }) => value as string) });
+    }
     if (ids === undefined)
       return (await this.#store.list(runKey(typeof parent === "string" ? childPrefix(parent) : ""))).entries;
     const entries = await Promise.all([...new Set(ids)].map((id) => this.#store.get(runKey(id))));

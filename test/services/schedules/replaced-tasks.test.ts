@@ -9,6 +9,10 @@ test('a task that overlap: "replace" has cancelled is not retried', async () => 
   await toNextMinute();
   const queue = tasks(node);
   const [replaced] = await world.settle(queue.list({ state: "cancelled" }));
-  expect(await world.settle(queue.redriveMany({ state: "cancelled" }))).toEqual({ count: 0 });
+  expect(await world.settle(queue.redriveMany({ state: "cancelled" }))).toEqual({
+    count: 0,
+    skipped: 1,
+    reasons: { REPLACED: 1 },
+  });
   await expect(world.settle(queue.redrive(replaced?.id ?? ""))).rejects.toMatchObject({ reason: "REPLACED" });
 });

@@ -37,7 +37,7 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     "handoff-not-undone",
     "a cancel that comes after the run's end undoes nothing",
     "src/workflows/held/held-runs.ts",
-    "if (isCancel) cancelChild",
+    "if (isCancel || runsAgain) cancelChild",
     'if (isCancel && run.status !== "completed") cancelChild',
   ],
   [

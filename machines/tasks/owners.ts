@@ -1,0 +1,32 @@
+/**
+ * Tasks that a durable actor or a workflow step has started, and whether that owner still waits for them.
+ *
+ * An actor waits for as long as it holds the task. A step waits until the task ends: its next attempt is a new task.
+ */
+import type { Board } from "./board.js";
+import type { TaskSummary } from "./descriptions.js";
+import { holdOf } from "./holds.js";
+import type { TaskRefusal } from "./refusals.js";
+import type { TaskRow } from "./rows.js";
+
+/** The orchestrators of every release give a step's task such a type and id: see `taskTypeOf` and `attemptId`. */
+const STEP_TYPE = "step:";
+const STEP_ID = /\.[\w-]{12}$/;
+
+/** Returns undefined for a task without an owner. The task may be in the backlog. */
+export function ownerOf(board: Board, id: string, row: TaskRow): Pick<TaskSummary, "actor" | "isAwaited"> | undefined {
+  const actor = row[1]?.actor;
+  if (actor !== undefined) return { actor, isAwaited: holdOf(board, id) !== undefined };
+  if (!row[0].startsWith(STEP_TYPE) || !STEP_ID.test(id)) return undefined;
+  return { isAwaited: !board.has(id) || (board.end(id) === undefined && board.stand(id).round === 0) };
+}
+
+/** Returns why an ended task must not run again, or null. */
+export function refuseGivenUp(board: Board, id: string): TaskRefusal | null {
+  const { actor, isAwaited } = ownerOf(board, id, board.row(id)) ?? {};
+  if (isAwaited !== false) return null;
+  const owner = actor === undefined ? "its workflow step" : `the actor ${actor.kind} ${actor.id}`;
+  const remedy = actor === undefined ? "retry the run instead, or use force" : "use force to run it anyway";
+  const message = `task ${id} cannot be retried, because ${owner} no longer waits for it: ${remedy}`;
+  return { code: "GIVEN_UP", message, details: { id } };
+}

@@ -1,0 +1,32 @@
+/** Finds the durable actor that owns a run, and keeps a run that it has given up from starting again. */
+import { isGivenUp } from "../../../machines/workflows/given-up.js";
+import type { RunSummary } from "../../../machines/workflows/records.js";
+import type { Run } from "../../../machines/workflows/run.js";
+import { codeOf, textOf } from "../../mishaps.js";
+import type { StateManager } from "../state/state-manager.js";
+
+const USE_FORCE = "use force to run it anyway";
+
+/** Whether a change of a run was rejected because the run's actor has given it up. */
+export function isGivenUpError(error: unknown): boolean {
+  return codeOf(error) === "WORKFLOW_REFUSED" && textOf(error).endsWith(USE_FORCE);
+}
+
+/** Returns the run itself, or for a child run the top run above it. Undefined if one of them is deleted. */
+export async function topRunOf(
+  state: Pick<StateManager, "list">,
+  run: RunSummary | undefined,
+): Promise<RunSummary | undefined> {
+  if (run === undefined || run.parent === null) return run;
+  const [parent] = await state.list({ ids: [run.parent] });
+  return await topRunOf(state, parent);
+}
+
+/** Returns why the steps of a run must not start again, or null (WGU1). `top` is the result of `topRunOf`. */
+export function whyGivenUp({ summary, hold }: Run, top: RunSummary | undefined): string | null {
+  const isChild = summary.parent !== null;
+  const owned = isChild ? top : { ...summary, hold };
+  if (owned === undefined || !isGivenUp(owned)) return null;
+  const what = isChild ? `run ${owned.id}, of which it is a part` : "it";
+  return `the actor ${owned.actor?.kind} ${owned.actor?.id} no longer waits for ${what}; ${USE_FORCE}`;
+}

@@ -1,0 +1,38 @@
+/** Sums up a held run for the explanation of its actor. */
+import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
+import { Run } from "../../../machines/workflows/run.js";
+import type { Endpoint } from "../../node/node.js";
+import { explainLoaded } from "../reading.js";
+import type { StateManager } from "../state/state-manager.js";
+import { predecessorOf } from "../orchestration/predecessors.js";
+
+export interface HeldRunStatus {
+  readonly state: RunStatus;
+  readonly explanation: string;
+  /** The failed attempts of the step that holds the run up. */
+  readonly attempts: number;
+  readonly isBlocked: boolean;
+}
+
+const BLOCKED: ReadonlySet<RunStatus> = new Set(["paused", "failed", "cancelled"]);
+
+/** Returns null if there is no such run. */
+export async function statusOfRun(node: Endpoint, state: StateManager, id: string): Promise<HeldRunStatus | null> {
+  const stored = await state.load(id);
+  if (stored === null) return null;
+  const run = new Run(stored.summary, stored);
+  const { explanation, steps } = await explainLoaded(node, state, run, 1);
+  const [first] = steps;
+  const record = run.steps.byId.get(first?.id ?? "")?.record;
+  const predecessor = run.hasPredecessor ? await predecessorOf(state, run.summary) : undefined;
+  const isStepBlocked = record?.status === "unrunnable" || record?.isPaused === true;
+  // Only the step's own explanation says where its attempt runs, and why its task waits.
+  const isTold = first === undefined || explanation.includes(first.explanation);
+  const place = isTold ? "" : `; ${first.id}: ${first.explanation}`;
+  return {
+    state: run.status,
+    explanation: explanation + place,
+    attempts: record?.failures ?? 0,
+    isBlocked: BLOCKED.has(run.status) || isStepBlocked || predecessor?.undo === "failed",
+  };
+}
