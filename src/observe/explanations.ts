@@ -9,7 +9,7 @@ import { explainNode } from "./node-explanation.js";
 import { param } from "./params.js";
 import { reading, type Source } from "./source.js";
 import { describeTask } from "./tasks.js";
-import { holdOf } from "./words.js";
+import { holdOf, type Owned } from "./words.js";
 import { describeGroup } from "./workstreams.js";
 
 export interface Explanation {
@@ -87,8 +87,10 @@ export const EXPLANATION_READINGS = {
 
 const since = (ms: number): string => `since ${new Date(ms).toISOString()}`;
 
-function startedBy({ actor }: { readonly actor?: { readonly kind: string; readonly id: string } }): readonly string[] {
-  return actor === undefined ? [] : [`started by the actor ${actor.kind} ${actor.id}`];
+function startedBy({ actor, isAwaited }: Owned): readonly string[] {
+  const owner = actor === undefined ? "a workflow step" : `the actor ${actor.kind} ${actor.id}`;
+  if (isAwaited === undefined) return actor === undefined ? [] : [`started by ${owner}`];
+  return [`started by ${owner}, which ${isAwaited ? "waits" : "no longer waits"} for it`];
 }
 
 /** The latest versions of a run, in which its hold is looked for. */

@@ -84,8 +84,11 @@ export class RunPicture {
       ...summary
     } = this.#run;
     const signals = hasEnded(summary) ? [] : [...this.#steps.values()].flatMap((step) => step.signals ?? []);
+    const { actor, isAwaited } = this.#explained;
     return {
       ...withActions(summary),
+      // A child run has those of the top run.
+      ...(actor !== undefined && { actor, isAwaited }),
       explanation: this.#explained.explanation,
       counts: countsOf([...this.#steps.values()]),
       warnings: warnings.length,

@@ -75,14 +75,23 @@ export const TASK_READINGS = {
 };
 
 const TARGET = { id: param.text, reason: param.optional(param.text) };
+const RETRY = { ...TARGET, force: param.optional(param.flag) };
 const BULK = { ...FILTER, reason: TARGET.reason };
 const TYPE = { type: param.text, reason: TARGET.reason };
 
+/** Why a bulk retry skips a task, by the code with which a single retry rejects it. */
+const SKIPS: Readonly<Record<string, string>> = {
+  GIVEN_UP: "the actor or workflow step no longer waits",
+  REPLACED: "replaced by a newer task",
+  TOO_LARGE: "the input is too large",
+  UNREADABLE_TASK: "the stored input cannot be read",
+};
+
 export const TASK_ACTIONS = {
-  "task.retry": serviceAction(TARGET, {
+  "task.retry": serviceAction(RETRY, {
     check: ({ endpoint }, { id }) => tasks(endpoint).explain(id),
-    async run({ endpoint }, { id }) {
-      await tasks(endpoint).redrive(id);
+    async run({ endpoint }, { id, force = false }) {
+      await tasks(endpoint).redrive(id, { force });
       return { effect: `task ${id} is queued again, with its attempts reset` };
     },
   }),
@@ -103,8 +112,11 @@ export const TASK_ACTIONS = {
   "task.retryMany": serviceAction(BULK, {
     check: statsOf,
     async run({ endpoint, onProgress }, { reason: _reason, ...filter }) {
-      const { count } = await tasks(endpoint).redriveMany({ ...selectionOf(filter), onProgress });
-      return { effect: `${counted(count, "task")} queued again`, count };
+      const result = await tasks(endpoint).redriveMany({ ...selectionOf(filter), onProgress });
+      const skips = Object.entries(result.reasons ?? {}).map(
+        ([code, count]) => `; ${count} skipped: ${SKIPS[code] ?? code}`,
+      );
+      return { effect: `${counted(result.count, "task")} queued again${skips.join("")}`, ...result };
     },
   }),
 

@@ -73,6 +73,19 @@ export function countsText(counts: Readonly<Record<string, number>>): string {
     .join(", ");
 }
 
+/** What a task or run says of the actor or workflow step that started it. */
+export interface Owned {
+  readonly actor?: { readonly kind: string; readonly id: string } | undefined;
+  readonly isAwaited?: boolean | undefined;
+}
+
+/** `order o-1 waits`, `a workflow step no longer waits`; empty for work without an owner. */
+export function ownerText({ actor, isAwaited }: Owned): string {
+  const owner = actor === undefined ? "a workflow step" : `${actor.kind} ${actor.id}`;
+  if (isAwaited === undefined) return actor === undefined ? "" : owner;
+  return `${owner} ${isAwaited ? "waits" : "no longer waits"}`;
+}
+
 /** `1 task`, `3 tasks` */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;

@@ -77,6 +77,7 @@ function partOf(picture: RunPicture, { step, status, offset, eventOffset, limit 
 }
 
 const TARGET = { id: param.text, step: param.optional(param.text), reason: param.optional(param.text) };
+const RETRY = { ...TARGET, force: param.optional(param.flag) };
 
 type Target = Checked<typeof TARGET>;
 
@@ -97,10 +98,10 @@ export const RUN_ACTIONS = {
     },
   }),
 
-  "run.retry": serviceAction(TARGET, {
-    check: statusOf,
-    async run({ runs }, target, who) {
-      const { reset, kept } = await (await runs()).rerun(target.id, signed(target, "from", who));
+  "run.retry": serviceAction(RETRY, {
+    check: (source, target) => statusOf(source, target),
+    async run({ runs }, { force = false, ...target }, who) {
+      const { reset, kept } = await (await runs()).rerun(target.id, { ...signed(target, "from", who), force });
       return { effect: `${nameOf(target)} runs again (steps reset: ${reset.length}, kept: ${kept.length})` };
     },
   }),

@@ -1,9 +1,11 @@
 /** `fractal-tree task`, `run` and `schedule` against a tree on a real server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createNode, HandlerError, memoryLog, type Node, type Transport } from "../../src/index.js";
+import { createMachine } from "xstate";
+import { actorKind, actors, fromTask, fromWorkflow } from "../../src/actors.js";
+import { createNode, HandlerError, memoryLog, type Node, operation, type Transport } from "../../src/index.js";
 import { connectNats } from "../../src/nats.js";
-import { hosting, schedules, tasks } from "../../src/services.js";
-import { workflows, type Workflows } from "../../src/workflows.js";
+import { hosting, schedules, task, tasks } from "../../src/services.js";
+import { stepType, workflow, workflows, type Workflows } from "../../src/workflows.js";
 import { type NatsServer, startNatsServer } from "../support/nats-server.js";
 import { runCli, shopCli } from "./run-cli.js";
 
@@ -112,6 +114,31 @@ test("run retries a failed undo", async () => {
   await expect.poll(async () => (await flows.get("order-1")).undo).toBe("completed");
 });
 
+test("task and run show what an actor has given up, and retry it only with --force", async () => {
+  const nothing = operation<void, void>();
+  const mail = fromTask(task("mail", nothing));
+  const sync = fromWorkflow(workflow("refunding", nothing).step("refund", stepType("refund", nothing)).build());
+  const states = {
+    mailing: { invoke: { src: mail, onError: "refunding" } },
+    refunding: { invoke: { src: sync, onError: "failed" } },
+    failed: {},
+  };
+  const kind = actorKind("order", createMachine({ initial: "mailing", states }));
+  broken.add("mail").add("refund");
+  await actors(shop).host([kind]);
+  await actors(shop).of(kind).create("o-1");
+  await expect.poll(() => flows.list({ name: "refunding" })).toMatchObject([{ isAwaited: false }]);
+  broken.clear();
+  for (const [noun, filter] of [
+    ["task", "--state dead"],
+    ["run", "--name refunding"],
+  ]) {
+    const [, id = ""] = /\n(order-\S+) .* order o-1 no longer waits\n/.exec(await cli(`${noun} list ${filter}`)) ?? [];
+    expect(await cli(`${noun} retry ${id}`, 1)).toContain("no longer waits for it");
+    expect(await cli(`${noun} retry ${id} --force`)).toContain("again");
+  }
+});
+
 test("schedule lists, pauses, runs and resumes", async () => {
   await schedules(shop).declare("yearly", { cron: "0 0 1 1 *", timeZone: "Asia/Tokyo", task: { type: "report" } });
   expect(await cli("schedule list")).toMatch(
@@ -130,6 +157,7 @@ test.each([
   ["task cancel --all --type= --state waiting", "--type must not be empty"],
   ["task cancel scan-1 --all", "not both"],
   ["task retry --all --limit 5", "--limit does not apply to retry"],
+  ["task retry --all --force", "--force needs one ID"],
   ["run cancel --all", "at least one of --status, --name, --tag, --waits-for"],
   ["run retry --all --status running", "status must be"],
   ["run signal us go {", "must be JSON"],

@@ -307,5 +307,12 @@ test("an actor links to its task and its run, and they link back", async () => {
     await stage.page.getByRole("link", { name: "poster <p/1>" }).click();
     await stage.sees(/Task or run/i, "Invoked actors");
   }
+  await stage.sees(/Waiting\s+no worker in the tree handles print/i, "Invoked actors");
   await stage.checkAccessibility();
+  await actors(node).of(poster).delete("<p/1>");
+  await stage.open("tasks?type=print");
+  await stage.sees(/poster <p\/1>\s+No longer waits/i);
+  await stage.page.getByRole("button", { name: "Retry", exact: true }).click();
+  await stage.page.getByLabel("Force it").check();
+  expect(await stage.confirm()).toContain("queued again");
 });

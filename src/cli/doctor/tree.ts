@@ -86,7 +86,9 @@ async function checkTasks(client: Endpoint): Promise<readonly Finding[]> {
   );
   if (counts.dead === 0) return [services];
   const dead = await tasks(client).list({ state: "dead", limit: NAMED_MAX });
-  const named = dead.map(({ id, type }) => `${id} (${type})`).join(", ");
+  const named = dead
+    .map(({ id, type, isAwaited }) => `${id} (${type}${isAwaited === false ? ", given up by its owner" : ""})`)
+    .join(", ");
   const cure = `see why with "fractal-tree explain task ID", fix the cause, then run "fractal-tree task retry ID": ${named}`;
   return [
     services,

@@ -1,4 +1,5 @@
 /** `fractal-tree actor` */
+import type { ActorHandoff } from "../../actors/kind/views.js";
 import type { Read, ReadingParams } from "../../observe/model.js";
 import { counted } from "../../observe/words.js";
 import { parseArguments } from "../usage.js";
@@ -131,7 +132,7 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
     ...payloadLines("context", found.context),
     ...payloadLines("output", found.output),
     ...found.invocations.map(({ src, path, handoff, retry }) => {
-      const work = handoff === undefined ? "" : `, in the ${handoff.type === "task" ? "task" : "run"} ${handoff.id}`;
+      const work = handoff === undefined ? "" : handoffText(handoff);
       const name = path.join("/");
       return `invokes: ${src}${name === src ? "" : ` as ${name}`}${work}${retryText(retry)}`;
     }),
@@ -141,6 +142,11 @@ function explanationOf(found: Omit<Read<"actor">, "chart">): readonly string[] {
     ),
     ...historyLines(found),
   ];
+}
+
+function handoffText({ type, id, state, attempts = 0, explanation }: ActorHandoff): string {
+  const place = `, in the ${type === "task" ? "task" : "run"} ${id}`;
+  return state === undefined ? place : `${place} (${state}, ${counted(attempts, "failed attempt")}: ${explanation})`;
 }
 
 function retryText(retry: Read<"actor">["invocations"][number]["retry"]): string {

@@ -1,6 +1,6 @@
 /** The columns of the lists that both `top` and the `list` subcommands show. */
 import type { Read } from "../../observe/model.js";
-import { timingText } from "../../observe/words.js";
+import { ownerText, timingText } from "../../observe/words.js";
 import { timeOf } from "./list-page.js";
 import type { Columns } from "./subcommands.js";
 
@@ -10,6 +10,7 @@ export const TASK_COLUMNS: Columns<Read<"tasks">["items"][number]> = {
   STATE: ({ state }) => state,
   WORKER: ({ worker }) => worker,
   SINCE: ({ sinceMs }) => timeOf({ atMs: sinceMs }),
+  OWNER: ownerText,
 };
 
 export const PAUSED_COLUMNS: Columns<Read<"pausedTypes">["items"][number]> = {
@@ -26,6 +27,7 @@ export const RUN_COLUMNS: Columns<Read<"runs">["items"][number]> = {
   STEPS: ({ progress }) => `${progress.ended}/${progress.total}`,
   "WAITS FOR": ({ waitsFor }) => waitsFor.join(" "),
   UNTIL: ({ dueMs }) => (dueMs === null || dueMs === 0 ? null : timeOf({ atMs: dueMs })),
+  OWNER: ownerText,
 };
 
 export const SCHEDULE_COLUMNS: Columns<Read<"schedules">["items"][number]> = {

@@ -4,7 +4,7 @@ import { parseJsonInput } from "../json-input.js";
 import { parseArguments, UsageError } from "../usage.js";
 import { RUN_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { checkHasFilter, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
+import { checkForce, checkHasFilter, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE =
@@ -23,6 +23,7 @@ const HELP = `Lists and controls workflow runs.
   --waits-for WHAT     filter: such as signal:approved, sleep or retryUndo
   --all                acts on every run that matches the filter
   --step ID            signals, retries or cancels only this step of one run
+  --force              retries one run although its actor no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
 const TEXT = { type: "string" } as const;
@@ -34,12 +35,13 @@ const OPTIONS = {
   limit: TEXT,
   reason: TEXT,
   all: { type: "boolean" },
+  force: { type: "boolean" },
 } as const;
 const OF_RUNS = { words: ["[ID]"], flags: [...Object.keys(FILTER), "all", "step", "reason"] };
 const VERBS = {
   list: { words: [], flags: [...Object.keys(FILTER), "limit"] },
   signal: { words: ["ID", "NAME", "[INPUT]"], flags: ["step", "reason"] },
-  retry: OF_RUNS,
+  retry: { ...OF_RUNS, flags: [...OF_RUNS.flags, "force"] },
   cancel: OF_RUNS,
   "retry-undo": { words: ["ID"], flags: ["reason"] },
 };
@@ -55,12 +57,14 @@ export async function run(args: readonly string[]): Promise<number> {
   if (verb === "retry" || verb === "cancel") checkSelection(words[1], all, filter, USAGE);
   if (verb === "cancel" && all === true) checkHasFilter(flags, FILTER, USAGE);
   if (all === true && step !== undefined) throw new UsageError("--step needs the ID of one run", USAGE);
+  checkForce(flags, USAGE);
   const value = parseJsonInput(input === "-" ? await buffer(process.stdin) : input, USAGE);
   return visit({ flags, usage: USAGE }, (here) => {
     if (verb === "list") return printList(output, (range) => read(here, "runs", { ...filter, ...range }), RUN_COLUMNS);
     if (verb === "signal") return printAction(here, flags, "run.signal", { id, name, value, step, reason });
     if (verb === "retry-undo") return printAction(here, flags, "run.retryUndo", { id, reason });
     if (all === true) return printAction(here, flags, `run.${verb}Many`, { ...filter, reason });
-    return printAction(here, flags, `run.${verb}`, { id, step, reason });
+    if (verb === "retry") return printAction(here, flags, "run.retry", { id, step, reason, force: flags.force });
+    return printAction(here, flags, "run.cancel", { id, step, reason });
   });
 }

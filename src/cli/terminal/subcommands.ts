@@ -59,6 +59,12 @@ export function checkSelection(
     throw new UsageError(hasFilter ? "add --all to act on everything that matches" : "ID is missing", usage);
 }
 
+/** @throws UsageError */
+export function checkForce({ all, force }: { readonly all?: boolean; readonly force?: boolean }, usage: string): void {
+  if (all === true && force === true)
+    throw new UsageError("--force needs one ID, and cannot be used with --all", usage);
+}
+
 /** `options` are the flags of the filter. @throws UsageError if none of them is given */
 export function checkHasFilter(flags: object, options: object, usage: string): void {
   const names = Object.keys(options);

@@ -2,7 +2,7 @@
 import { parseArguments } from "../usage.js";
 import { PAUSED_COLUMNS, TASK_COLUMNS } from "./columns.js";
 import { read } from "./list-page.js";
-import { checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
+import { checkForce, checkSelection, limitOf, printAction, printList, verbOf } from "./subcommands.js";
 import { printHelp, visit, VISIT_OPTIONS } from "./visit.js";
 
 const USAGE = "usage: fractal-tree task list | retry ID|--all | cancel ID|--all | pause TYPE | resume TYPE | paused";
@@ -19,6 +19,7 @@ const HELP = `Lists and controls tasks.
   --type TYPE          filter: tasks of this type
   --capability LABEL   filter: tasks that need this capability
   --all                acts on every task that matches the filter
+  --force              retries one task although its actor or workflow step no longer waits for it
   --limit N            how many to list. Default: 50
   --reason TEXT        recorded with the action`;
 const TEXT = { type: "string" } as const;
@@ -30,13 +31,14 @@ const OPTIONS = {
   limit: TEXT,
   reason: TEXT,
   all: { type: "boolean" },
+  force: { type: "boolean" },
 } as const;
 const FILTER = ["state", "type", "capability"];
 const OF_TASKS = { words: ["[ID]"], flags: [...FILTER, "all", "reason"] };
 const OF_TYPE = { words: ["TYPE"], flags: ["reason"] };
 const VERBS = {
   list: { words: [], flags: [...FILTER, "limit"] },
-  retry: OF_TASKS,
+  retry: { ...OF_TASKS, flags: [...OF_TASKS.flags, "force"] },
   cancel: OF_TASKS,
   pause: OF_TYPE,
   resume: OF_TYPE,
@@ -52,6 +54,7 @@ export async function task(args: readonly string[]): Promise<number> {
   const filter = { state, type, capability };
   const output = { ...flags, limit: limitOf(flags, USAGE) };
   if (verb === "retry" || verb === "cancel") checkSelection(id, flags.all, filter, USAGE);
+  checkForce(flags, USAGE);
   return visit({ flags, usage: USAGE }, (here) => {
     if (verb === "list")
       return printList(output, (range) => read(here, "tasks", { ...filter, ...range }), TASK_COLUMNS);
@@ -59,6 +62,7 @@ export async function task(args: readonly string[]): Promise<number> {
     if (verb === "pause" || verb === "resume")
       return printAction(here, flags, `task.${verb}Type`, { type: id ?? "", reason });
     if (id === undefined) return printAction(here, flags, `task.${verb}Many`, { ...filter, reason });
-    return printAction(here, flags, `task.${verb}`, { id, reason });
+    if (verb === "retry") return printAction(here, flags, "task.retry", { id, reason, force: flags.force });
+    return printAction(here, flags, "task.cancel", { id, reason });
   });
 }

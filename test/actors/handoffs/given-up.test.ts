@@ -6,6 +6,7 @@ import { TaskChannel } from "../../../src/actors/handoffs/task-channel.js";
 import { WorkflowChannel } from "../../../src/actors/handoffs/workflow-channel.js";
 import { sleep } from "../../../src/async/sleep.js";
 import { operation } from "../../../src/index.js";
+import { Observer } from "../../../src/observe/observer.js";
 import { task, tasks } from "../../../src/services.js";
 import { stepType, workflow, workflows, workSteps } from "../../../src/workflows.js";
 import { Cluster } from "../cluster/kit.js";
@@ -77,7 +78,7 @@ async function startShop({ hasWorker = true } = {}) {
     await pass(1_000);
     return await settle(orders.explain(id));
   };
-  return { ...world, cluster, flows, queue, orders, settle, pass, send };
+  return { ...world, observer: new Observer(node), flows, queue, orders, settle, pass, send };
 }
 
 /** A shop in which the work of this state has failed once, and would now succeed. */
@@ -170,6 +171,33 @@ describe("a run", () => {
     deliver();
     await pass(15_000);
     expect((await settle(flows.get(id))).status).toBe("cancelled");
+  });
+});
+
+describe("the dashboard and the command line", () => {
+  const BY = { who: "ada" };
+
+  it.for([
+    ["task", "0 tasks queued again; 1 skipped: the actor or workflow step no longer waits"],
+    ["run", "0 runs retried; 1 skipped: the actor no longer waits"],
+  ] as const)("show that a %s is given up, skip it in bulk, and force it alone", async ([type, effect]) => {
+    const { observer, calls, settle, pass } = await afterOutage(type);
+    const { items } = await settle(observer.read(`${type}s`, {}));
+    expect(items).toMatchObject([{ actor: { id: "o" }, isAwaited: false }]);
+    const id = items[0]?.id ?? "";
+    const { lines } = await settle(observer.read("explain", { kind: type, id }));
+    expect(lines).toContain("started by the actor order o, which no longer waits for it");
+    expect(await settle(observer.act(`${type}.retryMany`, {}, BY))).toMatchObject({ effect, count: 0, skipped: 1 });
+    await expect(settle(observer.act(`${type}.retry`, { id }, BY))).rejects.toThrow("no longer waits");
+    await settle(observer.act(`${type}.retry`, { id, force: true }, BY));
+    await pass(1_000);
+    expect(calls).toEqual(["charge"]);
+  });
+
+  it("skip the children of a run that is given up", async () => {
+    const { observer, flows, settle } = await afterOutage("child");
+    const [{ id: parent = "" } = {}] = await settle(flows.list({ parent: null }));
+    expect(await settle(observer.act("run.retryMany", { parent }, BY))).toMatchObject({ skipped: 1, failed: 0 });
   });
 });
 

@@ -25,6 +25,7 @@ export type Invariant =
   | "reported"
   | "handoff-once"
   | "handoff-cancel"
+  | "handoff-given-up"
   | "handoff-kept"
   | "handoff-result"
   | "handoff-release"

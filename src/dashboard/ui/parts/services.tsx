@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import type { ActionName } from "../../../observe/model.js";
 import type { Payload, ShownError } from "../../../observe/payloads.js";
-import { countsText, toneOfState } from "../../../observe/words.js";
+import { countsText, type Owned, toneOfState } from "../../../observe/words.js";
 import type { Live } from "../api.js";
 import { duration } from "../format.js";
 import { href } from "../router.js";
@@ -63,8 +63,20 @@ export function Name({ of, screen }: { of: string | null | undefined; screen?: s
   );
 }
 
-/** The durable actor that has started a task or run. */
-export function ActorLink({ of: { kind, id } }: { of: { readonly kind: string; readonly id: string } }) {
+/** The durable actor or workflow step that has started a task or run, and whether it still waits for the result. */
+export function Owner({ of: { actor, isAwaited } }: { of: Owned }) {
+  if (actor === undefined && isAwaited === undefined) return <span class="muted">–</span>;
+  return (
+    <span class="row">
+      {actor ? <ActorLink of={actor} /> : "Workflow step"}
+      {isAwaited !== undefined && (
+        <Badge tone={isAwaited ? "warning" : "plain"}>{isAwaited ? "Waits" : "No longer waits"}</Badge>
+      )}
+    </span>
+  );
+}
+
+function ActorLink({ of: { kind, id } }: { of: { readonly kind: string; readonly id: string } }) {
   return (
     <bdi class="named">
       <a href={href("actor", id, { kind })}>
@@ -173,9 +185,15 @@ export function Actions({
   of,
   id,
   step,
+  isAwaited,
   children,
-}: Parent & { of: readonly ServiceAction[]; id: string; step?: string }) {
-  const params = (form: FormData) => ({ id, ...(step && { step }), ...reasonOf(form) });
+}: Parent & Pick<Owned, "isAwaited"> & { of: readonly ServiceAction[]; id: string; step?: string }) {
+  const params = (form: FormData) => ({
+    id,
+    ...(step && { step }),
+    ...(form.has("force") && { force: true }),
+    ...reasonOf(form),
+  });
   const button = (name: ServiceAction) => {
     const [kind] = name.split(".");
     const [label, meaning] = ACTIONS[name];
@@ -188,6 +206,12 @@ export function Actions({
         params={params}
       >
         <p>{meaning}</p>
+        {isAwaited === false && name.endsWith(".retry") && (
+          <label class="row">
+            <input type="checkbox" name="force" />
+            Force it, although its owner no longer waits and will not get the result
+          </label>
+        )}
         <ReasonField />
       </ActionButton>
     );

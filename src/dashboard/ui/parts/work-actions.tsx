@@ -24,7 +24,7 @@ export function BulkTasks({ filter }: { filter: Filter }) {
     >
       <p>
         {isRetry
-          ? "Every matching task is queued again, with its attempts reset."
+          ? "Every matching task is queued again, with its attempts reset. A task that its actor or workflow step no longer waits for is skipped."
           : "Every matching task that has not ended is cancelled, and its handler is aborted."}{" "}
         This includes tasks on other pages of the list.
       </p>
@@ -46,7 +46,7 @@ export function BulkRuns({ filter }: { filter: Filter }) {
     >
       <p>
         {isRetry
-          ? "Every matching run repeats its failed steps, and any steps that were undone. Child runs are retried through their parents."
+          ? "Every matching run repeats its failed steps, and any steps that were undone. Child runs are retried through their parents. A run that its actor no longer waits for is skipped."
           : "Every matching run that has not ended is cancelled for good, and its undo steps run."}{" "}
         This includes runs on other pages of the list.
       </p>

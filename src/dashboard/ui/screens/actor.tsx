@@ -7,7 +7,7 @@ import { Card, Facts, Heading, NodeLink, Table, Time } from "../parts/layout.js"
 import { MachineChartCard } from "../parts/machine-chart.js";
 import { EventFields, eventParams, RecentEvents, Status, Timers, toneOfStatus } from "../parts/machine-parts.js";
 import { Loaded } from "../parts/reading.js";
-import { Deadline, Name, Payloads, Prose, Thrown, Why } from "../parts/services.js";
+import { Deadline, Name, Payloads, Prose, State, Thrown, Why } from "../parts/services.js";
 import { href, type Route } from "../router.js";
 import { historyHref } from "./actor-history.js";
 
@@ -86,11 +86,7 @@ function Details({ of }: { of: Actor }) {
   );
   return (
     <>
-      {pause ? (
-        <Paused of={pause} />
-      ) : (
-        <Why state={status === "done" ? "completed" : "running"}>{withLocalTimes(of.summary)}</Why>
-      )}
+      {pause ? <Paused of={pause} /> : <Why state={stateOf(of)}>{withLocalTimes(of.summary)}</Why>}
       <MachineChartCard chart={chart} active={active} tone={toneOfStatus(status)} />
       <div class="columns">
         <Timers of={timers} more={timers.some(({ retry }) => retry) ? { Failures: failures } : {}} />
@@ -104,7 +100,7 @@ function Details({ of }: { of: Actor }) {
             columns={{
               Source: ({ src }) => <Name of={src} />,
               Id: ({ path }) => <Name of={path.join(" / ")} />,
-              ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink }),
+              ...(invocations.some(({ handoff }) => handoff) && { "Task or run": handoffLink, Status: handoffStatus }),
               Failures: failures,
             }}
           />
@@ -123,6 +119,23 @@ function Details({ of }: { of: Actor }) {
 
 function handoffLink({ handoff }: Actor["invocations"][number]) {
   return <Name of={handoff?.id} screen={handoff?.type === "task" ? "task" : "run"} />;
+}
+
+function handoffStatus({ handoff }: Actor["invocations"][number]) {
+  if (handoff?.state === undefined) return <span class="muted">–</span>;
+  const { state, attempts = 0, explanation = "" } = handoff;
+  return (
+    <Prose>
+      <State of={state} /> {withLocalTimes(explanation)}
+      {attempts > 0 && <div class="muted">Failed attempts: {attempts}</div>}
+    </Prose>
+  );
+}
+
+/** The state whose colour the summary has. */
+function stateOf({ status, invocations }: Actor): string {
+  if (status === "done") return "completed";
+  return invocations.some(({ handoff }) => handoff?.isBlocked) ? "unrunnable" : "running";
 }
 
 function Paused({ of: { cause, reason, atMs, error } }: { of: Pause }) {

@@ -6,12 +6,12 @@ import { count, duration, withLocalTimes } from "../format.js";
 import { Badge, Card, Facts, Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, Pager, useSteady } from "../parts/lists.js";
 import {
-  ActorLink,
   Actions,
   Chips,
   Deadline,
   Hosted,
   Name,
+  Owner,
   Payloads,
   State,
   Thrown,
@@ -30,7 +30,7 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
   return (
     <>
       <Heading title={`Run ${id}`} note={live.value && <Summary run={live.value} />}>
-        <Actions of={live.value?.actions ?? []} id={id}>
+        <Actions of={live.value?.actions ?? []} id={id} isAwaited={live.value?.isAwaited}>
           <SendSignal id={id} signals={live.value?.signals ?? []} />
         </Actions>
       </Heading>
@@ -43,7 +43,7 @@ export function RunScreen({ id, query: { step, status, steps, events } }: Route)
               <Timeline run={run} />
               <Events of={run.events} />
             </div>
-            {run.selected ? <Step run={id} step={run.selected} /> : <About run={run} />}
+            {run.selected ? <Step run={run} step={run.selected} /> : <About run={run} />}
           </>
         )}
       </Hosted>
@@ -194,14 +194,14 @@ function Events({ of }: { of: Run["events"] }) {
   );
 }
 
-function Step({ run, step }: { run: string; step: NonNullable<Run["selected"]> }) {
+function Step({ run, step }: { run: Run; step: NonNullable<Run["selected"]> }) {
   return (
     <div class="columns">
       <Card
         title="Selected step"
         tools={
-          <Actions of={step.actions} id={run} step={step.id}>
-            <SendSignal id={run} step={step.id} signals={step.signals} />
+          <Actions of={step.actions} id={run.id} step={step.id} isAwaited={run.isAwaited}>
+            <SendSignal id={run.id} step={step.id} signals={step.signals} />
           </Actions>
         }
       >
@@ -219,7 +219,7 @@ function Step({ run, step }: { run: string; step: NonNullable<Run["selected"]> }
             Type: step.undoes === undefined ? `${step.type} (${step.kind})` : `undo of ${step.undoes}`,
             Node: step.node && <Name of={step.node} screen="node" />,
             Children: step.kind === "workflow" && (
-              <a href={href("workflows", "", { parent: run })}>The runs that this run has started</a>
+              <a href={href("workflows", "", { parent: run.id })}>The runs that this run has started</a>
             ),
             "Failed attempts": step.failures || null,
             Interruptions: step.interruptions || null,
@@ -247,7 +247,7 @@ function About({ run }: { run: Run }) {
             "Waits for": run.waitsFor.length > 0 && <Chips of={run.waitsFor} />,
             Deadline: run.deadlineMs !== null && <Deadline atMs={run.deadlineMs} />,
             Parent: run.parent && <Name of={run.parent} screen="run" />,
-            Actor: run.actor && <ActorLink of={run.actor} />,
+            Actor: run.actor && <Owner of={run} />,
             Tags: run.tags.join(", "),
             "Definition version": run.definitionVersion,
             "State version": run.version,

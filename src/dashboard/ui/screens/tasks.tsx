@@ -1,12 +1,12 @@
 /** The board of tasks, and one task. */
 import type { Read } from "../../../observe/model.js";
+import type { Owned } from "../../../observe/words.js";
 import { useReading } from "../api.js";
 import { count, duration } from "../format.js";
 import { Badge, Card, Facts, Heading, Table, Time } from "../parts/layout.js";
 import { ActiveFilters, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
 import {
-  ActorLink,
   Actions,
   age,
   Chips,
@@ -14,6 +14,7 @@ import {
   Hosted,
   Meter,
   Name,
+  Owner,
   Payloads,
   Prose,
   State,
@@ -157,11 +158,12 @@ function Workers() {
 }
 
 function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
+  const live = useSteady("tasks", { state, type, capability, ...rangeOf("tasks") });
   return (
     <List
       title="Tasks, newest first"
       name="tasks"
-      live={useSteady("tasks", { state, type, capability, ...rangeOf("tasks") })}
+      live={live}
       keyOf={({ id }) => id}
       empty="There are no such tasks."
       columns={{
@@ -170,8 +172,11 @@ function Tasks({ query: { state, type, capability } }: Pick<Route, "query">) {
         State: (task) => <State of={task.state} />,
         "In this state": ({ sinceMs }) => age(sinceMs),
         Worker: ({ worker }) => <Name of={worker} />,
-        Actions: ({ id, actions }) => (
-          <Actions of={actions} id={id}>
+        ...(live.value?.items.some(({ isAwaited }) => isAwaited !== undefined) && {
+          Owner: (task: Owned) => <Owner of={task} />,
+        }),
+        Actions: ({ id, actions, isAwaited }) => (
+          <Actions of={actions} id={id} isAwaited={isAwaited}>
             <ExplainButton kind="task" id={id} />
           </Actions>
         ),
@@ -216,7 +221,7 @@ export function TaskScreen({ id }: Route) {
           </>
         }
       >
-        <Actions of={live.value?.actions ?? []} id={id} />
+        <Actions of={live.value?.actions ?? []} id={id} isAwaited={live.value?.isAwaited} />
       </Heading>
       <Hosted live={live}>
         {(task) => (
@@ -245,7 +250,7 @@ function About({ task }: { task: Read<"task"> }) {
           Needs: <Labels of={task.needs} />,
           Created: <Time atMs={task.createdMs} />,
           "Created by": <Name of={task.by} screen="node" />,
-          Actor: task.actor && <ActorLink of={task.actor} />,
+          [task.actor ? "Actor" : "Owner"]: (task.actor ?? task.isAwaited) !== undefined && <Owner of={task} />,
           Due: typeof task.dueMs === "number" && <Deadline atMs={task.dueMs} />,
           Worker: task.worker,
           Priority: task.priority,

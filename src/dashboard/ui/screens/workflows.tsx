@@ -1,10 +1,11 @@
 /** The runs of workflows. */
 import type { Read } from "../../../observe/model.js";
+import type { Owned } from "../../../observe/words.js";
 import { duration } from "../format.js";
 import { Heading, Time } from "../parts/layout.js";
 import { ActiveFilters, hrefWith, List, OpenById, rangeOf, StateFilter, useSteady } from "../parts/lists.js";
 import { ExplainButton } from "../parts/reading.js";
-import { Actions, Chips, Deadline, Hosted, Meter, Name, State, UndoState } from "../parts/services.js";
+import { Actions, Chips, Deadline, Hosted, Meter, Name, Owner, State, UndoState } from "../parts/services.js";
 import { BulkRuns } from "../parts/work-actions.js";
 import type { Route } from "../router.js";
 
@@ -75,8 +76,9 @@ function Runs({ value, filter }: { value: Read<"runs">; filter: Route["query"] }
         ),
         Created: ({ createdMs }) => <Time atMs={createdMs} />,
         Duration: ({ createdMs, endedMs }) => <time>{duration((endedMs ?? Date.now()) - createdMs)}</time>,
-        Actions: ({ id, actions }) => (
-          <Actions of={actions} id={id}>
+        ...(value.items.some(({ actor }) => actor) && { Owner: (run: Owned) => <Owner of={run} /> }),
+        Actions: ({ id, actions, isAwaited }) => (
+          <Actions of={actions} id={id} isAwaited={isAwaited}>
             <ExplainButton kind="run" id={id} />
           </Actions>
         ),

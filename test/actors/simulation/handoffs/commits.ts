@@ -15,6 +15,8 @@ export interface CommittedJob extends Job {
   readonly id: string;
   readonly type: "task" | "workflow";
   readonly actor: string;
+  /** The `op`s of the runs that its actor had cancelled before it started this one. */
+  readonly predecessors: readonly string[];
   end: "cancel" | "release" | null;
 }
 
@@ -62,7 +64,10 @@ export class Commits {
     const { input } = event["prepared"] as { readonly input: unknown };
     const job = type === "task" ? (unpackValue(input) as Job) : (input as { readonly job: Job }).job;
     if (this.jobs.has(job.op)) this.#journal.violated("handoff-once", `${job.op} is started twice`);
-    this.jobs.set(job.op, { ...job, id: to.id, type, actor: from.id, end: null });
+    const predecessors = [...this.jobs.values()]
+      .filter((each) => each.actor === from.id && each.type === "workflow" && each.end === "cancel")
+      .map(({ op }) => op);
+    this.jobs.set(job.op, { ...job, id: to.id, type, actor: from.id, predecessors, end: null });
   }
 
   #deleted(id: string, { name }: Writer): void {

@@ -41,6 +41,20 @@ export const HANDOFF_BUGS: readonly Bug[] = [
     'if (isCancel && run.status !== "completed") cancelChild',
   ],
   [
+    "handoff-redriven",
+    "a retry starts a task that its actor has given up",
+    "machines/tasks/owners.ts",
+    "if (isAwaited !== false) return null;",
+    "if (isAwaited !== undefined) return null;",
+  ],
+  [
+    "handoff-before-undo",
+    "a run begins before its predecessor is undone",
+    "src/workflows/held/held-runs.ts",
+    "if (predecessor !== undefined) run.awaitPredecessor();",
+    "",
+  ],
+  [
     "handoff-cancelled-by-load",
     "loading an actor ends its tasks and runs",
     STEPS,

@@ -1,5 +1,6 @@
 /** The tasks' handler and the workflow's steps. They check each execution against what was committed. */
 import type { Node } from "../../../../src/index.js";
+import { tasks } from "../../../../src/services.js";
 import { onAbort } from "../../../../src/shared-listeners.js";
 import type { Executors } from "../../../../src/workflows.js";
 import type { Journal, Problem } from "../journal.js";
@@ -24,6 +25,7 @@ export class Workers {
       this.#checkStart(input.op, true);
       if (this.#commits.jobs.get(input.op)?.id !== id)
         this.#journal.violated("handoff-once", `${input.op} has two tasks`);
+      onAbort(signal, () => void this.#retryCancelled(node));
       return this.#perform(node, input, signal);
     });
   }
@@ -31,7 +33,11 @@ export class Workers {
   /** A process that may have been frozen can begin a step that another has since finished. */
   executors(node: Node, { isSafe }: { readonly isSafe: boolean }): Executors {
     return {
-      ...book.implement(({ input }) => (this.#checkStart(input, isSafe), input)),
+      ...book.implement(({ input }) => {
+        this.#checkStart(input, isSafe);
+        this.#checkPredecessors(input);
+        return input;
+      }),
       ...ship.implement(({ input, signal }) => this.#perform(node, input, signal)),
       ...unbook.implement(({ input }) => this.#undo(input)),
     };
@@ -44,6 +50,21 @@ export class Workers {
         return ["handoff-cancel", `the run of ${op} was cancelled, and is not undone`];
     }
     return null;
+  }
+
+  /** An operator retries all cancelled tasks. Only actors cancel tasks in these runs. */
+  async #retryCancelled(node: Node): Promise<void> {
+    const result = await tasks(node)
+      .redriveMany({ state: "cancelled" })
+      .catch(() => null);
+    if ((result?.count ?? 0) > 0) this.#journal.violated("handoff-given-up", "a cancelled task is queued again");
+  }
+
+  #checkPredecessors(op: string): void {
+    const earlier = this.#commits.jobs
+      .get(op)
+      ?.predecessors.find((each) => this.begun.has(each) && !this.#undone.has(each));
+    if (earlier !== undefined) this.#journal.violated("handoff-given-up", `${op} begins before ${earlier} is undone`);
   }
 
   #checkStart(op: string, isSafe: boolean): void {
