@@ -17,9 +17,14 @@ function isOverFor({ awaitsUndo }: Waiter, run: RunSummary): boolean {
   return hasEnded(run) && !(awaitsUndo === true && run.undo === "failed");
 }
 
+/** An undo can wait for an operator for days, so one look reads only so many such runs, and they take turns. */
+const UNDOS_PER_LOOK = 50;
+
 export class Endings {
   readonly #state: StateManager;
   readonly #waiters = new Map<string, Set<Waiter>>();
+  /** Where the next look continues among the awaited undos. */
+  #nextUndo = 0;
 
   constructor(state: StateManager) {
     this.#state = state;
@@ -43,7 +48,8 @@ export class Endings {
   }
 
   /** Only those are told who waited before it asked: later ones may wait for the end of a re-run. */
-  async look(ids: readonly string[]): Promise<void> {
+  async look(wanted: readonly string[]): Promise<void> {
+    const ids = this.#takeTurn(wanted);
     if (ids.length === 0) return;
     const waiting = new Map(ids.map((id) => [id, [...(this.#waiters.get(id) ?? [])]]));
     for (const summary of await this.#state.list({ ids, limit: ids.length }))
@@ -57,5 +63,14 @@ export class Endings {
 
   reject(error: unknown): void {
     for (const waiters of this.#waiters.values()) for (const waiter of waiters) waiter.reject(error);
+  }
+
+  #takeTurn(ids: readonly string[]): readonly string[] {
+    if (ids.length <= UNDOS_PER_LOOK) return ids;
+    const isUndo = (id: string): boolean => [...(this.#waiters.get(id) ?? [])].every(({ awaitsUndo }) => awaitsUndo);
+    const undos = ids.filter(isUndo);
+    const start = this.#nextUndo < undos.length ? this.#nextUndo : 0;
+    this.#nextUndo = start + UNDOS_PER_LOOK;
+    return [...ids.filter((id) => !isUndo(id)), ...undos.slice(start, this.#nextUndo)];
   }
 }

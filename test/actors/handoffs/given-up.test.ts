@@ -38,11 +38,12 @@ const LOGIC = {
   shipping: fromWorkflow(shipping),
 } satisfies Record<string, AnyActorLogic>;
 
-/** Each event enters the state of its name. `unhandled` invokes the task without an `onError`. */
+/** Each event enters the state of its name. The `unhandled` states have no `onError`. */
 function orderKind() {
   const invoking = Object.keys(LOGIC).map((src) => [src, { invoke: { src, onDone: "done", onError: "failed" } }]);
   const unhandled = { invoke: { src: "task", onDone: "done" } };
-  const states = { idle: {}, done: {}, failed: {}, unhandled, ...Object.fromEntries(invoking) };
+  const unhandledRun = { invoke: { src: "run", onDone: "done" } };
+  const states = { idle: {}, done: {}, failed: {}, unhandled, unhandledRun, ...Object.fromEntries(invoking) };
   const on = Object.fromEntries(Object.keys(states).map((name) => [name, `.${name}`]));
   const machine = createMachine({ initial: "idle", states, on } as never, { actors: LOGIC });
   return actorKind("order", machine, { retry: ONCE });
@@ -99,6 +100,10 @@ function delayEnds(channel: typeof TaskChannel | typeof WorkflowChannel): () => 
   return () => spy.mockRestore();
 }
 
+function firstId(items: readonly { readonly id: string }[]): string {
+  return items[0]?.id ?? "";
+}
+
 afterEach(() => void vi.restoreAllMocks());
 
 describe("a task", () => {
@@ -127,7 +132,7 @@ describe("a task", () => {
 
   it.for(["task", "remote"])("of the state %s is redriven only with force", async (state) => {
     const { queue, calls, settle, pass } = await afterOutage(state);
-    const [{ id = "" } = {}] = await settle(queue.list({ state: "dead" }));
+    const id = firstId(await settle(queue.list({ state: "dead" })));
     await expect(settle(queue.redrive(id))).rejects.toMatchObject({ reason: "GIVEN_UP" });
     await expect(settle(queue.redrive(id, { force: "yes" as never }))).rejects.toThrow("force");
     await settle(queue.redrive(id, { force: true }));
@@ -149,7 +154,7 @@ describe("a task", () => {
 describe("a run", () => {
   it.for(["run", "child"])("of the state %s starts its steps again only with force", async (state) => {
     const { flows, calls, settle, pass } = await afterOutage(state);
-    const [{ id = "" } = {}] = await settle(flows.list({ name: "payment" }));
+    const id = firstId(await settle(flows.list({ name: "payment" })));
     const rejection = "the actor order o no longer waits for";
     await expect(settle(flows.rerun(id))).rejects.toThrow(rejection);
     await expect(settle(flows.rerun(id, { dryRun: true }))).rejects.toThrow(rejection);
@@ -162,10 +167,22 @@ describe("a run", () => {
     expect(calls).toEqual(["charge"]);
   });
 
+  it("is re-run without force while its paused actor waits for it", async () => {
+    const { flows, orders, failing, send, settle, pass } = await startShop();
+    failing.add("charge");
+    const { invocations } = await send("unhandledRun");
+    expect(invocations).toMatchObject([{ handoff: { state: "failed", attempts: 1, isBlocked: true } }]);
+    failing.clear();
+    await settle(flows.rerun(invocations[0]?.handoff?.id ?? ""));
+    await pass(1_000);
+    await settle(orders.resume("o"));
+    await settle(orders.until("o", "done"));
+  });
+
   it("is cancelled if it was re-run between the actor's onError and the release", async () => {
     const deliver = delayEnds(WorkflowChannel);
     const { flows, takesMs, settle, pass } = await afterOutage("run");
-    const [{ id = "" } = {}] = await settle(flows.list());
+    const id = firstId(await settle(flows.list()));
     takesMs.set("charge", 10_000);
     await settle(flows.rerun(id));
     deliver();
@@ -184,7 +201,7 @@ describe("the dashboard and the command line", () => {
     const { observer, calls, settle, pass } = await afterOutage(type);
     const { items } = await settle(observer.read(`${type}s`, {}));
     expect(items).toMatchObject([{ actor: { id: "o" }, isAwaited: false }]);
-    const id = items[0]?.id ?? "";
+    const id = firstId(items);
     const { lines } = await settle(observer.read("explain", { kind: type, id }));
     expect(lines).toContain("started by the actor order o, which no longer waits for it");
     expect(await settle(observer.act(`${type}.retryMany`, {}, BY))).toMatchObject({ effect, count: 0, skipped: 1 });
@@ -196,7 +213,7 @@ describe("the dashboard and the command line", () => {
 
   it("skip the children of a run that is given up", async () => {
     const { observer, flows, settle } = await afterOutage("child");
-    const [{ id: parent = "" } = {}] = await settle(flows.list({ parent: null }));
+    const parent = firstId(await settle(flows.list({ parent: null })));
     expect(await settle(observer.act("run.retryMany", { parent }, BY))).toMatchObject({ skipped: 1, failed: 0 });
   });
 });
@@ -254,7 +271,7 @@ describe("a state with a workflow that is entered again", () => {
     failing.add("free");
     await send("shipping");
     await pass(60_000);
-    const [{ id = "" } = {}] = await settle(flows.list({ waitsFor: "retryUndo" }));
+    const id = firstId(await settle(flows.list({ waitsFor: "retryUndo" })));
     const { summary, invocations } = await settle(orders.explain("o"));
     expect(summary).toMatch(new RegExp(`earlier run.*${id}.*retryUndo`));
     expect(invocations).toMatchObject([{ handoff: { isBlocked: true } }]);
