@@ -17,7 +17,6 @@ export async function withHandoffStatus(
   actor: ActorExplanation,
 ): Promise<ActorExplanation> {
   const asked = new Set(actor.invocations.filter(({ handoff }) => handoff !== undefined).slice(0, DESCRIBED_MAX));
-  if (asked.size === 0) return actor;
   const describe = async (invocation: PendingInvocation): Promise<PendingInvocation> => {
     const { handoff } = invocation;
     if (handoff === undefined || !asked.has(invocation)) return invocation;
@@ -25,7 +24,9 @@ export async function withHandoffStatus(
   };
   const invocations = await Promise.all(actor.invocations.map(describe));
   const described = invocations.flatMap(({ handoff }) => handoff ?? []);
-  const { type, name, explanation } = described.find(({ isBlocked }) => isBlocked) ?? (described[0] as ActorHandoff);
+  const named = described.find(({ isBlocked }) => isBlocked) ?? described[0];
+  if (named === undefined) return actor;
+  const { type, name, explanation } = named;
   const summary = `${actor.summary.replace(/\.?$/, ".")} The ${type} ${name}: ${explanation}.`;
   return { ...actor, summary, invocations };
 }
