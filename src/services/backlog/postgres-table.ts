@@ -10,6 +10,7 @@ import { InvalidOptionError } from "../../errors.js";
 import { BinaryArray } from "../../postgres/binary-array.js";
 import type { Database } from "../../postgres/database.js";
 import { GENERATION } from "../../postgres/generation.js";
+import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
 import { decodeRow, encodeRow } from "./row-codec.js";
 import type { BacklogTable, Position, TableChange, TableStatus } from "../host/backlog/table.js";
 
@@ -28,13 +29,18 @@ const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
 export class PostgresTable implements BacklogTable {
   readonly #database: Database;
   readonly #s: string;
+  readonly #inbox: InboxPoll;
+  /** Only roots write the backlog, so `status` keeps its first wake time until a call that may come with a change. */
+  #firstWake: { ms?: number | null } = {};
 
   constructor(database: Database) {
     this.#database = database;
     this.#s = database.schema;
+    this.#inbox = new InboxPoll(`${database.schema}.task_inbox`, "number");
   }
 
   async position(log: string): Promise<Position> {
+    this.#firstWake = {};
     const [[owner, flushed, generation]] = (await this.#database.rows(
       `insert into ${this.#s}.task_backlog_position as p values (true, $1, 0)
        on conflict (is_only) do update set log = p.log
@@ -51,6 +57,7 @@ export class PostgresTable implements BacklogTable {
 
   /** Each receipt is looked up by its key: with outdated statistics, a join would scan the table. */
   async write(from: Position, { flushed, rows, receipts }: TableChange): Promise<boolean> {
+    this.#firstWake = {};
     const s = this.#s;
     const own = receipts.filter(([lane]) => lane !== INBOX);
     const moved = await this.#database.rows(
@@ -94,12 +101,14 @@ export class PostgresTable implements BacklogTable {
   }
 
   async status(): Promise<TableStatus> {
-    const [status] = await this.#database.rows<TableStatus>(
-      `select json_build_object(
-         'hasInbox', (select min(number) from ${this.#s}.task_inbox where ${IS_READABLE}) is not null,
-         'wakeMs', (select min(wake_ms) from ${this.#s}.task_backlog))::text as json`,
-    );
-    return status as TableStatus;
+    const question = this.#inbox.ask<number>(`(select min(number) from ${this.#s}.task_inbox where ${IS_READABLE})`);
+    const firstWake = this.#firstWake;
+    const wake = firstWake.ms === undefined ? `(select min(wake_ms) from ${this.#s}.task_backlog)` : firstWake.ms;
+    const [[inbox, wakeMs]] = (await this.#database.rows(
+      `select json_build_array(${question.expression}, ${wake})::text as json`,
+    )) as [[InboxAnswer<number>, number | null]];
+    firstWake.ms = wakeMs;
+    return { hasInbox: question.read(inbox) !== null, wakeMs };
   }
 
   /** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
@@ -149,6 +158,7 @@ export class PostgresTable implements BacklogTable {
   }
 
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]> {
+    this.#firstWake = {};
     return this.#readFirst(
       `select ${COLUMNS}, wake_ms from ${this.#s}.task_backlog where wake_ms <= $1 order by wake_ms, number limit $2`,
       "wake_ms, number",

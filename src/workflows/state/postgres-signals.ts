@@ -6,6 +6,7 @@
  * migration. Older releases never see it.
  */
 import type { Database } from "../../postgres/database.js";
+import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
 import { joinTransaction, type TransactionNeeds } from "../../postgres/joined-transaction.js";
 import type { Ledger } from "../../postgres/migrations.js";
 import { queryJson, type SqlSession } from "../../postgres/session.js";
@@ -46,28 +47,46 @@ const NEEDS: TransactionNeeds = {
   ledger: SIGNAL_LEDGER,
 };
 
+/** A part of the survey's statement. `read` takes its value, and returns whether signals wait. */
+interface SignalProbe {
+  readonly expression: string;
+  read(value: unknown): boolean;
+}
+
 const PAGE_MAX = 200;
 const PAGE_BYTES_MAX = 4_000_000;
 
 export class PostgresSignals implements SignalQueue {
   readonly #database: Database;
   readonly #table: string;
+  readonly #inbox: InboxPoll;
   #hasTable = false;
 
   constructor(database: Database) {
     this.#database = database;
     this.#table = `${database.schema}.workflow_signals`;
+    this.#inbox = new InboxPoll(this.#table, "ordinal");
   }
 
-  /** An expression for the survey: whether signals wait, or null while this role has no such table to read. */
-  get probe(): string {
-    if (this.#hasTable) return `(select min(ordinal) from ${this.#table}) is not null`;
-    return `nullif(has_table_privilege(to_regclass('${this.#table}'), 'select'), false)`;
+  /** The survey may fail because a restore has removed the table. So the table counts as missing until `read` is called. */
+  probe(): SignalProbe {
+    if (!this.#hasTable) return this.#probeTable();
+    this.#hasTable = false;
+    const question = this.#inbox.ask<number>(`(select min(ordinal) from ${this.#table})`);
+    const read = (value: unknown): boolean => {
+      this.#hasTable = true;
+      return question.read(value as InboxAnswer<number>) !== null;
+    };
+    return { expression: question.expression, read };
   }
 
-  /** Takes the value of `probe`, or null before a survey, which may fail because a restore has removed the table. */
-  probed(value: boolean | null): void {
-    this.#hasTable = value !== null;
+  /** Signals may wait as soon as this role has a table to read. */
+  #probeTable(): SignalProbe {
+    const read = (value: unknown): boolean => {
+      this.#hasTable = value === true;
+      return this.#hasTable;
+    };
+    return { expression: `has_table_privilege(to_regclass('${this.#table}'), 'select')`, read };
   }
 
   async inTransaction(transaction: SqlSession): Promise<SignalTransaction> {

@@ -248,21 +248,20 @@ class StateInPostgres implements PostgresState {
   async survey(peer: Peer, nowMs: number): Promise<Survey> {
     const { leaseMs } = this;
     const leases = `${this.#s}.workflow_orchestrators`;
-    const { probe } = this.signals;
-    this.signals.probed(null);
-    const [[generation, survey, hasClockGoneBack, hasSignals]] = (await this.#database.heartbeat(
+    const probe = this.signals.probe();
+    const [[generation, survey, hasClockGoneBack, signals]] = (await this.#database.heartbeat(
       `select json_build_array(${GENERATION}, ${this.#s}.workflow_survey($1, $2, $3, $4, ${FREE_MAX}),
-         exists (select from ${leases} where ${OVERLONG}), ${probe})::text as json`,
+         exists (select from ${leases} where ${OVERLONG}), ${probe.expression})::text as json`,
       [peer.id, JSON.stringify({ ...peer, leaseMs }), leaseMs, nowMs],
-    )) as [[string, Survey, boolean, boolean | null]];
-    this.signals.probed(hasSignals);
+    )) as [[string, Survey, boolean, unknown]];
+    const hasSignals = probe.read(signals);
     if (hasClockGoneBack)
       await this.#database.heartbeat(
         `update ${leases} set alive_until = now() + ${LEASE} where id in (select id from ${leases} where ${OVERLONG} for update skip locked)`,
         [],
       );
     const peers = [peer, ...survey.peers.map(withoutLease)];
-    return { ...survey, generation, peers, ...(hasSignals === true && { hasSignals }) };
+    return { ...survey, generation, peers, ...(hasSignals && { hasSignals }) };
   }
 
   async acknowledge(children: readonly EndedChild[]): Promise<void> {

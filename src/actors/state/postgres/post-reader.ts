@@ -2,6 +2,7 @@
 import { sleep } from "../../../async/sleep.js";
 import { isOutage } from "../../../postgres/errors.js";
 import { GroupCommit } from "../../../postgres/group-commit.js";
+import { type InboxAnswer, InboxPoll } from "../../../postgres/inbox-poll.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
@@ -16,6 +17,7 @@ export interface PostClaim {
 
 interface Take extends PostQuery, Omit<PostClaim, "ended"> {}
 
+type PostedShards = readonly (readonly [kind: string, shard: number])[];
 type PageRow = readonly [hasMore: boolean, posts: readonly (readonly [sequence: number, id: string, data: string])[]];
 
 const POLL_MS = 250;
@@ -27,6 +29,7 @@ const NOTHING: PostPage = { messages: [], hasMore: false };
 
 export class PostReader {
   readonly #sql: Statements;
+  readonly #inbox: InboxPoll;
   readonly #takes: GroupCommit<Take, PostPage>;
   /** By `nameOf`. */
   readonly #listeners = new Map<string, PostListener>();
@@ -36,6 +39,7 @@ export class PostReader {
 
   constructor(sql: Statements) {
     this.#sql = sql;
+    this.#inbox = new InboxPoll(`${sql.schema}.actor_inbox`, "ordinal");
     this.#takes = new GroupCommit({ lanes: 2, shareOf: () => 1 / TAKES_MAX, write: (group) => this.#take(group) });
   }
 
@@ -71,11 +75,14 @@ export class PostReader {
     }
   }
 
-  async #postedShards(): Promise<readonly (readonly [kind: string, shard: number])[]> {
+  async #postedShards(): Promise<PostedShards> {
     const sql = this.#sql;
     const statement = "select to_json(to_regclass($1) is not null)::text as json";
     this.#hasTable ||= (await sql.rows<boolean>(statement, [`${sql.schema}.actor_inbox`]))[0] === true;
-    return this.#hasTable ? await sql.call("actors_posted_shards", []) : [];
+    if (!this.#hasTable) return [];
+    const question = this.#inbox.ask<PostedShards>(`nullif(${sql.schema}.actors_posted_shards(), '[]')::json`);
+    const [answer] = await sql.rows(`select ${question.expression}::text as json`, []);
+    return question.read(answer as InboxAnswer<PostedShards>) ?? [];
   }
 
   async #take(group: readonly Take[]): Promise<readonly PostPage[]> {
