@@ -36,7 +36,7 @@ function virtualTime(include: string[], exclude: string[] = [], options = {}): T
       include,
       exclude: [...REAL, ...RELEASE, ...exclude],
       setupFiles: "test/support/seed-math-random.ts",
-      isolate: false, // nothing of ours is global, and to load the modules anew for each file took half of the time
+      isolate: false, // nothing of ours is global, and loading the modules again for each file doubles the time
       ...options,
     },
   };

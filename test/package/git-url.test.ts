@@ -17,6 +17,9 @@ await close();
 await root.stop();
 `;
 
+/** npm installs every development dependency and builds the package, beside the other release tests. */
+const LIMIT = { timeout: 900_000 };
+
 async function commitAll(folder: string): Promise<void> {
   const git = await requiredProgram("git");
   const settings = ["user.name=test", "user.email=test@example.com", "commit.gpgsign=false"];
@@ -25,7 +28,7 @@ async function commitAll(folder: string): Promise<void> {
   await runAsUser(folder, git, ...settings.flatMap((each) => ["-c", each]), "commit", "--quiet", "--message=sources");
 }
 
-it("has its code, its dashboard and its command when installed from a git URL", async () => {
+it("has its code, its dashboard and its command when installed from a git URL", LIMIT, async () => {
   await using repository = await copyOfCheckout();
   await using project = await temporaryFolder();
   await commitAll(repository.folder);
