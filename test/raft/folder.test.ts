@@ -1,5 +1,5 @@
 /** One member on a real folder. */
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { elect, memoryTransport, type Term } from "../../src/index.js";
@@ -7,6 +7,12 @@ import { raftLog, type RaftLogOptions } from "../../src/raft.js";
 import { recover } from "../../src/raft/storage/wal-format.js";
 import { scratchFolder } from "./folders.js";
 import { get, put } from "./kit.js";
+import { fileOf } from "./simulation/simulated-disk.js";
+
+/** The length of a file's whole blocks. The pieces are small, so that every block and every header spans some. */
+async function lengthOf(bytes: Uint8Array): Promise<number> {
+  return (await recover(fileOf(bytes, 13), { dir: "data", member: "main" })).length;
+}
 
 /** Starts a member, has it hold a log, and closes it. */
 async function during<Result>(options: RaftLogOptions, use: (term: Term) => Promise<Result>): Promise<Result> {
@@ -19,7 +25,7 @@ async function during<Result>(options: RaftLogOptions, use: (term: Term) => Prom
 function afterTwoWrites(dir: string) {
   const read = () => readFileSync(join(dir, "wal"));
   return during({ dir }, async (term) => {
-    const endAfter = (value: string) => put(term, value).then(() => recover(read(), { dir, member: "main" }).length);
+    const endAfter = (value: string) => put(term, value).then(() => lengthOf(read()));
     return { start: await endAfter("first"), end: await endAfter("second"), file: read() };
   });
 }
@@ -41,7 +47,7 @@ it("drops a last block that is torn at any byte, and goes on behind the one befo
   const { start, end, file } = await afterTwoWrites(folder.path);
   for (let at = start; at < end; at++) {
     const flipped = file.subarray(0, end).map((byte, place) => (place === at ? byte ^ 1 : byte));
-    expect([recover(file.subarray(0, at), whose).length, recover(flipped, whose).length]).toEqual([start, start]);
+    expect([await lengthOf(file.subarray(0, at)), await lengthOf(flipped)]).toEqual([start, start]);
   }
   writeFileSync(join(folder.path, "wal"), file.subarray(0, end - 3));
   writeFileSync(join(folder.path, "wal.new"), "half a checkpoint");
@@ -54,7 +60,7 @@ it("refuses a file that is damaged at any byte before that, and leaves it as it 
   const [whose, wal] = [{ dir: folder.path, member: "main" }, join(folder.path, "wal")];
   const { start, end, file } = await afterTwoWrites(folder.path);
   const flipped = (at: number) => file.subarray(0, end).map((byte, place) => (place === at ? byte ^ 1 : byte));
-  for (let at = 0; at < start; at++) expect(() => recover(flipped(at), whose)).toThrow("is damaged at byte");
+  for (let at = 0; at < start; at++) await expect(lengthOf(flipped(at))).rejects.toThrow("is damaged at byte");
   for (const [bytes, reason] of [
     [flipped(start - 1), "damaged"],
     [Buffer.alloc(0), "damaged"],
@@ -64,6 +70,23 @@ it("refuses a file that is damaged at any byte before that, and leaves it as it 
     await expect(during(whose, get)).rejects.toMatchObject({ reason });
     expect(readFileSync(wal).equals(bytes)).toBe(true);
   }
+});
+
+it("reads a block again that its member wrote during the read, before it calls the file damaged", async () => {
+  using folder = scratchFolder();
+  const { start, end, file } = await afterTwoWrites(folder.path);
+  const firstRead = [Buffer.from(file).fill(0, await lengthOf(file.subarray(0, start - 1)), start)];
+  const read = async (offset: number) => (firstRead.pop() ?? file).subarray(offset);
+  const { length } = await recover({ size: file.length, read }, { dir: folder.path, member: "main" });
+  expect(length).toBe(end);
+});
+
+it("opens a file of over 2 GiB", async () => {
+  using folder = scratchFolder();
+  await during({ dir: folder.path }, (term) => put(term, "kept"));
+  // The zeros after the last block take no space on the disk.
+  truncateSync(join(folder.path, "wal"), 2 ** 31 + 1);
+  expect(await during({ dir: folder.path }, get)).toBe("kept");
 });
 
 it.each([1, 150])("refuses a folder that is in use, with a name of %i characters", async (length) => {

@@ -1,12 +1,12 @@
 /** Writes files so that a crash leaves either the old content or the new one. */
-import { open, realpath, rename, rm, stat } from "node:fs/promises";
+import { open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { randomId } from "../../time/clock.js";
 
 /** Writes and syncs a temporary file, then renames it. A symbolic link is followed, and a replaced file keeps its owner. */
 export async function writeAtomically(
   path: string,
-  data: string | Uint8Array,
+  data: string | Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   { mode }: { readonly mode?: number } = {},
 ): Promise<void> {
   const target = await realpath(path).catch(() => path);
@@ -15,7 +15,7 @@ export async function writeAtomically(
   const file = await open(draft, "wx", mode);
   try {
     try {
-      await file.writeFile(data);
+      await writeFile(file, data);
       // Only a privileged process may give a file away.
       if (replaced !== null) await file.chown(replaced.uid, replaced.gid).catch(() => {});
       await file.sync();

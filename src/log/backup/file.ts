@@ -1,12 +1,13 @@
 /** Writes and reads backup files. A file appears under its name only when it is complete and synced. */
 import { existsSync } from "node:fs";
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { RequestRefusedError } from "../../errors.js";
 import { codeOf } from "../../mishaps.js";
 import { flag } from "../../option-checks.js";
 import { writeAtomically } from "./atomic-file.js";
 import { type BackupInfo, decodeBackup, type EncodedBackup } from "./format.js";
+import { readPieces } from "./pieces.js";
 import { beginOperation, filePath, type Operation, type ProgressOptions } from "./progress.js";
 
 export interface BackupFileOptions extends ProgressOptions {
@@ -28,7 +29,7 @@ export async function saveBackup(
   assertReplaceable(file, overwrite);
   report({ phase: "writing", bytes: 0, totalBytes: bytes.length });
   await mkdir(dirname(file), { recursive: true });
-  await writeAtomically(file, bytes, { mode: 0o600 });
+  await writeAtomically(file, bytes.range(), { mode: 0o600 });
   report({ phase: "writing", bytes: bytes.length, totalBytes: bytes.length });
   return info;
 }
@@ -50,7 +51,7 @@ export async function loadBackup(
   file: string,
   { deadline, report }: Operation,
 ): Promise<ReturnType<typeof decodeBackup>> {
-  const reading = readFile(filePath("file", file)).catch((error: unknown) => Promise.reject(unreadable(file, error)));
+  const reading = readPieces(filePath("file", file)).catch((error: unknown) => Promise.reject(unreadable(file, error)));
   const bytes = await deadline.race(reading);
   report({ phase: "reading", bytes: bytes.length, totalBytes: bytes.length });
   return decodeBackup(bytes, file);

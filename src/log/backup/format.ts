@@ -17,6 +17,7 @@ import { decodePayload } from "../../protocol/payload.js";
 import { forEachChange, type Run } from "../change-runs.js";
 import { SnapshotWriter } from "../snapshots.js";
 import type { LogImage } from "./image.js";
+import { Pieces } from "./pieces.js";
 
 /** Says which other backups a file belongs with. */
 export interface BackupSet {
@@ -49,7 +50,7 @@ export interface BackupInfo {
 
 export interface EncodedBackup {
   readonly info: BackupInfo;
-  readonly bytes: Uint8Array;
+  readonly bytes: Pieces;
 }
 
 type Header = Pick<BackupInfo, "log" | "createdAtMs" | "position" | "rows" | "set">;
@@ -95,39 +96,35 @@ export async function encodeBackup(image: LogImage, signal: AbortSignal): Promis
     signal.throwIfAborted();
   }
   const checksum = hash.digest();
-  const bytes = Buffer.concat([...chunks, checksum]);
+  const bytes = new Pieces([...chunks, checksum]);
   return { bytes, info: { format: FORMAT, ...header, bytes: bytes.length, checksum: checksum.toString("hex") } };
 }
 
 /** Returns a copy of a backup whose header names its set. */
 export function withSet({ info, bytes }: EncodedBackup, set: BackupSet): EncodedBackup {
-  const old = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const rowsAt = SECTIONS_AT + 4 + old.readUInt32BE(SECTIONS_AT);
-  const header = JSON.parse(old.toString("utf8", SECTIONS_AT + 4, rowsAt)) as Header;
+  const rowsAt = SECTIONS_AT + 4 + uint32At(bytes, SECTIONS_AT);
+  const header = JSON.parse(bytes.slice(SECTIONS_AT + 4, rowsAt).toString()) as Header;
   const json = Buffer.from(JSON.stringify({ ...header, set }));
-  const chunks = [old.subarray(0, SECTIONS_AT), uint32(json.length), json, old.subarray(rowsAt, -CHECKSUM_BYTES)];
-  const checksum = chunks.reduce((hash, chunk) => hash.update(chunk), createHash("sha256")).digest();
-  const changed = Buffer.concat([...chunks, checksum]);
+  const rows = bytes.range(rowsAt, bytes.length - CHECKSUM_BYTES);
+  const chunks = [bytes.slice(0, SECTIONS_AT), uint32(json.length), json, ...rows];
+  const checksum = checksumOf(chunks);
+  const changed = new Pieces([...chunks, checksum]);
   return { bytes: changed, info: { ...info, bytes: changed.length, checksum: checksum.toString("hex"), set } };
 }
 
 /** Checks and decodes a whole backup. `source` names it in errors. @throws RequestRefusedError */
-export function decodeBackup(
-  data: Uint8Array,
-  source: string,
-): { readonly info: BackupInfo; readonly image: LogImage } {
-  const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
+export function decodeBackup(bytes: Pieces, source: string): { readonly info: BackupInfo; readonly image: LogImage } {
   const problem = problemOf(bytes);
   if (problem !== null) throw damaged(source, problem);
-  const format = bytes.readUInt32BE(SIGNATURE.length);
+  const format = uint32At(bytes, SIGNATURE.length);
   if (format > FORMAT) {
     const message = `${source} has backup format ${format}, and this version reads up to ${FORMAT}; update fractal-tree`;
     throw new RequestRefusedError({ code: "BACKUP_TOO_NEW", message });
   }
-  const content = contentOf(bytes.subarray(SECTIONS_AT, -CHECKSUM_BYTES));
+  const content = contentOf(bytes);
   if (content === null) throw damaged(source, "has a valid checksum, but its content is not that of a backup");
   const { log, createdAtMs, position, rows, set } = content.header;
-  const checksum = bytes.subarray(-CHECKSUM_BYTES).toString("hex");
+  const checksum = bytes.slice(bytes.length - CHECKSUM_BYTES).toString("hex");
   return {
     info: {
       format,
@@ -143,24 +140,25 @@ export function decodeBackup(
   };
 }
 
-function problemOf(bytes: Buffer): string | null {
-  const start = bytes.subarray(0, SIGNATURE.length);
+function problemOf(bytes: Pieces): string | null {
+  const start = bytes.slice(0, SIGNATURE.length);
   if (bytes.length === 0) return "is empty";
-  if (bytes[0] === 0x1f && bytes[1] === 0x8b) return "is compressed with gzip; decompress it first";
+  if (start[0] === 0x1f && start[1] === 0x8b) return "is compressed with gzip; decompress it first";
   if (!start.equals(SIGNATURE.subarray(0, start.length))) {
-    const wasText = bytes.toString("latin1", 0, 64).replaceAll("\0", "").includes(NAME);
+    const wasText = bytes.slice(0, 64).toString("latin1").replaceAll("\0", "").includes(NAME);
     if (wasText) return "was changed by a tool that treated it as text; copy the original in binary mode";
     return 'is not a file that "fractal-tree backup" wrote';
   }
   if (bytes.length < SECTIONS_AT + CHECKSUM_BYTES) return "is truncated; use another copy";
-  const checksum = createHash("sha256").update(bytes.subarray(0, -CHECKSUM_BYTES)).digest();
-  if (checksum.equals(bytes.subarray(-CHECKSUM_BYTES))) return null;
+  const checksumAt = bytes.length - CHECKSUM_BYTES;
+  if (checksumOf(bytes.range(0, checksumAt)).equals(bytes.slice(checksumAt))) return null;
   return "is damaged or truncated: its checksum does not match; use another copy";
 }
 
-function contentOf(sections: Buffer): { readonly header: Header; readonly tables: LogTables } | null {
+function contentOf(bytes: Pieces): { readonly header: Header; readonly tables: LogTables } | null {
   try {
-    const [json = "", ...lists] = split(sections);
+    const lists = sectionsOf(bytes);
+    const json = lists.next().value ?? "";
     const header = JSON.parse(json.toString()) as Header;
     const tables = new LogTables();
     for (const list of lists) {
@@ -179,16 +177,27 @@ function contentOf(sections: Buffer): { readonly header: Header; readonly tables
   }
 }
 
-function* split(sections: Buffer): Iterable<Buffer> {
-  for (let at = 0; at < sections.length;) {
+function* sectionsOf(bytes: Pieces): Generator<Buffer, void> {
+  const end = bytes.length - CHECKSUM_BYTES;
+  for (let at = SECTIONS_AT; at < end;) {
     const start = at + 4;
-    at = start + sections.readUInt32BE(at);
-    yield sections.subarray(start, at);
+    at = start + uint32At(bytes, at);
+    yield bytes.slice(start, Math.min(at, end));
   }
 }
 
 function damaged(source: string, problem: string): RequestRefusedError {
   return new RequestRefusedError({ code: "BACKUP_DAMAGED", message: `${source} ${problem}` });
+}
+
+function checksumOf(pieces: Iterable<Uint8Array>): Buffer {
+  const hash = createHash("sha256");
+  for (const piece of pieces) hash.update(piece);
+  return hash.digest();
+}
+
+function uint32At(bytes: Pieces, offset: number): number {
+  return bytes.slice(offset, offset + 4).readUInt32BE();
 }
 
 function uint32(value: number): Buffer {

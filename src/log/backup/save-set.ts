@@ -1,10 +1,11 @@
 /** Writes a set of backups into a folder. The files appear there only when all of them have been taken. */
-import { mkdir, mkdtemp, readFile, rename, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { randomId } from "../../time/clock.js";
 import { syncFolder, writeAtomically } from "./atomic-file.js";
 import { assertReplaceable, type BackupFileOptions } from "./file.js";
 import { type BackupInfo, withSet } from "./format.js";
+import { readPieces } from "./pieces.js";
 
 export type SavedBackup = BackupInfo & { readonly file: string };
 
@@ -46,8 +47,8 @@ async function recordMembership(
   const members: BackupInfo[] = [];
   for (const info of taken) {
     const file = draftOf(info.log);
-    const member = withSet({ info, bytes: await readFile(file) }, { id, index, ...(info.log === index && { logs }) });
-    await writeAtomically(file, member.bytes, { mode: 0o600 });
+    const member = withSet({ info, bytes: await readPieces(file) }, { id, index, ...(info.log === index && { logs }) });
+    await writeAtomically(file, member.bytes.range(), { mode: 0o600 });
     members.push(member.info);
   }
   return members;

@@ -3,11 +3,13 @@ import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import { unknownLog, worthSaving } from "../../log/backup/backup.js";
 import { type BackupFileOptions, saveBackup } from "../../log/backup/file.js";
 import { type BackupInfo, decodeBackup, encodeBackup, type EncodedBackup } from "../../log/backup/format.js";
+import { Pieces } from "../../log/backup/pieces.js";
 import { beginOperation, filePath, type Operation } from "../../log/backup/progress.js";
 import { assertPath } from "../../protocol/path.js";
 import { randomId } from "../../time/clock.js";
 import { assertTransport, type Transport } from "../../transport/transport.js";
 import { askForBackup, raftOperator } from "../operator.js";
+import type { Contents } from "../storage/wal-format.js";
 import { imageOf, logNamesOf, readFolder } from "./saved-folder.js";
 
 export interface BackupRaftOptions extends BackupFileOptions {
@@ -36,13 +38,27 @@ export async function backupRaftLog(name: string, options: BackupRaftOptions): P
   const { transport, dir } = options;
   if ((transport === undefined) === (dir === undefined))
     throw new InvalidOptionError("dir", dir, "given if and only if there is no transport");
-  if (transport === undefined) return await saveBackup(options, operation, () => fromFolder(dir, name, operation));
+  if (transport === undefined)
+    return await saveBackup(options, operation, async () => {
+      const contents = await operation.deadline.race(readFolder(filePath("dir", dir)));
+      return fromFolder(contents, name, operation);
+    });
   assertTransport(transport);
   return await saveBackup(options, operation, () => fromMember(transport, name, operation));
 }
 
-async function fromFolder(dir: unknown, name: string, { deadline, report }: Operation): Promise<EncodedBackup> {
-  const contents = await deadline.race(readFolder(filePath("dir", dir)));
+/** Writes a backup of one log of a folder that has been read. */
+export async function backupFolderLog(
+  contents: Contents,
+  name: string,
+  options: BackupFileOptions,
+): Promise<BackupInfo> {
+  assertPath("name", name);
+  using operation = beginOperation(`the backup of the log ${name}`, options, ["file", "overwrite"]);
+  return await saveBackup(options, operation, () => fromFolder(contents, name, operation));
+}
+
+async function fromFolder(contents: Contents, name: string, { deadline, report }: Operation): Promise<EncodedBackup> {
   const saved = contents.groups.get(name);
   if (saved === undefined) throw unknownLog(name, logNamesOf(contents));
   const backup = await encodeBackup(worthSaving(imageOf(name, saved)), deadline.signal);
@@ -70,6 +86,6 @@ async function fromMember(transport: Transport, log: string, { deadline, report 
     [offset, totalBytes] = [offset + data.length, chunk.totalBytes];
     report({ phase: "reading", bytes: offset, totalBytes });
   }
-  const bytes = Buffer.concat(chunks);
+  const bytes = new Pieces(chunks);
   return { bytes, info: decodeBackup(bytes, `the backup from Raft member ${view.member}`).info };
 }

@@ -2,6 +2,7 @@
 import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
 import { takeBackup, unknownLog } from "../../log/backup/backup.js";
+import type { Pieces } from "../../log/backup/pieces.js";
 import { beginOperation } from "../../log/backup/progress.js";
 import type { Log } from "../../log/log.js";
 import { Errand } from "../errand.js";
@@ -17,7 +18,7 @@ const PENDING_MS = 1_000;
 const CHUNK_BYTES_MAX = 262_144;
 
 interface Transfer {
-  readonly bytes: Promise<Uint8Array>;
+  readonly bytes: Promise<Pieces>;
   readonly stop: AbortController;
   timer: object | null;
   /** True once the last chunk was sent. It is kept in case that answer is lost, unless its place is needed. */
@@ -52,7 +53,7 @@ export class BackupSource {
     if (bytes === null) return null;
     const end = offset + Math.min(CHUNK_BYTES_MAX, recordBytesMax >> 1);
     transfer.isSent = end >= bytes.length;
-    return { base64: Buffer.from(bytes.subarray(offset, end)).toString("base64"), totalBytes: bytes.length };
+    return { base64: bytes.slice(offset, end).toString("base64"), totalBytes: bytes.length };
   }
 
   close(): void {
@@ -72,7 +73,7 @@ export class BackupSource {
     return transfer;
   }
 
-  async #take(name: string, signal: AbortSignal): Promise<Uint8Array> {
+  async #take(name: string, signal: AbortSignal): Promise<Pieces> {
     const { logs } = this.#member;
     await new Errand(this.#member, { signal }).catchUp();
     // Opening an unknown log would create it, and logs are never deleted.

@@ -1,5 +1,6 @@
 /** Rebuilds a cluster from the folder of one surviving member, after its majority is lost for good. */
-import { existsSync, readFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { LogPosition } from "../../../machines/log/restored-state.js";
 import { union, without } from "../../../machines/raft/configuration.js";
@@ -9,6 +10,7 @@ import { InvalidOptionError } from "../../errors.js";
 import { writeAtomically } from "../../log/backup/atomic-file.js";
 import { countRows } from "../../log/backup/format.js";
 import type { LogImage } from "../../log/backup/image.js";
+import { streamFile } from "../../log/backup/pieces.js";
 import { beginOperation, filePath } from "../../log/backup/progress.js";
 import { type ClockSkewOptions, clockSkewOf } from "../../log/backup/restore-records.js";
 import { clusterOf } from "../identity.js";
@@ -78,22 +80,23 @@ export async function recoverRaftCluster(
   try {
     const wal = await folder.open();
     if (wal === null) throw noData(dir);
-    const { survivor, images } = survey(contentsOf(wal, dir), dir);
+    const { survivor, images } = survey(await contentsOf(wal, dir), dir);
     const { cluster = newClusterId() } = options;
     const { members } = checkSettings({
       member,
       members: options.members ?? union(survivor.voters, [member]),
       cluster,
     });
+    const walFile = join(dir, "wal");
     const keptFile = join(dir, `wal.before-${cluster}`);
     if (cluster === survivor.cluster)
       throw new InvalidOptionError("cluster", cluster, "a new id: this folder already belongs to that cluster");
     // An interrupted recovery leaves a copy of the present file.
-    if (existsSync(keptFile) && !readFileSync(keptFile).equals(wal))
+    if (existsSync(keptFile) && (await digestOf(keptFile)) !== (await digestOf(walFile)))
       throw new InvalidOptionError("cluster", cluster, "an id that this folder has not had before");
     const blocks = firstWal({ member, members, cluster }, images, clockSkewOf(options));
     operation.deadline.signal.throwIfAborted();
-    await writeAtomically(keptFile, wal, { mode: 0o600 });
+    await writeAtomically(keptFile, streamFile(walFile), { mode: 0o600 });
     await folder.replace(blocks);
     return { member, members, cluster, survivor, keptFile };
   } finally {
@@ -104,6 +107,12 @@ export async function recoverRaftCluster(
 /** Returns the members whose disks may hold writes that the survivor lacks. */
 export function othersOf({ voters, member }: RaftSurvivor): readonly string[] {
   return without(voters, [member]);
+}
+
+async function digestOf(file: string): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const piece of streamFile(file)) hash.update(piece);
+  return hash.digest("hex");
 }
 
 function survey(

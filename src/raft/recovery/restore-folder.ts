@@ -96,7 +96,7 @@ export async function restoreRaftFolderWith(
     // Without backups this is `raft init`, which must not take the place of an unfinished restore.
     const isRestore = images.length > 0;
     const wal = await (isRestore ? folder.openForRestore() : folder.open());
-    const found = wal === null ? null : contentsOf(wal, dir);
+    const found = wal === null ? null : await contentsOf(wal, dir);
     if (found !== null && !isBlank(found)) {
       const owner = `member ${found.identity.member} of ${describeCluster(clusterOf(found.identity))}`;
       const message = `${dir} holds a member's data, and was left as it is; start it as ${owner}, or use a new folder`;

@@ -1,37 +1,34 @@
 /** Reads the logs in a member's folder without starting the member. */
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import type { Entry, Proposal, Saved } from "../../../machines/raft/messages.js";
 import { Roster, type RosterCommand, type RosterFact } from "../../../machines/raft/roster.js";
 import { RequestRefusedError } from "../../errors.js";
 import { type LogImage, Replay } from "../../log/backup/image.js";
-import { codeOf, propertyOf } from "../../mishaps.js";
+import { codeOf } from "../../mishaps.js";
 import { realClock } from "../../time/real-clock.js";
 import { fromJson } from "../codec.js";
 import { foundersOf } from "../identity.js";
 import { fieldOf, payloadOf } from "../proposals.js";
 import { ROSTER } from "../roster-group.js";
+import type { ReadableFile } from "../storage/disk.js";
+import { readableFile } from "../storage/readable-file.js";
 import { type Contents, recover } from "../storage/wal-format.js";
-
-/** A read that overlaps two appends can see the second block without the first, which looks like damage. */
-const READS_MAX = 5;
 
 /** Reads a folder without locking or changing it, so its member may be running. @throws RequestRefusedError, RaftMemberError */
 export async function readFolder(dir: string): Promise<Contents> {
-  for (let reads = 1; ; reads++) {
-    const wal = await readFile(join(dir, "wal")).catch((error: unknown) => {
-      throw ["ENOENT", "ENOTDIR"].includes(codeOf(error)) ? noData(dir) : error;
-    });
-    try {
-      return contentsOf(wal, dir);
-    } catch (error) {
-      if (propertyOf(error, "reason") !== "damaged" || reads === READS_MAX) throw error;
-    }
+  const wal = await open(join(dir, "wal"), "r").catch((error: unknown) => {
+    throw ["ENOENT", "ENOTDIR"].includes(codeOf(error)) ? noData(dir) : error;
+  });
+  try {
+    return await contentsOf(await readableFile(wal), dir);
+  } finally {
+    await wal.close();
   }
 }
 
 /** @throws RaftMemberError */
-export function contentsOf(wal: Uint8Array, dir: string): Contents {
+export function contentsOf(wal: ReadableFile, dir: string): Promise<Contents> {
   return recover(wal, { member: `in ${dir}`, dir });
 }
 

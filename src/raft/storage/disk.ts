@@ -1,7 +1,15 @@
+/** A file that is read in pieces, because it may be larger than a buffer. */
+export interface ReadableFile {
+  /** In bytes, when the file was opened. */
+  readonly size: number;
+  /** Returns at least `length` bytes from `offset` on, or all that is left. */
+  read(offset: number, length: number): Promise<Buffer>;
+}
+
 /** The port between a write-ahead log and its one file. One call at a time. */
 export interface Disk {
-  /** Takes the file for this process alone, and reads it; null if there is none. */
-  open(): Promise<Uint8Array | null>;
+  /** Takes the file for this process alone; null if there is none. It can be read until the next call. */
+  open(): Promise<ReadableFile | null>;
   /** Cuts the file to so many bytes, and makes these durable. */
   keep(length: number): Promise<void>;
   /** Durable when it resolves. A crash before that may leave any part of the bytes. */

@@ -6,12 +6,14 @@ import { constants, existsSync, fstatSync } from "node:fs";
 import { type FileHandle, mkdir, open, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncFolder, writeAtomically } from "../../log/backup/atomic-file.js";
+import { PIECE_BYTES } from "../../log/backup/pieces.js";
 import { codeOf } from "../../mishaps.js";
 import type { Names } from "../../protocol/subjects.js";
 import { decodeText } from "../../text-input.js";
 import { failures, type Whose } from "../failures.js";
-import type { Disk } from "./disk.js";
+import type { Disk, ReadableFile } from "./disk.js";
 import { lockFolder, type Unlock } from "./folder-lock.js";
+import { readableFile } from "./readable-file.js";
 import { isBlank, recover } from "./wal-format.js";
 
 /** The file grows by so many zeros at a time: a write that changes its size has to wait for the file system's journal, too. */
@@ -40,23 +42,24 @@ export class Folder implements Disk {
     this.#restoring = join(whose.dir, "wal.restoring");
   }
 
-  async open(): Promise<Uint8Array | null> {
+  async open(): Promise<ReadableFile | null> {
     const wal = await this.openForRestore();
     // An earlier release ignores the file, and may have filled the folder since.
-    if (existsSync(this.#restoring) && (wal === null || isBlank(recover(wal, this.#whose))))
+    if (existsSync(this.#restoring) && (wal === null || isBlank(await recover(wal, this.#whose))))
       throw failures.unfinishedRestore(this.#whose);
     if (this.#tree !== null) await this.#claim(this.#tree, wal !== null);
     return wal;
   }
 
   /** Locks the folder and returns its write-ahead log, also if a restore is unfinished. */
-  async openForRestore(): Promise<Uint8Array | null> {
+  async openForRestore(): Promise<ReadableFile | null> {
     const { dir } = this.#whose;
     await makeFolder(dir);
     this.#unlock = await lockFolder(dir);
     if (this.#unlock === null) throw failures.inUse(this.#whose);
     await rm(this.#draft, { force: true });
-    return readIfThere(this.#path);
+    this.#file = await unlessMissing(open(this.#path, "r"));
+    return this.#file === null ? null : readableFile(this.#file);
   }
 
   /** Keeps members from starting in the folder until `finishRestore` has succeeded. */
@@ -72,7 +75,7 @@ export class Folder implements Disk {
   /** A folder without the mark, as earlier releases wrote it, belongs to the first tree that opens it. */
   async #claim(tree: string, hasData: boolean): Promise<void> {
     const file = join(this.#whose.dir, "tree");
-    const owner = decodeText((await readIfThere(file)) ?? "").trim();
+    const owner = decodeText((await unlessMissing(readFile(file))) ?? "").trim();
     if (owner === tree) return;
     if (owner !== "" && hasData) throw failures.otherTree(this.#whose, owner, tree);
     await writeAtomically(file, `${tree}\n`);
@@ -124,15 +127,15 @@ export class Folder implements Disk {
   }
 }
 
-function readIfThere(file: string): Promise<Uint8Array | null> {
-  return readFile(file).catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
+function unlessMissing<Result>(access: Promise<Result>): Promise<Result | null> {
+  return access.catch((error: Error) => (codeOf(error) === "ENOENT" ? null : Promise.reject(error)));
 }
 
 /** Returns where it ends. A disk that fills up takes a part before it fails. */
 async function writeAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<number> {
   let done = 0;
   while (done < bytes.length)
-    done += (await file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
+    done += (await file.write(bytes, done, Math.min(PIECE_BYTES, bytes.length - done), position + done)).bytesWritten;
   return position + done;
 }
 

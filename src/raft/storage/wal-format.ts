@@ -18,6 +18,7 @@ import { Writer } from "../../protocol/writer.js";
 import { COUNT, ENTRIES, NAME, objectOf, SNAPSHOT, variantsOf } from "../codec.js";
 import { failures, type Whose } from "../failures.js";
 import { type Identity, IDENTITY } from "../identity.js";
+import type { ReadableFile } from "./disk.js";
 
 export type WalRecord =
   | { readonly type: "identity"; readonly identity: Identity }
@@ -112,35 +113,71 @@ function checksum(records: Uint8Array, offset: number): number {
   return records.length === 0 ? offset >>> 0 : crc32(records, offset >>> 0);
 }
 
-/** The records of the block at this offset; null if there is none, or not all of it. */
-function blockAt(file: Buffer, offset: number): Buffer | null {
-  const start = offset + HEADER.length;
-  if (start > file.length || file.readUInt32BE(offset) !== HEADER.readUInt32BE(0)) return null;
-  const end = start + file.readUInt32BE(offset + 4);
-  const records = file.subarray(start, end);
-  return end <= file.length && checksum(records, offset) === file.readUInt32BE(offset + 8) ? records : null;
+/** Finds the blocks of a file, of which it keeps one piece in memory. */
+class BlockReader {
+  readonly #file: ReadableFile;
+  #piece: Buffer = Buffer.alloc(0);
+  #pieceOffset = 0;
+
+  constructor(file: ReadableFile) {
+    this.#file = file;
+  }
+
+  /** The records of the block at this offset; null if there is none, or not all of it. */
+  async blockAt(offset: number): Promise<Buffer | null> {
+    const header = await this.bytesAt(offset, HEADER.length);
+    if (header === null || header.readUInt32BE(0) !== HEADER.readUInt32BE(0)) return null;
+    const records = await this.bytesAt(offset + HEADER.length, header.readUInt32BE(4));
+    return records !== null && checksum(records, offset) === header.readUInt32BE(8) ? records : null;
+  }
+
+  async hasBlockAfter(offset: number): Promise<boolean> {
+    for (let start = offset + 1; start < this.#file.size;) {
+      const piece = await this.#file.read(start, HEADER.length);
+      if (piece.length < HEADER.length) break;
+      for (let at = piece.indexOf(MAGIC); at !== -1; at = piece.indexOf(MAGIC, at + 1))
+        if ((await this.blockAt(start + at)) !== null) return true;
+      // The pieces overlap, because a block may begin in the last bytes of one.
+      start += piece.length - MAGIC.length + 1;
+    }
+    return false;
+  }
+
+  /** Null if the file ends before them. */
+  async bytesAt(offset: number, length: number): Promise<Buffer | null> {
+    if (offset + length > this.#file.size) return null;
+    if (offset < this.#pieceOffset || offset + length > this.#pieceOffset + this.#piece.length) {
+      this.#piece = await this.#file.read(offset, length);
+      this.#pieceOffset = offset;
+    }
+    const start = offset - this.#pieceOffset;
+    return start + length > this.#piece.length ? null : this.#piece.subarray(start, start + length);
+  }
 }
 
-function hasBlockAfter(file: Buffer, offset: number): boolean {
-  let at = file.indexOf(MAGIC, offset + 1);
-  while (at !== -1 && blockAt(file, at) === null) at = file.indexOf(MAGIC, at + 1);
-  return at !== -1;
-}
-
-/** @throws RaftMemberError */
-export function recover(bytes: Uint8Array, whose: Whose): Recovered {
-  const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const format = MAGIC.equals(file.subarray(0, MAGIC.length)) ? (file[MAGIC.length] ?? 0) : 0;
+/** Reads a file, also while its member appends to it. @throws RaftMemberError */
+export async function recover(file: ReadableFile, whose: Whose): Promise<Recovered> {
+  let blocks = new BlockReader(file);
+  const start = await blocks.bytesAt(0, MAGIC.length + 1);
+  const format = start?.indexOf(MAGIC) === 0 ? start.readUInt8(MAGIC.length) : 0;
   if (format > FORMAT) throw failures.tooNew(whose, format);
   const replay = new Replay();
   let [length, checkpointBytes] = [0, 0];
-  for (let records = blockAt(file, 0); records !== null; records = blockAt(file, length)) {
+  for (;;) {
+    let records = await blocks.blockAt(length);
+    if (records === null) {
+      if (!(await blocks.hasBlockAfter(length))) break;
+      // A running member may have written both blocks since the first one was read.
+      blocks = new BlockReader(file);
+      records = await blocks.blockAt(length);
+    }
+    if (records === null) throw failures.damaged(whose, length); // RA15
     replay.read(records);
     length += HEADER.length + records.length;
     if (records.length === 0) checkpointBytes ||= length;
   }
   const { identity, groups } = replay;
-  if (identity === null || checkpointBytes === 0 || hasBlockAfter(file, length)) throw failures.damaged(whose, length); // RA15
+  if (identity === null || checkpointBytes === 0) throw failures.damaged(whose, length);
   return { identity, groups, length, checkpointBytes };
 }
 

@@ -8,7 +8,7 @@ import type { Write } from "../../../machines/raft/messages.js";
 import type { RaftMemberError } from "../../errors.js";
 import { failures, type Whose } from "../failures.js";
 import { clusterOf, foundersOf, type Identity } from "../identity.js";
-import type { Disk } from "./disk.js";
+import type { Disk, ReadableFile } from "./disk.js";
 import { blockOf, checkpointOf, type Contents, encodeWalRecord, isBlank, recordsOf, recover } from "./wal-format.js";
 
 export interface WalPort {
@@ -89,9 +89,9 @@ export class Wal {
     }
   }
 
-  async #recover(file: Uint8Array, fresh: Contents): Promise<Contents> {
+  async #recover(file: ReadableFile, fresh: Contents): Promise<Contents> {
     const { disk, options } = this.#port;
-    const recovered = recover(file, options);
+    const recovered = await recover(file, options);
     const [found, expected] = [recovered.identity, fresh.identity];
     if (found.member !== expected.member) throw failures.otherMember(options, found.member);
     if (!areSame(found.founders, expected.founders) && isBlank(recovered)) {

@@ -193,7 +193,7 @@ const ENGINE: readonly Row[] = [
     name: "no-checksum",
     bug: "a block with a hole is replayed",
     file: "src/raft/storage/wal-format.ts",
-    find: " && checksum(records, offset) === file.readUInt32BE(offset + 8)",
+    find: " && checksum(records, offset) === header.readUInt32BE(8)",
     replace: "",
   },
   {

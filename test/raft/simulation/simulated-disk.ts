@@ -1,6 +1,14 @@
 /** A file that outlives its processes, and keeps no more than the port `Disk` promises. */
-import type { Disk } from "../../../src/raft/storage/disk.js";
+import type { Disk, ReadableFile } from "../../../src/raft/storage/disk.js";
 import type { Clock, Random } from "../../../src/time/clock.js";
+
+/** Returns no more bytes than it is asked for, or `pieceBytes`, so that blocks lie across the pieces. */
+export function fileOf(bytes: Uint8Array, pieceBytes = 1_000): ReadableFile {
+  return {
+    size: bytes.length,
+    read: async (offset, length) => Buffer.from(bytes.subarray(offset, offset + Math.max(length, pieceBytes))),
+  };
+}
 
 export class SimulatedDisk {
   /** Null while there is no file. */
@@ -25,7 +33,7 @@ export class SimulatedDisk {
     this.#tear?.();
     this.#tear = null;
     return {
-      open: async () => this.parts && Buffer.concat(this.parts),
+      open: async () => this.parts && fileOf(Buffer.concat(this.parts)),
       keep: async (length) => void (this.parts = [Buffer.concat(this.parts ?? [], length)]),
       append: async (bytes) => {
         await this.#sync(clock, () => this.parts?.push(this.#torn(bytes)));
