@@ -55,6 +55,16 @@ function escaped(character: string): string {
   return hex.length > 4 ? `\\u{${hex}}` : `\\u${hex.padStart(4, "0")}`;
 }
 
+const PADDING = /^[\s\u200B]+|[\s\u200B]+$/g;
+const QUOTED = /^(?:"(.*)"|'(.*)'|`(.*)`|“(.*)”|‘(.*)’)$/s;
+
+/** Removes what environment files and copying leave around a value: spaces, line ends, a byte order mark and quotes. */
+export function unwrapSetting(text: string): string {
+  const trimmed = text.replaceAll(PADDING, "");
+  const inner = QUOTED.exec(trimmed)?.slice(1).join("");
+  return inner === undefined ? trimmed : unwrapSetting(inner);
+}
+
 /** Splits a comma-separated list. Spaces around an entry and empty entries, as after a trailing comma, are dropped. */
 export function splitList(text: string): string[] {
   return text

@@ -2,6 +2,7 @@
 import { InvalidOptionError } from "../errors.js";
 import type { Database } from "../postgres/database.js";
 import type { Ledger } from "../postgres/migrations.js";
+import { quoteInput } from "../text-input.js";
 
 export const APP_LEDGER: Ledger = {
   table: "app_migrations",
@@ -23,21 +24,55 @@ export const APP_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => `alter table ${s}.replicas add pids integer[], add server_started_at timestamptz`,
     },
+    {
+      name: "schema in the URL",
+      oldestReader: 1,
+      sql: (s) => `alter table ${s}.application add url_schema text`,
+    },
   ],
 };
 
+export interface SchemaClaim {
+  readonly name: string;
+  /** The schema that the URL selects for the user's own tables. It tells environments apart that share a database. */
+  readonly urlSchema: string;
+  /** Whether the option `schema` is given, which leaves no doubt about the data that is meant. */
+  readonly isExplicit: boolean;
+}
+
+export interface ClaimedSchema {
+  readonly database: string;
+  /** True if no application had started in the schema. */
+  readonly isNew: boolean;
+}
+
+interface Recorded extends ClaimedSchema, Omit<SchemaClaim, "isExplicit"> {}
+
 /**
- * Records the name if the schema has none. The write also proves that the database is not read-only.
+ * Records the claim if the schema has none. The write also proves that the database is not read-only.
  *
- * @throws InvalidOptionError if the schema belongs to another application; StateManagerError
+ * @throws InvalidOptionError if the schema belongs to another application or environment; StateManagerError
  */
-export async function claimSchema(database: Database, name: string): Promise<void> {
-  const [owner] = await database.rows<string>(
-    `insert into ${database.schema}.application as a values (true, $1)
-     on conflict (is_only) do update set name = a.name returning to_json(name)::text as json`,
-    [name],
-  );
-  if (owner === name) return;
-  const rule = `"${owner}", the application that the schema ${database.schema} belongs to; or give another schema`;
-  throw new InvalidOptionError("name", name, rule);
+export async function claimSchema(database: Database, claim: SchemaClaim): Promise<ClaimedSchema> {
+  const { name, urlSchema, isExplicit } = claim;
+  const [recorded] = (await database.rows<Recorded>(
+    `insert into ${database.schema}.application as a values (true, $1, $2)
+     on conflict (is_only) do update
+       set url_schema = case when a.name = $1 and ($3 or a.url_schema is null) then $2 else a.url_schema end
+     returning json_build_object(
+       'name', name, 'urlSchema', url_schema, 'database', current_database(), 'isNew', xmax = 0)::text as json`,
+    [name, urlSchema, isExplicit],
+  )) as [Recorded];
+  if (recorded.name !== name) {
+    const rule = `"${recorded.name}", the application that the schema ${database.schema} belongs to; or give another schema`;
+    throw new InvalidOptionError("name", name, rule);
+  }
+  if (recorded.urlSchema === urlSchema) return recorded;
+  const remedy = 'give "fractal_tree" to use that data, or another name to keep this environment apart';
+  const problem = `because ${describeOtherEnvironment(urlSchema, recorded.urlSchema)}; ${remedy}`;
+  throw new InvalidOptionError("schema", undefined, "given", problem);
+}
+
+export function describeOtherEnvironment(selected: string, recorded: string): string {
+  return `the URL selects the schema ${quoteInput(selected)}, but the data in the schema fractal_tree belongs to an application whose URL selects ${quoteInput(recorded)}`;
 }

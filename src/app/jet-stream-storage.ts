@@ -2,14 +2,19 @@
 import { logActors } from "../actors/state/log/log-actors.js";
 import { DEFAULT_PREFIX, DEFAULT_SHARDS, shardLogs } from "../actors/state/log/names.js";
 import type { ActorState } from "../actors/state/state.js";
+import { unlessAborted } from "../async/abort.js";
 import { withDeadline } from "../async/deadline.js";
 import { replayLog } from "../log/backup/image.js";
+import { JetStreamApi, type JetStreamConnection } from "../log/jet-stream-api.js";
 import { jetStreamLog } from "../log/jet-stream-log.js";
 import type { Log } from "../log/log.js";
+import { apiPrefixOf } from "../transport/jet-stream-prefix.js";
+import type { Transport } from "../transport/transport.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
+import { logStorage } from "./storage-log.js";
 import { timeoutsOf } from "./timeouts.js";
 
 export async function openJetStream(
@@ -21,9 +26,19 @@ export async function openJetStream(
   const { silenceMs, leaseMs } = timeoutsOf(options);
   const log = jetStreamLog(transport, { silenceMs, leaseMs });
   const actors = closers.add(logActors(log));
+  // The root meets the same failure later, and reports it.
+  await unlessAborted(logStream(transport, options), signal).catch(() => signal.throwIfAborted());
   // This only saves time. The root or the host of actors meets the same failure later, and reports it.
   await createActorStreams(log, actors, options, signal).catch(() => signal.throwIfAborted());
   return { transport, log, actors, workflows: undefined };
+}
+
+async function logStream(transport: Transport, options: ResolvedAppOptions): Promise<void> {
+  const { name, clock } = options;
+  const { connection } = transport as Transport & { readonly connection: JetStreamConnection };
+  const api = new JetStreamApi({ name, transport, connection, apiPrefix: apiPrefixOf({}), clock, random: Math.random });
+  const state = await api.inspect();
+  logStorage(options, `the JetStream stream ${api.stream}`, state?.isEmpty ?? true);
 }
 
 /**

@@ -15,12 +15,15 @@ import { notificationArrives } from "../transport/postgres/listen-probe.js";
 import { PostgresTransport, postgresTransport } from "../transport/postgres/postgres-transport.js";
 import type { Transport } from "../transport/transport.js";
 import { postgresState } from "../workflows/state/postgres-state.js";
-import { APP_LEDGER, claimSchema } from "./app-schema.js";
+import { APP_LEDGER, type ClaimedSchema, claimSchema } from "./app-schema.js";
 import type { Closers } from "./closers.js";
 import { openNats } from "./nats.js";
 import type { ResolvedAppOptions } from "./options.js";
 import { Registration } from "./registration.js";
 import type { AppStorage } from "./app-storage.js";
+import { listenUrlOf, urlOf } from "./storage-address.js";
+import { atHost, logStorage, warnOfUrlSchema } from "./storage-log.js";
+import { schemaInUrl } from "./storage-text.js";
 import { timeoutsOf } from "./timeouts.js";
 import { transportErrorLogger } from "./transport-errors.js";
 import { untilReachable } from "./waiting.js";
@@ -48,13 +51,20 @@ export async function openPostgres(
   const registration = closers.add(new Registration(database, pool, options, onRenewed));
   const workflows = closers.add(postgresState({ ...shared, leaseMs }));
   const backlog = closers.add(postgresBacklog({ ...options.parts.backlog, ...shared }));
-  const prepare = async (): Promise<void> => {
-    await claimSchema(database, name);
+  const urlSchema = schemaInUrl(urlOf(address)) ?? "public";
+  const claim = { name, urlSchema, isExplicit: options.schema !== undefined };
+  let claimed: ClaimedSchema | undefined;
+  const prepare = async (): Promise<ClaimedSchema> => {
+    const latest = await claimSchema(database, claim);
+    claimed ??= latest;
     await registration.register(signal);
     await workflows.initialize();
     await partsOf(backlog).open();
+    return claimed;
   };
-  await untilReachable(prepare, isDown, options, signal);
+  const { database: databaseName, isNew } = await untilReachable(prepare, isDown, options, signal);
+  logStorage(options, `the schema ${schema} of the database ${databaseName}${atHost(urlOf(address))}`, isNew);
+  if (urlSchema !== "public" && !claim.isExplicit) warnOfUrlSchema(options, urlSchema);
   const onWarning = (err: Error): void => logger.warn({ event: "app.logWarning", app: name, err }, err.message);
   return {
     transport,
@@ -75,7 +85,8 @@ async function openTransport(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<Transport> {
-  const { name, nats, listenUrl, schema } = options;
+  const { name, nats, schema } = options;
+  const listenUrl = listenUrlOf(options);
   if (nats !== undefined) return openNats(options, closers, signal);
   const onError = transportErrorLogger(options);
   const listening = listenUrl === undefined ? address : { connectionString: listenUrl };

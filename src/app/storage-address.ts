@@ -1,5 +1,4 @@
 /** Reads the option `storage`. A value that it does not know selects nothing, so a typo never loses data silently. */
-import { fileURLToPath } from "node:url";
 import { InvalidOptionError } from "../errors.js";
 import { propertyOf } from "../mishaps.js";
 import { flag } from "../option-checks.js";
@@ -7,12 +6,11 @@ import { sizeOf } from "../postgres/connection-limit.js";
 import type { Address } from "../postgres/connections.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import type { SqlPool } from "../postgres/session.js";
+import { type NamedStorage, parsePostgresUrl, parseStorage, withoutSecrets } from "./storage-text.js";
 
 export type StorageAddress =
-  | { readonly kind: "memory" }
-  | { readonly kind: "folder"; readonly dir: string }
-  | { readonly kind: "postgres"; readonly database: Address }
-  | { readonly kind: "jetstream" };
+  | Exclude<NamedStorage, { readonly kind: "postgres" }>
+  | { readonly kind: "postgres"; readonly database: Address };
 
 interface Given {
   readonly storage: unknown;
@@ -25,13 +23,13 @@ interface Given {
 const RULE = 'a postgres:// URL, a pool of pg, "file:DIR", "jetstream" or "memory"';
 /** One connection listens, one is left for heartbeats, and the rest work. */
 const POOL_SIZE_MIN = 4;
-const POSTGRES_URL = /^postgres(ql)?:\/\//i;
+const URL_RULE = "a postgres:// URL";
 
 /** @throws InvalidOptionError */
 export function storageAddressOf(given: Given): StorageAddress {
   const address = parse(given.storage);
   const { kind } = address;
-  const { nats, listenUrl, schema, autoMigrate = true } = given;
+  const { nats, schema, autoMigrate = true } = given;
   if (schema !== undefined) quotedSchema(schema);
   flag("autoMigrate", autoMigrate);
   if (nats !== undefined && !isNatsAddress(nats))
@@ -40,9 +38,21 @@ export function storageAddressOf(given: Given): StorageAddress {
     throw new InvalidOptionError("nats", nats, 'the address of a NATS server with storage "jetstream"');
   if ((kind === "memory" || kind === "folder") && nats !== undefined)
     throw new InvalidOptionError("nats", typeof nats, "left out with a storage that only one process can use");
-  if (listenUrl !== undefined && !(typeof listenUrl === "string" && POSTGRES_URL.test(listenUrl)))
-    throw new InvalidOptionError("listenUrl", printable(listenUrl), "a postgres:// URL");
+  listenUrlOf(given);
   return address;
+}
+
+/** Empty for a pool that was not made from a URL. */
+export function urlOf({ connectionString, pool }: Address): string {
+  const url = connectionString ?? propertyOf(propertyOf(pool, "options"), "connectionString");
+  return typeof url === "string" ? url : "";
+}
+
+/** @throws InvalidOptionError */
+export function listenUrlOf({ listenUrl }: Given): string | undefined {
+  if (listenUrl === undefined) return undefined;
+  if (typeof listenUrl === "string") return parsePostgresUrl("listenUrl", listenUrl, URL_RULE);
+  throw new InvalidOptionError("listenUrl", printable(listenUrl), URL_RULE);
 }
 
 function isNatsAddress(nats: unknown): boolean {
@@ -59,18 +69,13 @@ function checkPool(pool: SqlPool): SqlPool {
 function parse(storage: unknown): StorageAddress {
   if (typeof propertyOf(storage, "connect") === "function")
     return { kind: "postgres", database: { pool: checkPool(storage as SqlPool) } };
-  if (storage === "memory" || storage === "jetstream") return { kind: storage };
-  if (typeof storage === "string" && POSTGRES_URL.test(storage))
-    return { kind: "postgres", database: { connectionString: storage } };
-  if (typeof storage === "string" && /^file:\/\/\/.*%[\da-f]{2}/i.test(storage))
-    return { kind: "folder", dir: fileURLToPath(storage) };
-  const [, dir] = typeof storage === "string" ? (/^file:(?:\/\/)?(.+)$/s.exec(storage) ?? []) : [];
-  if (dir !== undefined && dir.trim() !== "") return { kind: "folder", dir };
-  throw new InvalidOptionError("storage", printable(storage), RULE);
+  if (typeof storage !== "string") throw new InvalidOptionError("storage", printable(storage), RULE);
+  const named = parseStorage("storage", storage, RULE);
+  if (named.kind !== "postgres") return named;
+  return { kind: "postgres", database: { connectionString: named.connectionString } };
 }
 
-/** A misspelt URL or a `key=value` string may contain a password, so only its start is shown. */
 function printable(value: unknown): unknown {
-  if (typeof value !== "string") return value === undefined || value === null ? value : typeof value;
-  return /[@=]/.test(value) ? `${/^[\w+.-]*(:\/\/)?/.exec(value)?.[0]}…` : value;
+  if (typeof value === "string") return withoutSecrets(value);
+  return value === undefined || value === null ? value : typeof value;
 }

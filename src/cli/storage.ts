@@ -1,5 +1,8 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
-import { StateManagerError, WaitTimeoutError } from "../errors.js";
+import { describeOtherEnvironment } from "../app/app-schema.js";
+import { type NamedStorage, parseStorage, schemaInUrl } from "../app/storage-text.js";
+import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../errors.js";
+import { folderPathOf } from "../log/folder-path.js";
 import { Connections } from "../postgres/connections.js";
 import { quotedSchema } from "../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../postgres/session.js";
@@ -14,11 +17,16 @@ export const STORAGE_HELP = `An application of startApp on PostgreSQL (a flag ov
   --storage URL        FRACTAL_TREE_STORAGE    its postgres:// URL. Put a URL with a password in the variable
   --schema NAME        FRACTAL_TREE_SCHEMA     its option schema. Default: fractal_tree`;
 
+const OPTION = "--storage (or FRACTAL_TREE_STORAGE)";
+const RULE = "a postgres:// URL";
+
 export type StorageFlags = { readonly [Name in keyof typeof STORAGE_OPTIONS | "tree"]?: string | undefined };
 
 export interface Storage {
   readonly connectionString: string;
   readonly schema: string;
+  /** The schema that the URL selects, unless `--schema` leaves no doubt about the data that is meant. */
+  readonly urlSchema?: string;
 }
 
 /**
@@ -28,29 +36,62 @@ export interface Storage {
  * @throws UsageError
  */
 export function storageOf(flags: StorageFlags, usage: string, overriding: readonly string[] = []): Storage | undefined {
-  const isOverridden = ["tree", ...overriding].some((flag) => flag in flags);
-  const url = flags.storage ?? (isOverridden ? undefined : environment("FRACTAL_TREE_STORAGE"));
-  if (url === undefined) {
+  const named = namedStorageOf(flags, usage, overriding);
+  if (named === undefined) {
     if (flags.schema !== undefined) throw new UsageError("--schema needs --storage", usage);
     return undefined;
   }
-  if (!/^postgres(ql)?:\/\//i.test(url))
-    throw new UsageError(`--storage (or FRACTAL_TREE_STORAGE) must be a postgres:// URL${adviceFor(url)}`, usage);
-  const schema = flags.schema ?? environment("FRACTAL_TREE_SCHEMA") ?? "fractal_tree";
+  if (named.kind !== "postgres") throw new UsageError(`${OPTION} must be ${RULE}; ${adviceFor(named)}`, usage);
+  const given = flags.schema ?? environment("FRACTAL_TREE_SCHEMA");
+  const schema = given ?? "fractal_tree";
   try {
     quotedSchema(schema);
   } catch {
     const rule = "must be 1 to 63 lowercase letters, digits or _";
     throw new UsageError(`--schema (or FRACTAL_TREE_SCHEMA) ${rule}, got ${describeSetting(schema)}`, usage);
   }
-  return { connectionString: url, schema };
+  const { connectionString } = named;
+  const urlSchema = given === undefined ? schemaInUrl(connectionString) : null;
+  return { connectionString, schema, ...(urlSchema !== null && { urlSchema }) };
 }
 
-/** Never quotes the value, which may contain a password. */
-function adviceFor(storage: string): string {
-  if (storage === "jetstream") return "; for an application on JetStream, give --tree NAME and --servers instead";
-  if (storage !== "memory" && !storage.startsWith("file:")) return "";
-  return "; no other process can reach an application in memory or on a folder, so mount dashboard(app.node) in it. backup and restore take a folder as --dir";
+/** Returns the folder of `--dir`, or of a storage `file:DIR`. `overriding` is as for `storageOf`. @throws UsageError */
+export function folderOf(
+  flags: StorageFlags & { readonly dir?: string | undefined },
+  usage: string,
+  overriding: readonly string[] = [],
+): string | undefined {
+  const { dir } = flags;
+  if (dir === undefined) {
+    const named = namedStorageOf(flags, usage, overriding);
+    return named?.kind === "folder" ? named.dir : undefined;
+  }
+  if (flags.storage !== undefined) throw new UsageError("--dir cannot be used with --storage", usage);
+  return asUsage(() => folderPathOf("--dir", dir.replace(/^file:(?:\/\/)?/, ""), dir), usage);
+}
+
+function namedStorageOf(flags: StorageFlags, usage: string, overriding: readonly string[]): NamedStorage | undefined {
+  const isOverridden = ["tree", ...overriding].some((flag) => flag in flags);
+  const text = flags.storage ?? (isOverridden ? undefined : storageVariable());
+  return text === undefined ? undefined : asUsage(() => parseStorage(OPTION, text, RULE), usage);
+}
+
+/** Untrimmed, because a folder may have been created with the variable's stray characters in its name. */
+function storageVariable(): string | undefined {
+  return environment("FRACTAL_TREE_STORAGE") === undefined ? undefined : process.env["FRACTAL_TREE_STORAGE"];
+}
+
+function asUsage<Result>(parse: () => Result, usage: string): Result {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof InvalidOptionError ? new UsageError(error.message, usage) : error;
+  }
+}
+
+function adviceFor({ kind }: NamedStorage): string {
+  if (kind === "jetstream") return "for an application on JetStream, give --tree NAME and --servers instead";
+  return "no other process can reach an application in memory or on a folder, so mount dashboard(app.node) in it. Only backup and restore take a folder";
 }
 
 /** Runs `work` on a connection of its own. `timeoutMs` limits each statement. @throws StateManagerError */
@@ -76,9 +117,25 @@ export function recordedName(storage: Storage, timeoutMs: number): Promise<strin
   return withSession(storage, timeoutMs, async (session) => {
     const [exists] = await queryJson(session, "select to_json(to_regclass($1) is not null)::text as json", [table]);
     if (exists !== true) return null;
-    const [name = null] = await queryJson<string>(session, `select to_json(name)::text as json from ${table}`);
-    return name;
+    const [row] = await queryJson<ApplicationRow>(session, `select to_json(a)::text as json from ${table} a`);
+    if (row === undefined) return null;
+    assertSameEnvironment(storage, row);
+    return row.name;
   });
+}
+
+interface ApplicationRow {
+  readonly name: string;
+  /** Earlier releases do not record it. */
+  readonly url_schema?: string | null;
+}
+
+function assertSameEnvironment({ urlSchema }: Storage, { url_schema: recorded = null }: ApplicationRow): void {
+  if (urlSchema === undefined || recorded === null || recorded === urlSchema) return;
+  throw new StateManagerError(
+    describeOtherEnvironment(urlSchema, recorded),
+    "give the application's option schema by --schema or FRACTAL_TREE_SCHEMA",
+  );
 }
 
 /** Returns the recorded name, which `--tree` must not contradict. @throws StateManagerError */

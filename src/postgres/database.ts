@@ -9,6 +9,7 @@
 import { InvalidOptionError, StateManagerError } from "../errors.js";
 import { codeOf, propertyOf } from "../mishaps.js";
 import { DELAY_MAX_MS, flag } from "../option-checks.js";
+import { unwrapSetting } from "../text-input.js";
 import { AbandonedStatements } from "./abandoned-statements.js";
 import { Checkout } from "./checkout.js";
 import { ConnectionLimit, limitOf } from "./connection-limit.js";
@@ -271,7 +272,7 @@ export async function createPool(connectionString: string | undefined, max: numb
   // Without a `catch` here, esbuild refuses to bundle a project that has not installed this optional dependency.
   const { default: pg } = await import("pg").catch((error: unknown) => Promise.reject(error));
   return new pg.Pool({
-    connectionString,
+    connectionString: connectionString === undefined ? undefined : unwrapSetting(connectionString),
     fallback_application_name: "fractal-tree",
     max,
     connectionTimeoutMillis: CONNECT_MS,

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { union } from "../../machines/raft/configuration.js";
 import { RAFT_PRESETS, type RaftSettings } from "../../machines/raft/settings.js";
 import { InvalidOptionError } from "../errors.js";
+import { folderPathOf } from "../log/folder-path.js";
 import { callUser, surface, withCode } from "../mishaps.js";
 import {
   atLeast,
@@ -97,7 +98,7 @@ export function resolveRaftOptions(options: RaftLogOptions): ResolvedRaftOptions
   return {
     ...resolveMembers(options, settings),
     ...resolveCluster(options),
-    dir: resolve(dir),
+    dir: resolve(folderPathOf("dir", dir)),
     transport,
     settings: { ...settings, batchBytes: Math.min(settings.batchBytes, recordBytesMax) },
     recordBytesMax,

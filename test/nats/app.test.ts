@@ -29,7 +29,12 @@ beforeAll(async () => {
 const on = (name: string) => ({ name, storage, schema: name, failoverMs: 3_000 });
 
 it.concurrent("runs the shop on JetStream", async () => {
-  expect(await runShopTwice({ name: "streams", storage: "jetstream", nats })).toEqual([]);
+  const setUp = { name: "streams", storage: "jetstream", nats };
+  expect(await runShopTwice(setUp)).toEqual([]);
+  const logged: object[] = [];
+  const logger = { ...recorder().logger, info: (fields: object) => void logged.push(fields) };
+  await (await startShop({ ...setUp, logger })).stop();
+  expect(logged).toContainEqual(expect.objectContaining({ event: "app.storageOpened", isNew: false }));
 });
 
 // Each new stream waits before it gets a leader, and the first start once took these waits one after the other.

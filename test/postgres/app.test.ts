@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { inspect, promisify } from "node:util";
 import { Client, Pool } from "pg";
-import { beforeAll, expect, it } from "vitest";
+import { beforeAll, expect, it, vi } from "vitest";
 import { startApp } from "../../src/app.js";
 import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop } from "../app/shop.js";
 import { eventually } from "../support/eventually.js";
@@ -169,6 +169,28 @@ it("rejects another application's schema, and leaves nothing open", async () => 
   await expect(startApp({ name: "florist", storage, schema: "owned" })).rejects.toThrow(/"bakery".*another schema/);
   expect([await count("owned.application where name = 'bakery'"), await count("owned.replicas")]).toEqual([1, 0]);
   await expectNoConnection();
+});
+
+it("keeps the data of a URL with ?schema=, and rejects a URL of another environment", async () => {
+  await admin.query("create database shared");
+  const urlOf = (query: string): string => `${storage.replace("/postgres?", "/shared?")}&${query}`;
+  const { logger, warnings } = recorder();
+  const info = vi.fn<(fields: object) => void>();
+  const start = (url: string, options = {}) =>
+    startApp({ name: "shop", storage: url, logger: { ...logger, info }, ...options });
+  await (await start(urlOf("schema=live"))).stop();
+  await (await start(`"${urlOf("schema=live")}"\r\n`)).stop();
+  const location = expect.stringContaining("the schema fractal_tree of the database shared") as string;
+  const opened = info.mock.calls.map(([fields]) => fields).filter((fields) => "isNew" in fields);
+  expect(opened).toMatchObject([true, false].map((isNew) => ({ location, isNew })));
+  expect(warnings.map(({ event }) => event)).toEqual(["app.urlSchemaIgnored", "app.urlSchemaIgnored"]);
+
+  for (const query of ["schema=staging", "options=-c%20search_path%3Dstaging"])
+    await expect(start(urlOf(query))).rejects.toThrow(/^schema must be given.*"staging".*"live"/);
+  await (await start(urlOf("schema=staging"), { schema: "staging" })).stop();
+  // An explicit schema settles which environment the data belongs to.
+  await (await start(urlOf("schema=public"), { schema: "fractal_tree" })).stop();
+  await expect(start(urlOf("schema=live"))).rejects.toThrow(/"live".*"public"/);
 });
 
 it("opens the tables of format 1, and reads their owner and replicas", async () => {

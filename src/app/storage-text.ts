@@ -1,0 +1,78 @@
+/** Reads a storage as people type it, for `startApp` and the command line. No error shows a password. */
+import { fileURLToPath } from "node:url";
+import { InvalidOptionError } from "../errors.js";
+import { folderPathOf } from "../log/folder-path.js";
+import { quoteInput, unwrapSetting } from "../text-input.js";
+
+export type NamedStorage =
+  | { readonly kind: "memory" }
+  | { readonly kind: "folder"; readonly dir: string }
+  | { readonly kind: "postgres"; readonly connectionString: string }
+  | { readonly kind: "jetstream" };
+
+const POSTGRES_URL = /^postgres(ql)?:\/\//i;
+const FOLDER = /^file:(?:\/\/)?(.*)$/is;
+const QUOTE = /^\\?["'`“”‘’]|["'`“”‘’]$/;
+
+/** Why a string is no storage. */
+const WRONG_FORMS: readonly (readonly [pattern: RegExp, cause: string])[] = [
+  [/^$/, "it is empty"],
+  [/^(?:export\s+)?[A-Z][A-Z\d_]*\s*[=:]\s*["'a-z]/, "it begins with the name of a variable; give only the value"],
+  [/^\$|^%\w+%$/, "it is a variable that was not expanded"],
+  [/^psql\s/, "it is a psql command; give only its URL"],
+  [QUOTE, "it has a quote without its partner, or an escaped one; remove the quotes"],
+  [/^jdbc:|^postgres(?:ql)?\+\w+:/i, "it names a driver; begin it with postgres://"],
+  [/^(?:host|server|dbname|user|port)\s*=/i, "it is a list of keywords; write it as a URL"],
+  [/^(?:[.~]*[/\\]|[a-z]:\\)/i, 'it is a path; put "file:" before it'],
+];
+
+/** What `pg` would take for a part of the database's name or of the last parameter. */
+const WRONG_ENDS: readonly (readonly [pattern: RegExp, cause: string])[] = [
+  [/[\r\n]\s*(?:#|(?:export\s+)?[A-Z][A-Z\d_]*=|postgres(?:ql)?:\/\/)/, "it has more than one line"],
+  [/\s#[^@]*$/, "it ends with a comment; remove that"],
+  [/^[^"]*"[,;]?$|^[^']*'[,;]?$/, "it ends with a quote without its partner; remove the quote"],
+];
+
+/** `rule` lists the storages that the caller takes. @throws InvalidOptionError */
+export function parseStorage(option: string, typed: string, rule: string): NamedStorage {
+  const text = unwrapSetting(typed);
+  if (text === "memory" || text === "jetstream") return { kind: text };
+  if (FOLDER.test(text)) return { kind: "folder", dir: folderOf(option, text, typed) };
+  return { kind: "postgres", connectionString: parsePostgresUrl(option, text, rule) };
+}
+
+/** @throws InvalidOptionError */
+export function parsePostgresUrl(option: string, typed: string, rule: string): string {
+  const text = unwrapSetting(typed);
+  const isUrl = POSTGRES_URL.test(text);
+  const cause = (isUrl ? WRONG_ENDS : WRONG_FORMS).find(([pattern]) => pattern.test(text))?.[1];
+  if (isUrl && cause === undefined) return text;
+  const start = withoutSecrets(text);
+  throw new InvalidOptionError(option, start, rule, cause === undefined ? `got ${quoteInput(start)}` : `but ${cause}`);
+}
+
+/** A misspelt URL or a `key=value` string may contain a password, so only its scheme or a short word is shown. */
+export function withoutSecrets(text: string): string {
+  if (/^[A-Za-z]{0,12}$/.test(text)) return text;
+  return `${/^[\w+.-]{1,20}:\/\//.exec(text)?.[0] ?? ""}…`;
+}
+
+/** Returns the schema that Prisma's `schema`, JDBC's `currentSchema` or a `search_path` selects; null for none. */
+export function schemaInUrl(connectionString: string): string | null {
+  const [, query = ""] = /^(?:.*@)?[^?]*\?(.*)$/s.exec(connectionString) ?? [];
+  const parameters = new URLSearchParams(query);
+  const inOptions = /search_path=(\S+)/.exec(parameters.get("options") ?? "")?.[1];
+  const list =
+    parameters.get("schema") ?? parameters.get("currentSchema") ?? parameters.get("search_path") ?? inOptions;
+  const names = (list ?? "").split(",").map(unwrapSetting);
+  return names.find((name) => name !== "" && name !== "$user") ?? null;
+}
+
+function folderOf(option: string, text: string, typed: string): string {
+  const literal = typed.startsWith("file:") ? pathIn(typed) : undefined;
+  return folderPathOf(option, pathIn(text.replace(/^file:\/\/localhost\//i, "file:///")), literal);
+}
+
+function pathIn(text: string): string {
+  return /^file:\/\/\/.*%[\da-f]{2}/i.test(text) ? fileURLToPath(text) : (FOLDER.exec(text)?.[1] ?? "");
+}
