@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { logActors } from "../../src/actors/state/log/log-actors.js";
-import { backupActors, catalogsLast, type TakeBackup, verifyActors } from "../../src/cli/backup/actor-logs.js";
+import { backupSet, catalogsLast, type TakeBackup, verifySet } from "../../src/cli/backup/log-sets.js";
 import { backupLog, type Log, memoryLog, restoreLog, restoreLogs } from "../../src/index.js";
 import { restoreRaftFolder } from "../../src/raft.js";
 import { actor, idsOf } from "../actors/state/samples.js";
@@ -12,6 +12,8 @@ import { scratchFolder } from "../raft/folders.js";
 
 const SHARDS = [0, 1, 2];
 const ALL = ["o-0", "o-1", "o-2"];
+
+const ACTORS = { index: "actors.kinds", actors: "actors" };
 
 /** Saves three actors in three of four shards. */
 async function setUp() {
@@ -24,7 +26,7 @@ async function setUp() {
   for (const shard of SHARDS) await (await kind.claim(shard)).commit({ actors: [actor(`o-${shard}`)] });
   const take: TakeBackup = (name, options) => backupLog(name, { ...options, log: source });
   const save = async (name: string): Promise<string[]> =>
-    (await backupActors("actors", take, { file: path(name) })).map(({ file }) => file);
+    (await backupSet(ACTORS, take, { file: path(name) })).map(({ file }) => file);
   return { path, take, save, files: await save("saved") };
 }
 
@@ -88,7 +90,7 @@ it("rejects a set with any file missing or from another run, before it touches t
   }
   expect(existsSync(path("data"))).toBe(false);
   rmSync(later[2] as string);
-  await expect(verifyActors("actors", path("later"), {})).rejects.toThrow("lacks actors.order.1");
+  await expect(verifySet(path("later"), [ACTORS.index], {})).rejects.toThrow("lacks actors.order.1");
 });
 
 it("restores what is left of a set on request", async () => {
@@ -118,10 +120,10 @@ it("keeps the previous set when a backup fails halfway, and needs no overwrite f
   const before = files.map((file) => readFileSync(file));
   const failing: TakeBackup = (name, options) =>
     name.endsWith(".1") ? Promise.reject(new Error("cut")) : take(name, options);
-  await expect(backupActors("actors", failing, { file: path("saved"), overwrite: true })).rejects.toThrow("cut");
+  await expect(backupSet(ACTORS, failing, { file: path("saved"), overwrite: true })).rejects.toThrow("cut");
   expect(files.map((file) => readFileSync(file))).toEqual(before);
   await expect(save("saved")).rejects.toMatchObject({ reason: "BACKUP_EXISTS" });
-  await expect(backupActors("actors", failing, { file: path("new") })).rejects.toThrow("cut");
+  await expect(backupSet(ACTORS, failing, { file: path("new") })).rejects.toThrow("cut");
   await save("new");
   expect(readdirSync(path("new"))).toEqual(readdirSync(path("saved")));
 });

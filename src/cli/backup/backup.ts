@@ -1,23 +1,28 @@
-/** `fractal-tree backup`: writes a copy of a running log to a file, or checks such a file. */
-import { DEFAULT_PREFIX } from "../../actors/state/log/names.js";
+/** `fractal-tree backup`: writes copies of running logs to files, or checks such files. */
+import { catalogLog, DEFAULT_PREFIX } from "../../actors/state/log/names.js";
+import { withDeadline } from "../../async/deadline.js";
 import { backupLog, unknownLog } from "../../log/backup/backup.js";
 import { type BackupFileOptions, loadBackup } from "../../log/backup/file.js";
 import type { BackupInfo } from "../../log/backup/format.js";
 import { beginOperation, type ProgressOptions } from "../../log/backup/progress.js";
+import type { SavedBackup } from "../../log/backup/save-set.js";
 import { JetStreamApi, type JetStreamConnection } from "../../log/jet-stream-api.js";
+import { listLogs } from "../../log/backup/sets.js";
 import { jetStreamLog } from "../../nats.js";
 import { assertPath, assertToken } from "../../protocol/path.js";
-import { backupRaftLog, inspectRaftFolder } from "../../raft.js";
+import { backupRaftLog } from "../../raft.js";
+import { backupFolderLog } from "../../raft/recovery/backup-raft.js";
+import { logNamesOf, readFolder } from "../../raft/recovery/saved-folder.js";
 import { realClock } from "../../time/real-clock.js";
 import { apiPrefixOf, type JetStreamAddress } from "../../transport/jet-stream-prefix.js";
 import type { Transport } from "../../transport/transport.js";
 import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connection.js";
-import { environment } from "../environment.js";
-import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
+import { environment, present } from "../environment.js";
+import { STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
-import { backupActors, type TakeBackup, verifyActors, warnOfUnlistedSets } from "./actor-logs.js";
+import { backupSet, isFolder, type LogSet, type TakeBackup, verifySet, warnOfUnlistedSets } from "./log-sets.js";
 import { assertBacklogPresent, backlogFileOf, verifyBacklog } from "./backlog-file.js";
-import { logStorageOf, withStoredLogs } from "./postgres.js";
+import { type LogLocation, logLocationOf, withStoredLogs } from "./postgres.js";
 import {
   COMMON_OPTIONS,
   describeBackup,
@@ -32,22 +37,23 @@ import {
 } from "./shared.js";
 
 const USAGE =
-  "usage: fractal-tree backup FILE (--storage URL | --tree NAME [--engine jetstream|raft] | --dir FOLDER | --verify) [options]";
+  "usage: fractal-tree backup FILE [--all] (--storage URL | --tree NAME [--engine jetstream|raft] | --dir FOLDER | --verify) [options]";
 
 const HELP = `${USAGE}
 
-Writes a consistent, checksummed copy of a log to FILE while the log stays in service. Progress goes to stderr.
-With --storage the copy has the tasks, schedules and keys, but no actors or workflows. The task backlog goes to
-FILE.backlog. See docs/operations/backup.md.
+With --all, saves a whole application on a folder or JetStream, running or stopped. Otherwise it writes a consistent,
+checksummed copy of one log to FILE, without actors. From PostgreSQL that copy has the tasks, schedules and keys, but no
+workflows, and the task backlog goes to FILE.backlog. Progress goes to stderr. See docs/operations/backup.md.
 
+  --all                                        saves everything. FILE is then a folder, which gets one file for each log
   --engine NAME        FRACTAL_TREE_ENGINE     jetstream (default), or raft to ask a running member over NATS
-  --dir FOLDER                                 reads a Raft folder instead, whether or not its member runs
+  --dir FOLDER                                 reads a data folder, also one in use. The same as --storage file:FOLDER
   --log NAME           FRACTAL_TREE_ROOT       the log, named after its root. Default: the tree's name, or a folder's only log
   --actors                                     backs up the logs of durable actors instead. FILE is then a folder, which
                                                gets one file for each log, and --log is their prefix. Default: actors
   --domain NAME, --api-prefix SUBJECT          the JetStream domain or API prefix
   --overwrite                                  replaces FILE if it exists
-  --verify                                     checks and describes FILE, or with --actors the whole set
+  --verify                                     checks and describes FILE, or a whole folder of backups
   --timeout-ms N                               default: 600000
   --json                                       prints the result as one line of JSON
 
@@ -64,6 +70,7 @@ const OPTIONS = {
   ...JET_STREAM_OPTIONS,
   engine: TEXT,
   log: TEXT,
+  all: FLAG,
   actors: FLAG,
   overwrite: FLAG,
   verify: FLAG,
@@ -82,9 +89,12 @@ export async function backup(args: readonly string[]): Promise<number> {
   if (file === undefined) throw new UsageError("the name of the backup file is missing", USAGE);
   return runOperation(flags, USAGE, async (wait) => {
     const { verify = false, overwrite = false } = flags;
-    if (flags.actors === true) return takeActors(flags, { ...wait, file, overwrite });
+    if (flags.all === true) rejectFlags(flags, ["actors"], "with --all, which includes the actors", USAGE);
+    const isSet = flags.all === true || flags.actors === true || (verify && (await isFolder(file)));
+    if (isSet && verify) return printSet(flags, await checkSet(flags, file, wait));
+    if (isSet) return printSet(flags, await takeSet(flags, { ...wait, file, overwrite }));
     const info = verify ? await verifyFile(file, wait) : await take(flags, { ...wait, file, overwrite });
-    const tasks = verify || storageIn(flags) !== undefined ? await verifyBacklog(file, info) : null;
+    const tasks = verify || locationOf(flags).storage !== undefined ? await verifyBacklog(file, info) : null;
     const backlog = tasks === null ? undefined : { file: backlogFileOf(file), tasks };
     const lines = [describeFile(file, info, verify)];
     if (backlog !== undefined)
@@ -106,44 +116,78 @@ function describeFile(file: string, info: BackupInfo, wasVerified: boolean): str
 }
 
 function take(flags: Flags, options: BackupFileOptions): Promise<BackupInfo> {
-  const { log = storageIn(flags) === undefined ? environment("FRACTAL_TREE_ROOT") : undefined } = flags;
-  return withSource(flags, async (takeLog, defaultLog) => takeLog(log ?? (await defaultLog()), options));
+  return withSource(flags, options, async ({ takeLog, defaultLog, logs }) => {
+    const log = givenLog(flags) ?? (await defaultLog());
+    const info = await takeLog(log, options);
+    if (logs?.includes(catalogLog(DEFAULT_PREFIX)) === true)
+      console.error(`warning: this backup has only the log ${log}, and no actors; --all saves everything`);
+    return info;
+  });
 }
 
-async function takeActors(flags: Flags, options: BackupFileOptions): Promise<0> {
-  const { log: prefix = DEFAULT_PREFIX, verify = false } = flags;
-  const { file, overwrite: _, ...wait } = options;
-  assertToken("--log", prefix);
-  const backups = verify
-    ? await verifyActors(prefix, file, wait)
-    : await withSource(flags, (takeLog) => backupActors(prefix, takeLog, options));
+function takeSet(flags: Flags, options: BackupFileOptions): Promise<SavedBackup[]> {
+  if (flags.all === true && locationOf(flags).storage !== undefined)
+    throw new UsageError("--all cannot save an application on PostgreSQL, which is in tables; use pg_dump", USAGE);
+  const prefix = flags.all === true ? null : actorPrefixOf(flags);
+  return withSource(flags, options, async (source) => {
+    const set = prefix === null ? await everythingIn(source, flags) : { index: catalogLog(prefix), actors: prefix };
+    return backupSet(set, source.takeLog, options);
+  });
+}
+
+/** The root's log lists the set, so that a restore completes it last. */
+async function everythingIn({ logs, defaultLog }: Source, flags: Flags): Promise<LogSet> {
+  if (logs === undefined) return { index: givenLog(flags) ?? (await defaultLog()), actors: DEFAULT_PREFIX };
+  const root = logs.find((log) => !log.startsWith(`${DEFAULT_PREFIX}.`));
+  return { index: flags.log ?? root ?? catalogLog(DEFAULT_PREFIX), others: logs };
+}
+
+function checkSet(flags: Flags, dir: string, wait: ProgressOptions): Promise<SavedBackup[]> {
+  return verifySet(dir, flags.actors === true ? [catalogLog(actorPrefixOf(flags))] : [], wait);
+}
+
+function printSet({ json, verify = false }: Flags, backups: readonly SavedBackup[]): 0 {
   warnOfUnlistedSets(backups);
   const lines = backups.map((each) => describeFile(each.file, each, verify));
-  console.log(flags.json === true ? JSON.stringify({ ok: true, backups }) : lines.join("\n"));
+  console.log(json === true ? JSON.stringify({ ok: true, backups }) : lines.join("\n"));
   return 0;
 }
 
-function storageIn(flags: Flags): Storage | undefined {
-  return logStorageOf(flags, Object.keys(JET_STREAM_OPTIONS), USAGE);
+function givenLog(flags: Flags): string | undefined {
+  return flags.log ?? (locationOf(flags).storage === undefined ? environment("FRACTAL_TREE_ROOT") : undefined);
+}
+
+function actorPrefixOf({ log = DEFAULT_PREFIX }: Flags): string {
+  assertToken("--log", log);
+  return log;
+}
+
+function locationOf(flags: Flags): LogLocation {
+  return logLocationOf(flags, Object.keys(JET_STREAM_OPTIONS), USAGE);
+}
+
+interface Source {
+  readonly takeLog: TakeBackup;
+  readonly defaultLog: () => Promise<string>;
+  /** All logs, if the source can list them. */
+  readonly logs?: readonly string[];
 }
 
 /** Runs `work` with the database, the folder or the connection that the flags name. */
 async function withSource<Result>(
   flags: Flags,
-  work: (takeLog: TakeBackup, defaultLog: () => Promise<string>) => Promise<Result>,
+  wait: ProgressOptions,
+  work: (source: Source) => Promise<Result>,
 ): Promise<Result> {
-  const { dir, actors } = flags;
-  const storage = storageIn(flags);
-  if (storage !== undefined) return withStoredLogs(storage, { actors, usage: USAGE }, work);
-  if (dir !== undefined) {
-    rejectFlags(flags, Object.keys(JET_STREAM_OPTIONS), "with --dir", USAGE);
-    if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which reads a Raft folder", USAGE);
-    const fromFolder: TakeBackup = (name, options) => backupRaftLog(name, { ...options, dir });
-    return work(fromFolder, async () => flags.tree ?? (await onlyLogIn(dir)));
-  }
+  const { dir, storage } = locationOf(flags);
+  if (dir !== undefined) return work(await folderSource(dir, flags, wait));
+  if (storage !== undefined)
+    return withStoredLogs(storage, { actors: flags.actors, usage: USAGE }, (takeLog, defaultLog) =>
+      work({ takeLog, defaultLog }),
+    );
   const engine = engineOf(flags.engine, USAGE);
   await using transport = await openTransport(flags, USAGE);
-  const overNats: TakeBackup = async (name, options) => {
+  const takeLog: TakeBackup = async (name, options) => {
     assertPath("--log", name);
     if (engine === "raft") return backupRaftLog(name, { ...options, transport });
     const address = jetStreamAddressOf(flags);
@@ -151,13 +195,26 @@ async function withSource<Result>(
     await assertStreamExists(transport, name, address);
     return backupLog(name, { ...options, log: jetStream });
   };
-  return await work(overNats, async () => transport.tree);
+  return await work({ takeLog, defaultLog: async () => transport.tree });
 }
 
-async function onlyLogIn(dir: string): Promise<string> {
-  const names = (await inspectRaftFolder(dir)).logs.map(({ name }) => name);
-  if (names.length === 1) return names[0] as string;
-  throw new UsageError(`--log is missing: ${dir} holds ${names.length} logs (${names.slice(0, 20).join(", ")})`, USAGE);
+/** Reads the folder once, so that all its logs are saved as of the same moment. */
+async function folderSource(dir: string, flags: Flags, { timeoutMs, signal }: ProgressOptions): Promise<Source> {
+  rejectFlags(flags, Object.keys(JET_STREAM_OPTIONS), "with --dir", USAGE);
+  if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which reads a Raft folder", USAGE);
+  const wait = { clock: realClock, what: `the read of ${dir}` };
+  const contents = await withDeadline(present({ timeoutMs, signal }), wait, () => readFolder(dir));
+  const logs = logNamesOf(contents);
+  return {
+    takeLog: (name, options) => backupFolderLog(contents, name, options),
+    defaultLog: async () => flags.tree ?? onlyLogOf(logs, dir),
+    logs,
+  };
+}
+
+function onlyLogOf(logs: readonly string[], dir: string): string {
+  if (logs.length === 1) return logs[0] as string;
+  throw new UsageError(`--all or --log is missing: ${dir} holds ${logs.length} logs (${listLogs(logs)})`, USAGE);
 }
 
 /** Opening a missing log would create its stream, without the options that its root is going to ask for. */

@@ -4,20 +4,32 @@ import type { BackupInfo } from "../../log/backup/format.js";
 import type { RestoreHooks } from "../../log/backup/restore.js";
 import { postgresLog } from "../../log/postgres/postgres-log.js";
 import { CONNECTION_OPTIONS } from "../connection.js";
-import { applicationName, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
+import { applicationName, folderOf, recordedName, type Storage, type StorageFlags, storageOf } from "../storage.js";
 import { UsageError } from "../usage.js";
-import type { TakeBackup } from "./actor-logs.js";
+import type { TakeBackup } from "./log-sets.js";
 import { assertBacklogPresent, backlogFileOf, restoreBacklog, verifyBacklog, withBacklog } from "./backlog-file.js";
 import { rejectFlags } from "./shared.js";
 
 const QUERY_TIMEOUT_MS = 30_000;
 
-/** Returns the database, if any. `engineFlags` are the command's flags for the other engines. @throws UsageError */
-export function logStorageOf(flags: StorageFlags, engineFlags: readonly string[], usage: string): Storage | undefined {
-  const others = ["dir", "engine", ...engineFlags, ...Object.keys(CONNECTION_OPTIONS)];
+/** Where the logs are. With neither a folder nor a database, they are reached over NATS. */
+export interface LogLocation {
+  readonly dir?: string;
+  readonly storage?: Storage;
+}
+
+/** `engineFlags` are the command's flags for the other engines. @throws UsageError */
+export function logLocationOf(flags: StorageFlags, engineFlags: readonly string[], usage: string): LogLocation {
+  const others = ["engine", ...engineFlags, ...Object.keys(CONNECTION_OPTIONS)];
+  const dir = folderOf(flags, usage, others);
+  if (dir !== undefined) {
+    rejectFlags(flags, ["schema"], "with a folder", usage);
+    return { dir };
+  }
   const storage = storageOf(flags, usage, others);
-  if (storage !== undefined) rejectFlags(flags, others, "with --storage", usage);
-  return storage;
+  if (storage === undefined) return {};
+  rejectFlags(flags, others, "with --storage", usage);
+  return { storage };
 }
 
 /** Runs `work` with the schema's logs, and creates no table. @throws UsageError, StateManagerError */

@@ -3,6 +3,7 @@ import { initRaftCluster, inspectRaftFolder, type RaftSurvivor, recoverRaftClust
 import { othersOf } from "../../raft/recovery/recover.js";
 import { present } from "../environment.js";
 import { formatCount, formatTable } from "../format.js";
+import { folderOf } from "../storage.js";
 import { parseOptions, UsageError } from "../usage.js";
 import {
   CLUSTER_OPTIONS,
@@ -35,7 +36,7 @@ export const FOLDER_HELP = `Two verbs work on the folder of a stopped member, an
 /** Resolves to the exit code. @throws UsageError, Error */
 export function init(args: readonly string[]): Promise<number> {
   const flags = parseOptions(args, { ...COMMON_OPTIONS, ...CLUSTER_OPTIONS }, INIT_USAGE);
-  const dir = folderOf(flags, INIT_USAGE);
+  const dir = requiredFolder(flags, INIT_USAGE);
   return runOperation(flags, INIT_USAGE, async ({ timeoutMs, signal }) => {
     const settings = await initRaftCluster({ ...clusterOptionsOf(flags), dir, timeoutMs, signal });
     console.log(flags.json === true ? JSON.stringify({ ok: true, ...settings }) : describeStart(settings, dir));
@@ -47,7 +48,7 @@ export function init(args: readonly string[]): Promise<number> {
 export function recover(args: readonly string[]): Promise<number> {
   const options = { ...COMMON_OPTIONS, members: TEXT, cluster: TEXT, "clock-skew-ms": TEXT, yes: FLAG };
   const flags = parseOptions(args, options, RECOVER_USAGE);
-  const dir = folderOf(flags, RECOVER_USAGE);
+  const dir = requiredFolder(flags, RECOVER_USAGE);
   const skew = present({ clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], RECOVER_USAGE) });
   return runOperation(flags, RECOVER_USAGE, async ({ timeoutMs, signal }) => {
     const survivor = await inspectRaftFolder(dir, { timeoutMs, signal });
@@ -65,7 +66,8 @@ export function recover(args: readonly string[]): Promise<number> {
   });
 }
 
-function folderOf({ dir }: { readonly dir?: string | undefined }, usage: string): string {
+function requiredFolder(flags: { readonly dir?: string | undefined }, usage: string): string {
+  const dir = flags.dir === undefined ? undefined : folderOf(flags, usage);
   if (dir === undefined) throw new UsageError("--dir is missing", usage);
   return dir;
 }

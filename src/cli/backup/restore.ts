@@ -11,8 +11,8 @@ import { CONNECTION_HELP, CONNECTION_OPTIONS, openTransport } from "../connectio
 import { integerVariable, present } from "../environment.js";
 import { type Storage, STORAGE_HELP, STORAGE_OPTIONS } from "../storage.js";
 import { parseArguments, UsageError } from "../usage.js";
-import { catalogsLast, warnOfUnlistedSets } from "./actor-logs.js";
-import { logStorageOf, restoreHooksFor } from "./postgres.js";
+import { catalogsLast, expandFolders, warnOfUnlistedSets } from "./log-sets.js";
+import { logLocationOf, restoreHooksFor } from "./postgres.js";
 import {
   CLUSTER_OPTIONS,
   clusterOptionsOf,
@@ -35,9 +35,9 @@ const USAGE =
 
 const HELP = `${USAGE}
 
-Loads each backup into an empty log, on any engine. A damaged file, a set that lacks a file, or a log with data is
-rejected, and nothing changes. Stop the old root first, and start the new one afterwards. After an interruption, run the
-same command again. See docs/operations/backup.md.
+Loads each backup into an empty log, on any engine. FILE may be a folder of backups, as backup --all writes it. A damaged
+file, a set that lacks a file, or a log with data is rejected, and nothing changes. Stop the old root first, and start the
+new one afterwards. After an interruption, run the same command again. See docs/operations/backup.md.
 
 Into JetStream (the default)
   --replicas N         FRACTAL_TREE_REPLICAS   the servers that store each record. Default: 1
@@ -84,32 +84,37 @@ type Options = Omit<RestoreOptions, "log"> & PartialSetOptions & { readonly hook
 
 /** Resolves to the exit code. @throws UsageError, Error */
 export async function restore(args: readonly string[]): Promise<number> {
-  const { flags, words: files } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: Infinity });
+  const { flags, words } = parseArguments(args, OPTIONS, { usage: USAGE, wordsMax: Infinity });
   if (flags.help === true) {
     console.log(HELP);
     return 0;
   }
-  if (files.length === 0) throw new UsageError("the name of the backup file is missing", USAGE);
+  if (words.length === 0) throw new UsageError("the name of the backup file is missing", USAGE);
+  const files = await expandFolders(words);
   if (files.length > 1) rejectFlags(flags, ["log"], "with several files", USAGE);
   const own = present({
     name: flags.log,
     partial: flags.partial,
     clockSkewMs: integerFlag("clock-skew-ms", flags["clock-skew-ms"], USAGE),
   });
-  const storage = logStorageOf(flags, Object.keys({ ...STREAM_OPTIONS, ...CLUSTER_OPTIONS }), USAGE);
+  const { dir, storage } = logLocationOf(flags, Object.keys({ ...STREAM_OPTIONS, ...CLUSTER_OPTIONS }), USAGE);
   return runOperation(flags, USAGE, async (wait) => {
-    const { dir } = flags;
     const hooks = await restoreHooksFor({ storage, log: flags.log, partial: flags.partial === true }, USAGE);
     const options = { ...wait, ...own, hooks };
     if (storage !== undefined) {
       const backups = await intoPostgres(files, storage, options);
-      return print(flags, { backups }, backups.length > 1 ? [] : [startAdvice(flags.log ?? backups[0]?.log)]);
+      const name = flags.log ?? (backups.length > 1 ? applicationIn(backups) : backups[0]?.log);
+      return print(flags, { backups }, name === undefined ? [] : [startAdvice(name)]);
     }
     if (dir === undefined) return print(flags, { backups: await intoJetStream(files, flags, options) }, []);
     rejectFlags(flags, Object.keys(STREAM_OPTIONS), "with --dir", USAGE);
     if (flags.engine !== "raft") rejectFlags(flags, ["engine"], "with --dir, which writes a Raft folder", USAGE);
     const restored = await restoreRaftFolderWith(hooks, files, { ...wait, ...own, ...clusterOptionsOf(flags), dir });
-    return print(flags, restored, [describeStart(restored, dir)]);
+    const name =
+      restored.cluster === undefined && restored.member === "main" ? applicationIn(restored.backups) : undefined;
+    const advice =
+      name === undefined ? [] : [`For startApp, give name: "${name}" and storage: ${JSON.stringify(`file:${dir}`)}.`];
+    return print(flags, restored, [describeStart(restored, dir), ...advice]);
   });
 }
 
@@ -122,7 +127,12 @@ async function intoPostgres(
   return await intoLog(files, log, options);
 }
 
-function startAdvice(name: string | undefined): string {
+/** Returns the root's log in a set of `backup --all`. An application's name has no dot. */
+function applicationIn(backups: readonly BackupInfo[]): string | undefined {
+  return backups.find(({ log, set }) => set?.index === log && !log.includes("."))?.log;
+}
+
+function startAdvice(name: string): string {
   return `Start the application with name: ${name}. It reads actors and workflow runs only from their own tables, not from a log.`;
 }
 

@@ -1,6 +1,6 @@
 /** The storages of the application's chaos run: their faults, their backups and their restores. */
 import { execFile } from "node:child_process";
-import { readdir, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -112,8 +112,8 @@ async function setReadOnly(server: Postgres, isReadOnly: boolean): Promise<void>
   await queryOnce(server, "select pg_reload_conf()");
 }
 
-/** A backup in two commands leaves parts of different ages. */
-const FOLDER_BACKUPS = ["actors, then log", "log, then actors"] as const;
+/** A backup in two commands leaves parts of different ages. Half of the runs use the one command that saves everything. */
+const FOLDER_BACKUPS = ["all", "actors, then log", "all", "log, then actors"] as const;
 
 export class Folder implements Storage {
   readonly backupMethod: (typeof FOLDER_BACKUPS)[number];
@@ -135,6 +135,7 @@ export class Folder implements Storage {
   }
 
   async backUp(): Promise<void> {
+    if (this.backupMethod === "all") return this.#run("backup", this.#saved, "--all");
     const actors = [this.#saved, "--actors"];
     const log = [`${this.#saved}.backup`, "--log", "shop"];
     for (const part of this.backupMethod === "actors, then log" ? [actors, log] : [log, actors]) {
@@ -145,8 +146,8 @@ export class Folder implements Storage {
 
   async restore(): Promise<void> {
     await rm(this.#data, { recursive: true });
-    const files = (await readdir(this.#saved)).map((name) => join(this.#saved, name));
-    await this.#run("restore", ...files, `${this.#saved}.backup`);
+    const log = this.backupMethod === "all" ? [] : [`${this.#saved}.backup`];
+    await this.#run("restore", this.#saved, ...log);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
