@@ -158,8 +158,8 @@ export interface DryRunReport {
   /** How many actors `migrate` would convert. */
   readonly migrated: number;
   /**
-   * True if `migrate` gives a sleeping actor a timer or an invocation that it would not wake for. Call `migrateAll` after
-   * the deploy. `warnings` says how many actors are affected.
+   * True if `migrate` gives a sleeping actor a timer or an invocation that it would not wake for, or if its stored states,
+   * tags or index fields are out of date. Call `migrateAll` after the deploy. `warnings` says how many actors are affected.
    */
   readonly needsMigrateAll: boolean;
   /** How many actors would be paused or stuck, or were written by a newer version. */

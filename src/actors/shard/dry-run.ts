@@ -1,14 +1,18 @@
 /** Checks all stored actors of a kind against a machine, as their next activation would. It writes nothing. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import type { AnyStateNode } from "xstate";
 import { storedWakeAtMs } from "../../../machines/actors/progress.js";
 import { textOf } from "../../mishaps.js";
 import type { Finding } from "../../statechart/missed-transitions.js";
 import { decodeSnapshot } from "../../statechart/snapshot-codec.js";
+import type { StoredSnapshot } from "../../statechart/stored-snapshot.js";
 import { upgradeFindings } from "../../statechart/upgrade-findings.js";
+import { statePath } from "../../statechart/view.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
 import type { KindStore, StoredActor } from "../state/state.js";
-import { activate, snapshotBytesMax, type Stepped, type Surroundings, tooNewReason } from "./activation.js";
+import { activate, snapshotBytesMax, type Stepped, steppedBy, type Surroundings, tooNewReason } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ActorRecord, fromRow } from "./record.js";
 
@@ -25,9 +29,17 @@ interface Verdict {
   readonly warnings: readonly string[];
 }
 
+type FilterFields = Pick<StoredActor, "states" | "tags" | "index">;
+
 const PAGE_SIZE = 500;
 const OVERSLEEPS =
   "migrate adds a timer or an invocation that a sleeping actor misses; call migrateAll after the deploy";
+const MISSED = "filters and bulk operations miss a sleeping actor, because its stored states, tags or index fields are";
+const STALE = `${MISSED} those of the old version; call migrateAll after the deploy`;
+const STALE_UNVERSIONED = `${MISSED} out of date; raise the machine's version, and call migrateAll after the deploy`;
+const FINISHED =
+  "a finished actor is never migrated, so filters and bulk operations find it only by its old states, tags and index fields";
+const NEED_MIGRATION: readonly string[] = [OVERSLEEPS, STALE, STALE_UNVERSIONED];
 
 export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunOptions = {}): Promise<DryRunReport> {
   const around = { kind, bytesMax: snapshotBytesMax(kind, store.valueBytesMax), sendLocal: () => {} };
@@ -44,12 +56,13 @@ export async function dryRun(kind: ActorKind, store: KindStore, options: DryRunO
     }
     for (const reason of new Set(verdict.warnings.map((each) => shortened(each)))) {
       const { id, count } = warnings.get(reason) ?? { id: row.id, count: 0 };
-      if (count > 0 || warnings.size < maxProblems || reason === OVERSLEEPS)
+      if (count > 0 || warnings.size < maxProblems || NEED_MIGRATION.includes(reason))
         warnings.set(reason, { id, count: count + 1, reason });
     }
   }
   const all = [...versionWarnings(kind.version), ...warnings.values()];
-  return { ok: counts.failed === 0, ...counts, needsMigrateAll: warnings.has(OVERSLEEPS), problems, warnings: all };
+  const needsMigrateAll = NEED_MIGRATION.some((reason) => warnings.has(reason));
+  return { ok: counts.failed === 0, ...counts, needsMigrateAll, problems, warnings: all };
 }
 
 /** Warns of a version that `compareVersions` orders otherwise than its author probably expects. */
@@ -83,13 +96,15 @@ function verdictOn(around: Surroundings, row: StoredActor): Verdict {
   const { kind } = around;
   const tooNew = tooNewReason(kind, row);
   if (tooNew !== null) return { problem: tooNew, warnings: versionWarnings(row.version).map(({ reason }) => reason) };
-  if (row.status === "done") return { problem: null, warnings: [] };
+  if (row.status === "done") return { problem: null, warnings: isFinishedOutdated(kind, row) ? [FINISHED] : [] };
   const record = fromRow(row);
   const activation = activate(around, record);
   if (activation.actor === null) return { problem: activation.reason, warnings: [] };
   try {
     const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
     if (oversleeps(row, record, activation.migrated)) findings.push({ severity: "warning", reason: OVERSLEEPS });
+    if (isFilteredOtherwise(row, activation.migrated ?? steppedBy(around, activation.actor.save())))
+      findings.push({ severity: "warning", reason: activation.migrated === null ? STALE_UNVERSIONED : STALE });
     return verdictFrom(findings, row.version !== kind.version || kind.version === "");
   } catch (thrown) {
     return { problem: `the restored snapshot cannot be stored again: ${textOf(thrown)}`, warnings: [] };
@@ -100,6 +115,44 @@ function verdictOn(around: Surroundings, row: StoredActor): Verdict {
 function oversleeps(row: StoredActor, record: ActorRecord, migrated: Stepped | null): boolean {
   if (migrated === null) return false;
   return (storedWakeAtMs({ ...record, ...migrated }, null) ?? Infinity) < (row.wakeAtMs ?? Infinity);
+}
+
+/** Whether a filter would find the actor under other states, tags or index fields than its stored row has. */
+function isFilteredOtherwise(row: StoredActor, current: FilterFields): boolean {
+  return !isDeepStrictEqual(filterFieldsOf(row), filterFieldsOf(current));
+}
+
+function filterFieldsOf({ states, tags, index }: FilterFields): unknown {
+  // The storage may not keep the sign of a zero.
+  const fields = Object.entries(index).map(([field, value]) => [field, JSON.stringify(value)] as const);
+  return [new Set(states), new Set(tags), new Map(fields)];
+}
+
+/** A finished actor is never migrated, so it keeps its states and their tags, and its index fields. */
+function isFinishedOutdated({ machine, settings }: ActorKind, row: StoredActor): boolean {
+  const nodes = statesOf(machine.root, row.states);
+  if (nodes.length <= row.states.length) return true;
+  const tags = nodes.flatMap((node) => node.tags);
+  try {
+    const { value, context } = decodeSnapshot(fromRow(row).snapshot).root as StoredSnapshot;
+    const fields = Object.entries(settings.index?.({ value, context }) ?? {}).filter(
+      ([, field]) => field !== undefined,
+    );
+    return isFilteredOtherwise(row, {
+      states: row.states,
+      tags,
+      index: Object.fromEntries(fields) as StoredActor["index"],
+    });
+  } catch {
+    // The new index function cannot read the old context.
+    return true;
+  }
+}
+
+/** Returns `node`, and those of its descendants that have one of these paths. */
+function statesOf(node: AnyStateNode, paths: readonly string[]): AnyStateNode[] {
+  const children = Object.values<AnyStateNode>(node.states).filter(({ path }) => paths.includes(statePath(path)));
+  return [node, ...children.flatMap((child) => statesOf(child, paths))];
 }
 
 function verdictFrom(findings: readonly Finding[], mayHaveChanged: boolean): Verdict {
