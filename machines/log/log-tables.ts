@@ -6,6 +6,7 @@
  */
 import type { Change, Tables, TableView } from "../state/log-machine.js";
 import { SteadyMap } from "../state/steady-map.js";
+import type { Footprint } from "./footprint.js";
 
 type Table = SteadyMap<{} | null>;
 
@@ -15,6 +16,8 @@ const EMPTIED_MAX = 1_024;
 const EMPTY: TableView = new SteadyMap();
 
 export class LogTables implements Tables {
+  /** Counts all rows, if it is set while the tables are empty. */
+  footprint: Footprint | null = null;
   readonly #tables = new Map<string, Table>();
   readonly #emptied = new Set<string>();
 
@@ -39,6 +42,7 @@ export class LogTables implements Tables {
   apply({ table: name, key, value }: Change, index: number): void {
     let table = this.#tables.get(name);
     if (table === undefined) this.#tables.set(name, (table = new SteadyMap()));
+    this.footprint?.replace(key, table.get(key), value);
     if (value === undefined) this.#delete(name, table, key);
     else table.set(key, value, index);
   }
@@ -59,5 +63,6 @@ export class LogTables implements Tables {
 
   clear(): void {
     this.#tables.clear();
+    this.footprint?.clear();
   }
 }

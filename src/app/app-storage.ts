@@ -21,6 +21,8 @@ export interface AppStorage {
   readonly ping?: (timeoutMs: number) => Promise<unknown>;
   /** Whether an error of the storage may pass, so that the start should try again. */
   readonly isDown?: (error: unknown) => boolean;
+  /** Returns why the storage takes no more data, or null. Only a folder has such a limit. */
+  readonly whyFull?: () => string | null;
   /** Resolves if this replica may no longer use the storage. */
   readonly revoked?: Promise<Error>;
 }

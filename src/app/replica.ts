@@ -51,6 +51,7 @@ export class Replica implements App {
   constructor(options: ResolvedAppOptions, storage: AppStorage, closers: Closers) {
     this.name = options.name;
     this.node = createMember(options, storage);
+    runtimeOf(this.node).core.whyFull = storage.whyFull ?? null;
     const backlog = options.parts.services?.backlog ?? storage.backlog;
     if (backlog !== undefined) tasks(this.node, { backlog });
     this.#options = options;

@@ -44,7 +44,9 @@ export async function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App
   }
 }
 
-function whyNotStarted({ canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {
+function whyNotStarted({ address, canBeRoot }: ResolvedAppOptions, replica: Replica | undefined): string {
+  if (replica === undefined && address.kind === "folder")
+    return "its folder has not been read yet; raise startTimeoutMs if the folder is large or its disk is slow";
   if (replica === undefined) return "its storage does not answer; check that it runs, and the option storage";
   if (replica.node.state === "SYNCHRONIZED")
     return "it has reached the root, but its actors, workflows or task handlers have not started yet";

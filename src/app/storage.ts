@@ -4,9 +4,7 @@ import { memoryTransport } from "../transport/memory.js";
 import type { AppStorage } from "./app-storage.js";
 import type { Closers } from "./closers.js";
 import type { ResolvedAppOptions } from "./options.js";
-
-/** No other process can take a folder over, so a stall is no reason to give up its log. */
-const FOLDER_SILENCE_MS = 3_600_000;
+import { logStorage } from "./storage-log.js";
 
 /** Each set-up's modules are loaded only when it is used. All that was opened is in `closers`, also after a failure. */
 export async function openStorage(
@@ -14,7 +12,7 @@ export async function openStorage(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<AppStorage> {
-  const { address, name, clock, logger } = options;
+  const { address, name, clock } = options;
   if (address.kind === "postgres") {
     const { openPostgres } = await import("./postgres-storage.js");
     return openPostgres(address.database, options, closers, signal);
@@ -24,12 +22,10 @@ export async function openStorage(
     return openJetStream(options, closers, signal);
   }
   const transport = closers.add(memoryTransport({ tree: name, clock }));
-  if (address.kind === "memory")
+  if (address.kind === "memory") {
+    logStorage(options, "the memory of this process", true);
     return { transport, log: memoryLog({ clock }), actors: undefined, workflows: undefined };
-  const { raftLog } = await import("../raft/raft-log.js");
-  const { logActors } = await import("../actors/state/log/log-actors.js");
-  const onWarning = (err: Error): void => logger.warn({ event: "app.folderWarning", app: name, err }, err.message);
-  const log = closers.add(raftLog({ dir: address.dir, transport, silenceMs: FOLDER_SILENCE_MS, onWarning }));
-  await log.ready({ signal });
-  return { transport, log, actors: closers.add(logActors(log)), workflows: undefined };
+  }
+  const { openFolder } = await import("./folder-storage.js");
+  return openFolder(address.dir, transport, options, closers, signal);
 }

@@ -1,11 +1,13 @@
 /** One process's part in a log: reads it, keeps its state, and holds it when it is its turn. */
 import { Candidate, type CandidateAction, type Reading } from "../../machines/log/candidate.js";
+import { Footprint } from "../../machines/log/footprint.js";
 import type { Sent } from "../../machines/log/holding.js";
 import type { LogRecord, Place } from "../../machines/log/record.js";
 import { LogDamagedError, LogTooNewError, TermOverError } from "../errors.js";
 import { Alarm } from "../time/alarm.js";
 import type { Clock, Random } from "../time/clock.js";
 import type { Decide } from "./decisions.js";
+import { footprintsOf } from "./footprints.js";
 import { Holder, type HolderPort, type Outgoing } from "./holder.js";
 import type { Author, Log, LogReader, OpenLog } from "./log.js";
 import { type Content, decodeRecord, encodeRecord } from "./record-codec.js";
@@ -34,6 +36,7 @@ export class Member implements LogReader {
   readonly #options: MemberOptions;
   readonly #candidate: Candidate<Outgoing>;
   readonly #replica = new Replica();
+  readonly #footprint = new Footprint();
   readonly #alarm: Alarm;
   readonly #log: OpenLog;
   #snapshots: SnapshotHistory;
@@ -56,6 +59,9 @@ export class Member implements LogReader {
     this.#candidate = new Candidate({ id, name: candidate, silenceMs, courtesyMs });
     this.#snapshots = this.#newHistory();
     this.#alarm = new Alarm({ clock, wake: (nowMs) => this.#wake(nowMs) });
+    const footprints = footprintsOf(log);
+    footprints?.add(this.#footprint);
+    if (footprints !== undefined) this.#replica.tables.footprint = this.#footprint;
     this.#log = log.open(name, this);
   }
 
@@ -138,6 +144,7 @@ export class Member implements LogReader {
     this.#isStale = true;
     this.#alarm.stop();
     this.#forget("unknown");
+    footprintsOf(this.#options.log)?.delete(this.#footprint);
     await this.#log.close();
   }
 

@@ -1,11 +1,14 @@
 /** An application on a folder, and the options that are rejected before any storage is touched. */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
+import { Folder } from "../../src/raft/storage/folder.js";
+import { SimulatedClock } from "../../src/testing/index.js";
+import { realClock } from "../../src/time/real-clock.js";
 import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop, welcome } from "./shop.js";
 
 let dir: string;
@@ -32,6 +35,52 @@ it("rejects a second replica and another application, and keeps the data", async
   await expect(startShop({ storage, logger, name: "florist" })).rejects.toThrow(/shop, not of .*florist; give/);
   await using again = await startShop({ storage });
   await useShop(again, 2);
+});
+
+it("finds its data however the path is padded or quoted, and logs whether the folder is new", async () => {
+  const info = vi.fn<(fields: object) => void>();
+  const logger = { ...recorder().logger, info };
+  const spellings = [storage, `${storage}\r\n`, `\uFEFF "${storage}" `, `file: '${dir}'`];
+  for (const [visit, typed] of spellings.entries()) {
+    info.mockClear();
+    await (await startApp({ name: "shop", storage: typed, logger })).stop();
+    const opened = { event: "app.storageOpened", location: dir, isNew: visit === 0 };
+    expect(info.mock.calls.map(([fields]) => fields)).toContainEqual(expect.objectContaining(opened));
+  }
+});
+
+it("keeps using a folder whose name has a line end, unless the other folder has data too", async () => {
+  const first = await startApp({ name: "shop", storage });
+  await first.store.put("order", "paid");
+  await first.stop();
+  renameSync(dir, `${dir}\r`);
+  const second = await startApp({ name: "shop", storage: `${storage}\r` });
+  expect(await second.store.get("order")).toMatchObject({ value: "paid" });
+  await second.stop();
+  cpSync(`${dir}\r`, dir, { recursive: true });
+  await expect(startApp({ name: "shop", storage: `${storage}\r` })).rejects.toThrow(
+    /both ".*data\\r" and ".*data" hold/,
+  );
+});
+
+it("waits for a slow folder as long as startTimeoutMs allows, and then names that option", async () => {
+  // The folder's log ignores the option `clock`.
+  const clock = new SimulatedClock();
+  vi.spyOn(realClock, "now").mockImplementation(() => clock.now());
+  vi.spyOn(realClock, "setTimeout").mockImplementation((callback, delayMs) => clock.setTimeout(callback, delayMs));
+  vi.spyOn(realClock, "clearTimeout").mockImplementation((timer) => clock.clearTimeout(timer));
+  const open = vi.spyOn(Folder.prototype, "open");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const reading = new Promise<void>((resolve) => {
+    open.mockImplementation(() => {
+      resolve();
+      return new Promise(() => {});
+    });
+  });
+  const starting = failureOf(startApp({ name: "shop", storage, startTimeoutMs: 120_000, logger: recorder().logger }));
+  await reading;
+  await clock.advance(130_000);
+  expect(await starting).toMatchObject({ message: expect.stringMatching(/120000 ms.*raise startTimeoutMs/) as string });
 });
 
 it("frees the folder after a failed start", async () => {
@@ -95,6 +144,12 @@ it.each<[object, RegExp]>([
   [{ storage: undefined }, /^storage must be a postgres/],
   [{ storage: "postgersql://ann:hunter2@127.0.0.1/shop" }, /^storage must be/],
   [{ storage: "host=127.0.0.1 password=hunter2" }, /^storage must be/],
+  [{ storage: '"postgres://ann:hunter2@127.0.0.1/shop' }, /^storage must be .*a quote without its partner/],
+  [{ storage: "postgres://ann:hunter2@127.0.0.1/shop # live" }, /^storage must be .*a comment/],
+  [{ storage: "DATABASE_URL=postgres://ann:hunter2@127.0.0.1/shop" }, /^storage must be .*the name of a variable/],
+  [{ storage: "./data" }, /^storage must be .*put "file:" before it/],
+  [{ storage: "file:undefined/data" }, /^storage must be .*an unset variable/],
+  [{ storage: "file:$DATA_DIR" }, /^storage must be .*not expanded/],
   [{ storage: { password: "hunter2" } }, /^storage must be/],
   [{ storage: "jetstream" }, /^nats must be the address/],
   [{ storage: "jetstream", nats: ["nats://ann:hunter2@127.0.0.1"] }, /^nats must be the address/],

@@ -17,7 +17,7 @@ import { onAbort } from "../../shared-listeners.js";
 import { CallQueue } from "./call-queue.js";
 import { attemptInParts } from "./large-answers.js";
 import { LocalSend, type LocalSendPort } from "./local-send.js";
-import type { ActorRequest, ItemResult } from "./messages.js";
+import type { ActorOperation, ActorRequest, ItemResult } from "./messages.js";
 import { type ActorCall, PendingCall, type PendingCallPort } from "./pending-call.js";
 import type { Attempt, Router } from "./router.js";
 import { FIRST_HOST_MS, unknownKind } from "./waits.js";
@@ -28,6 +28,7 @@ interface Window {
   readonly waiting: Set<() => void>;
 }
 
+const ADDS_DATA: ReadonlySet<ActorOperation> = new Set(["create", "import", "send"]);
 const BATCH_MAX = 128;
 /** What the answers to one request should take together. They may take more, because an actor can grow. */
 const ANSWERS_BYTES = 524_288;
@@ -63,6 +64,8 @@ export class ActorCalls implements PendingCallPort, LocalSendPort {
         `${this.#size} calls of ${this.core.path} already wait for this kind (queueMax); try again later`,
       ); // AQ4
     }
+    const whyFull = this.core.whyFull !== null && ADDS_DATA.has(call.operation) ? this.core.whyFull() : null;
+    if (whyFull !== null) throw this.#error(call, "ACTOR_OVERLOADED", whyFull);
     const pending = new PendingCall(this, call, options);
     this.#size++;
     const queue = this.#queues.get(call.id);
