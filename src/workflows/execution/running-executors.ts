@@ -46,7 +46,7 @@ export class RunningExecutors {
     this.#byStep.delete(key);
     const { runId, stepId } = next;
     coreOf(this.#node)?.log?.warn(
-      { event: "step.overlapping", path: this.#node.path, runId, stepId },
+      { event: "step.overlapped", path: this.#node.path, runId, stepId },
       `an executor of step ${stepId} of run ${runId} ignores its signal and has not ended; the next attempt starts beside it`,
     );
     return false;
