@@ -106,6 +106,15 @@ test("schedule remove deletes a schedule, and rejects an unknown one", async () 
   expect(await cli("schedule remove old")).toMatch(/^exit 1\n.*there is no schedule old/);
 });
 
+test("doctor names a setting on which running replicas disagree", async () => {
+  const keeping = (endedMax: number) => start({ schema: "unequal", parts: { services: { tasks: { endedMax } } } });
+  await using _older = await keeping(100);
+  await using _newer = await keeping(200);
+  expect(await cli("doctor", { FRACTAL_TREE_STORAGE: urlOf(), FRACTAL_TREE_SCHEMA: "unequal" })).toMatch(
+    /warn +settings +running replicas disagree on parts\.services\.tasks\.endedMax.*200\s+applies/s,
+  );
+});
+
 test("top follows the application until a signal", async () => {
   const env = { FRACTAL_TREE_STORAGE: urlOf(), NATS_URL: "" };
   const { child, ended } = startCli(["top", "--json", "--timeout-ms", String(PATIENCE_MS)], { env });
