@@ -5,6 +5,7 @@
  * HTK1. A start or an end takes effect once: `handoff sources` has the last number of each that was taken.
  * HTK2. A task is not forgotten before its source has released it.
  * HTK3. A start that was cancelled before it arrived creates no task: `handoff cancels` has its id until then.
+ *       So it has for a start that was taken ahead of its turn.
  * HTK4. A log that has lost a confirmed start or end takes no later one, which would make it skip the repeated one.
  */
 import { pullToEnd } from "./backlog/intake.js";
@@ -46,8 +47,26 @@ export function startHeld(board: Board, { source, starts, confirmed = 0 }: Reque
   return { type: "handoff.taken", through };
 }
 
+/** Takes starts before their turn. Once a type has no room, its later starts stay behind too. */
+export function startAhead(board: Board, { source, starts }: RequestOf<"handoff.overtake">): TaskOutcome {
+  const [started] = sourceOf(board, source);
+  const rejected = new Map<string, number>();
+  let through = 0;
+  for (const start of starts) {
+    const { id, type } = start.task;
+    through = start.sequence;
+    if (through <= started || rejected.has(type) || board.get(CANCELS, id) !== undefined) continue; // HTK1
+    if (startOne(board, source, start) === null) board.set(CANCELS, id, true); // HTK3
+    else rejected.set(type, through);
+    board.usesHandoffs = true;
+    if (board.isFull) break;
+  }
+  return { type: "handoff.overtaken", through, rejected: [...rejected.values()] };
+}
+
 /** Returns the refusal if the start has to wait. Any other refusal becomes the result. */
 function startOne(board: Board, source: string, { task, refusal: given }: HeldTaskStart): TaskRefusal | null {
+  if (holdOf(board, task.id) !== undefined) return null;
   const outcome = given === undefined ? createTask(board, task) : { refusal: given };
   const refusal = "refusal" in outcome ? (outcome.refusal as TaskRefusal) : undefined;
   if (refusal?.code === "TOO_MANY_TASKS") return refusal;
@@ -110,11 +129,31 @@ export function readHeld(board: Board, { source, after }: RequestOf<"handoff.rea
   return { type: "handoff.results", results, started, last, hasMore: false };
 }
 
+export function lookAtHeld(board: Board, { tasks }: RequestOf<"handoff.look">): TaskOutcome {
+  const results: HeldTaskResult[] = [];
+  const missing: string[] = [];
+  let count = 0;
+  for (let bytes = 0; count < tasks.length && bytes <= PAGE_BYTES_MAX; count++) {
+    const id = tasks[count] as string;
+    const hold = holdOf(board, id);
+    if (hold === undefined) missing.push(id);
+    if (hold === undefined || hold[2] === null) continue;
+    const result = resultOf(board, id);
+    const resultBytes = RESULT_BYTES + weigh(result);
+    results.push(result);
+    bytes += resultBytes;
+    board.count(resultBytes); // ends a batch of reads
+  }
+  board.count(weigh(missing));
+  return { type: "handoff.found", results, missing, count };
+}
+
 function resultOf(board: Board, id: string): HeldTaskResult {
   const [, actor, , refusal] = holdOf(board, id) as HoldRow;
   const end = board.end(id);
   if (end === undefined) return { task: id, actor, meta: null, outcome: { refusal: refusal as TaskRefusal } };
-  return { task: id, actor, meta: board.task(id).meta, outcome: end.state === "dead" ? shortEnd(board, end) : end };
+  const outcome = end.state === "dead" ? shortEnd(board, end) : end;
+  return { task: id, actor, meta: board.task(id).meta, outcome, endedMs: board.past(board.stand(id).sinceMs) };
 }
 
 function sourceOf(board: Board, source: string): SourceRow {

@@ -122,6 +122,8 @@ export interface HeldTaskResult {
   readonly actor: string;
   readonly meta: TaskMeta | null;
   readonly outcome: TaskEnd | { readonly refusal: Refusal };
+  /** Left out for a refusal, and by older roots. */
+  readonly endedMs?: number;
 }
 
 export interface TaskTerms {
@@ -269,11 +271,15 @@ export type TaskRequest =
   | { readonly type: "worker.doubted" }
   /** See `handoffs.ts`. */
   | ({ readonly type: "handoff.start"; readonly starts: readonly HeldTaskStart[] } & HeldSender)
+  /** Starts that overtake earlier ones, whose type has no room. */
+  | ({ readonly type: "handoff.overtake"; readonly starts: readonly HeldTaskStart[] } & HeldSender)
   | ({ readonly type: "handoff.end"; readonly ends: readonly HeldTaskEnd[] } & HeldSender)
   | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
   /** Lists those of the tasks that have ended again, as the latest results. */
   | { readonly type: "handoff.offer"; readonly tasks: readonly string[] }
   | { readonly type: "handoff.read"; readonly source: string; readonly after: number }
+  /** Reads the results of these tasks, and which of them are not held. */
+  | { readonly type: "handoff.look"; readonly tasks: readonly string[] }
   | { readonly type: "task.stats" }
   | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
@@ -401,6 +407,15 @@ export type TaskAnswer =
   | { readonly type: "task.found"; readonly id: string | null }
   /** `through` is the last sequence number that has been taken. */
   | { readonly type: "handoff.taken"; readonly through: number }
+  /** `rejected`: for each type without room, the sequence number of its first start. */
+  | { readonly type: "handoff.overtaken"; readonly through: number; readonly rejected: readonly number[] }
+  | {
+      readonly type: "handoff.found";
+      readonly results: readonly HeldTaskResult[];
+      readonly missing: readonly string[];
+      /** How many of the tasks the answer covers. */
+      readonly count: number;
+    }
   | { readonly type: "handoff.noted" }
   | {
       readonly type: "handoff.results";

@@ -32,7 +32,7 @@ import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
-import { endHeld, offerAgain, readHeld, startHeld, watchHeld } from "./handoffs.js";
+import { endHeld, lookAtHeld, offerAgain, readHeld, startAhead, startHeld, watchHeld } from "./handoffs.js";
 import { healthOf } from "./health.js";
 import { resume } from "./interruptions.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
@@ -216,6 +216,10 @@ function ofWorkerOrHolder(board: Board, request: OfWorkerOrHolder | OfTask): Tas
       return { type: "worker.described", worker: describeWorker(board, request.worker) };
     case "handoff.start":
       return startHeld(board, request);
+    case "handoff.overtake":
+      return startAhead(board, request);
+    case "handoff.look":
+      return lookAtHeld(board, request);
     case "handoff.end":
       return endHeld(board, request);
     case "handoff.watch":

@@ -86,6 +86,8 @@ export interface StepResult extends Pending {
   readonly effects: readonly Effect[];
   /** What the step's `messageAction`s returned. */
   readonly messages: readonly unknown[];
+  /** The logic of the children that the step has created for a machine which finished in it. They never run. */
+  readonly unstarted: readonly AnyActorLogic[];
   readonly actor: DurableActor;
 }
 
@@ -357,6 +359,7 @@ export class DurableActor implements Tree {
   #save(root: Member): StepResult {
     const hasChildren = (this.#children?.size ?? 0) > 0;
     const twin = hasChildren ? [...(this.#children ?? NONE)].find(isDisplaced) : undefined;
+    const unstarted = this.#created?.filter(hasFinishedParent).map(({ logic }) => logic) ?? NONE;
     const ended = this.#settleChildren(root);
     const snapshot = root.ref.getSnapshot() as AnyMachineSnapshot;
     const { value, context, tags, status } = snapshot;
@@ -386,6 +389,7 @@ export class DurableActor implements Tree {
       invocations: outline.invocations,
       effects: this.#publishing(bytes, entries),
       messages: this.#takeMessages(),
+      unstarted,
       actor: this,
     };
   }
@@ -460,6 +464,10 @@ export class DurableActor implements Tree {
     if (reference.snapshot !== undefined) (this.#departed ??= new Set()).add(member);
     return reference;
   };
+}
+
+function hasFinishedParent({ parent }: Member): boolean {
+  return parent !== undefined && statusOf(parent.ref) === "done";
 }
 
 function entryOf(member: Member): Entry {

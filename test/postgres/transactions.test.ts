@@ -1,7 +1,9 @@
 /** Posts and signals in the application's transactions. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Pool, type PoolClient } from "pg";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { postgresActors } from "../../src/actors.js";
+import { createMachine } from "xstate";
+import { actorKind, postgresActors } from "../../src/actors.js";
 import { type App, startApp } from "../../src/app.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { partsOf } from "../../src/services/host/backlog/table.js";
@@ -58,6 +60,34 @@ describe("post", () => {
     await early.query("commit");
     expect(await salesUpTo(app, "order", "early")).toEqual(["late", "early"]);
     await expect.poll(() => count("actor_inbox")).toBe(0);
+  });
+
+  it("wins over a later deadline, also if no replica ran in between", async () => {
+    const limitMs = 1_000;
+    const machine = createMachine({
+      initial: "new",
+      states: {
+        new: { on: { open: "open" } },
+        open: { on: { pay: "paid" }, after: { [limitMs]: "expired" } },
+        paid: {},
+        expired: {},
+      },
+    });
+    const order = actorKind("order", machine);
+    const start = () => startApp({ name: "late", storage, schema: "late", actors: [order], logger });
+    const first = await start();
+    const orders = first.actors.of(order);
+    const transaction = await begin();
+    for (const id of ["early", "none"]) await orders.create(id);
+    await orders.post("early", { type: "pay" }, { transaction });
+    for (const id of ["none", "early"]) await orders.send(id, { type: "open" });
+    const deadlineMs = Date.now() + limitMs;
+    await first.stop();
+    await transaction.query("commit");
+    await sleep(deadlineMs - Date.now());
+    await using second = await start();
+    const valueOf = async (id: string) => (await second.actors.of(order).get(id))?.value;
+    await expect.poll(() => Promise.all(["early", "none"].map(valueOf))).toEqual(["paid", "expired"]);
   });
 
   it("keeps the order of calls that are made at once, over pages that are bounded by count and by bytes", async () => {

@@ -25,6 +25,7 @@ import { openEnvelope } from "./older-hosts.js";
 import { PostDelivery } from "./post-delivery.js";
 import type { Router } from "./router.js";
 import { ShardKeeper } from "./shard-keeper.js";
+import { WaitingActors } from "./waiting-actors.js";
 
 export interface KindHostOptions {
   readonly node: Endpoint;
@@ -62,6 +63,7 @@ export class KindHost {
   readonly #withdraw: () => void;
   readonly #invocations: InvocationHost;
   readonly #posts: PostDelivery;
+  readonly #waiting: WaitingActors;
   readonly #removeReadinessCheck: () => void;
   #settle: ((error?: Error) => void) | null = null;
   #lastProblem = "";
@@ -76,6 +78,7 @@ export class KindHost {
         hasDeparted(store, boot) || this.keeper.membership.others.some((host) => host.boot === boot),
     };
     this.#posts = new PostDelivery(router.runtime.core, kind, (text) => this.#incident(text));
+    this.#waiting = new WaitingActors(store, router.clock);
     this.admitted = new Promise((resolve, reject) => (this.#settle = (error) => (error ? reject(error) : resolve())));
     this.admitted.catch(() => {});
     this.keeper = new ShardKeeper({
@@ -159,7 +162,7 @@ export class KindHost {
     const { node, kind, store, router, messages, limits, observer } = this.#options;
     const { core } = router.runtime;
     const { telemetry } = core.options;
-    const shard = startShard({
+    const shard: Shard = startShard({
       ...limits,
       kind,
       store: claim,
@@ -169,6 +172,8 @@ export class KindHost {
       logger: core.log,
       messages: withinGeneration(messages, claim),
       handoffs: handoffPort(node, kind),
+      scanWaiting: (visit, signal) => this.#waiting.scan(claim.shard, visit, signal),
+      posts: this.#posts.follow(claim, (batch) => shard.receive(batch)),
       node,
       host: this.#invocations,
       tracing: telemetry === null ? undefined : new Tracing(telemetry, core.path, kind.name),
@@ -178,7 +183,6 @@ export class KindHost {
         tooNew: (version) => this.keeper.needsVersion(claim.shard, version),
       },
     });
-    this.#posts.follow(claim, shard);
     return shard;
   }
 

@@ -11,10 +11,12 @@ import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
+  HandoffFindings,
   HandoffHolder,
   HandoffOutcome,
   HandoffResult,
   HandoffStart,
+  StartsAhead,
 } from "../shard/handoff-port.js";
 
 export class TaskChannel implements HandoffChannel {
@@ -35,7 +37,7 @@ export class TaskChannel implements HandoffChannel {
   }
 
   async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
-    const requests = starts.map((start) => this.#requestOf(start));
+    const requests = starts.map((start) => this.#requestOf(start, this.#spanOf(start)));
     const through = await this.#send("starts", (sender) => this.#tasks.start(sender, requests, signal));
     for (const { sequence, id } of starts) {
       if (sequence > through) break;
@@ -43,6 +45,11 @@ export class TaskChannel implements HandoffChannel {
       this.#spans.delete(id);
     }
     return through;
+  }
+
+  startAhead(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null> {
+    const requests = starts.map((start) => this.#requestOf(start, undefined));
+    return this.#tasks.startAhead(this.#holder.source, requests, signal);
   }
 
   end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
@@ -56,6 +63,7 @@ export class TaskChannel implements HandoffChannel {
       results: (results: readonly HeldTaskResult[]) => holder.offer(results.map(toResult)),
       caughtUp: () => holder.caughtUp(),
       lastStarted: () => this.#confirmed.starts,
+      started: (through: number) => void (this.#confirmed.starts = Math.max(this.#confirmed.starts, through)),
       lost: () => holder.lost(),
       failed: (error: unknown) => holder.failed(error),
     };
@@ -64,6 +72,15 @@ export class TaskChannel implements HandoffChannel {
 
   repeat(id: string): void {
     this.#tasks.repeat(this.#holder.source, id);
+  }
+
+  async look(ids: readonly string[]): Promise<HandoffFindings> {
+    const { results, missing } = await this.#tasks.look(ids);
+    return { results: results.map(toResult), missing };
+  }
+
+  retry(id: string, signal: AbortSignal): Promise<void> {
+    return this.#tasks.redrive(id, signal);
   }
 
   async describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null> {
@@ -85,19 +102,19 @@ export class TaskChannel implements HandoffChannel {
     return through;
   }
 
-  #requestOf(start: HandoffStart): HeldTaskStart {
+  #requestOf(start: HandoffStart, span: Measured | undefined): HeldTaskStart {
     const { sequence, id, actor } = start;
     const wish = start.prepared as TaskWish;
     const task = { ...wish, id, actor: { kind: this.#kind, id: actor } };
-    const trace = this.#spanOf(start, wish)?.meta ?? start.meta;
+    const trace = span?.meta ?? start.meta;
     const meta = trace && { ...trace, ...wish.meta };
     return { sequence, task: meta !== undefined && fitsTask(meta) ? { ...task, meta } : task };
   }
 
-  #spanOf({ id, meta }: HandoffStart, { type }: TaskWish): Measured | undefined {
+  #spanOf({ id, meta, prepared }: HandoffStart): Measured | undefined {
     const activity = {
       kind: "taskCreation",
-      name: type,
+      name: (prepared as TaskWish).type,
       path: this.#node.path,
       about: id,
       meta: meta ?? null,
@@ -108,8 +125,21 @@ export class TaskChannel implements HandoffChannel {
   }
 }
 
-function toResult({ task, actor, meta, outcome }: HeldTaskResult): HandoffResult {
-  return { id: task, actor, outcome: outcomeOf(outcome), meta: meta ?? undefined };
+function toResult({ task, actor, meta, outcome, endedMs: endedAtMs }: HeldTaskResult): HandoffResult {
+  return {
+    id: task,
+    actor,
+    outcome: outcomeOf(outcome),
+    meta: meta ?? undefined,
+    endedAtMs,
+    remedy: remedyOf(outcome),
+  };
+}
+
+/** A task that exists keeps its id, which its handler may use as an idempotency key. */
+function remedyOf(end: HeldTaskResult["outcome"]): HandoffResult["remedy"] {
+  if ("refusal" in end) return "replace";
+  return end.state === "cancelled" || end.state === "expired" ? "retry" : undefined;
 }
 
 function outcomeOf(end: HeldTaskResult["outcome"]): HandoffOutcome {

@@ -6,6 +6,7 @@
  * HWC2. A former owner, which cannot ask the actor, deletes the pending run: the cancel may have come before it. An owner
  *       that finds its pending run deleted repeats the start.
  */
+import type { RunHold } from "../../../machines/workflows/records.js";
 import type { WorkflowState } from "../../../machines/workflows/views.js";
 import { withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
@@ -23,6 +24,7 @@ import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
+  HandoffFindings,
   HandoffHolder,
   HandoffOutcome,
   HandoffResult,
@@ -66,6 +68,14 @@ export class WorkflowChannel implements HandoffChannel {
     heldRunsOf(this.#node)?.results.repeat(this.#holder.source, id);
   }
 
+  async look(ids: readonly string[]): Promise<HandoffFindings> {
+    const { lookup } = this.#runs;
+    const states = await Promise.all(ids.map((id) => lookup.stateOf(id)));
+    const ended = states.filter((state) => typeof state !== "string");
+    const results = await Promise.all(ended.map((state) => this.#resultOf(state)));
+    return { results, missing: ids.filter((_, place) => states[place] === "missing") };
+  }
+
   describe(id: string): Promise<HandoffStatus | null> {
     return this.#runs.describe(id);
   }
@@ -101,16 +111,17 @@ export class WorkflowChannel implements HandoffChannel {
     const { name, digest, input, options } = start.prepared as PreparedRun;
     const { cancelMode = "graceful", ...rest } = options;
     const declared = this.#declarationOf(name, digest);
+    const hold = { holder: this.#holder.source, cancelMode, digest };
     const pending = await runs.create({
       ...rest,
       id: start.id,
       context: { ...headersIn(start.meta ?? {}), ...rest.context },
       actor: { kind: this.#kind.name, id: start.actor },
-      hold: { holder: this.#holder.source, cancelMode, digest },
+      hold,
       workflow: declared ?? { name },
       variables: () => (declared ? this.#validated(() => variablesOf(declared, input)) : Promise.resolve(input ?? {})),
     });
-    if (pending === null) return;
+    if (pending === null) return start.isRestart ? await this.#holdAgain(start, hold) : undefined;
     const isAwaited = await this.#holder.isAwaited(start).catch(async (error: unknown) => {
       await runs.discard(pending); // HWC2
       throw error;
@@ -119,9 +130,18 @@ export class WorkflowChannel implements HandoffChannel {
     if (!(await runs.begin(pending))) throw new Error(`the run ${start.id} was discarded by a former owner`); // HWC2
   }
 
+  /** The actor is asked again afterwards, because its release may have come before the hold. */
+  async #holdAgain(start: HandoffStart, hold: RunHold): Promise<void> {
+    if (!(await this.#holder.isAwaited(start))) return;
+    await this.#runs.holdAgain(start.id, hold);
+    if (!(await this.#holder.isAwaited(start))) await this.#runs.release(start.id, false);
+  }
+
   async #resultOf(state: WorkflowState): Promise<HandoffResult> {
     const meta = headersIn(state.context) ?? undefined;
-    return { id: state.id, actor: state.actor?.id ?? "", outcome: await this.#outcomeOf(state), meta };
+    const outcome = await this.#outcomeOf(state);
+    const remedy = state.status === "cancelled" ? "replace" : undefined;
+    return { id: state.id, actor: state.actor?.id ?? "", outcome, meta, endedAtMs: state.endedMs ?? undefined, remedy };
   }
 
   async #outcomeOf(state: WorkflowState): Promise<HandoffOutcome> {

@@ -8,7 +8,7 @@ import type { Surroundings } from "./activation.js";
 import type { HistoryRecorder } from "./history-recorder.js";
 import type { MemoryBudget } from "./memory-budget.js";
 import type { InvocationHost } from "./invocation-host.js";
-import type { ShardEnd, ShardObserver } from "./ports.js";
+import type { PostSource, ShardEnd, ShardObserver } from "./ports.js";
 import type { Streams } from "./streams.js";
 import type { Tracing } from "./tracing.js";
 import type { WindDown } from "./wind-down.js";
@@ -23,6 +23,8 @@ export interface ShardContext extends Surroundings {
   readonly host: InvocationHost;
   readonly windDown: WindDown;
   readonly streams: Streams;
+  /** Undefined if the storage takes no posts. */
+  readonly posts: PostSource | undefined;
   /** Undefined if the node has no telemetry. */
   readonly tracing: Tracing | undefined;
   /** Undefined if the kind keeps no history. */

@@ -36,13 +36,22 @@ export function handoffQueueOf(name: string): HandoffQueue | undefined {
   return QUEUES.get(name);
 }
 
+export function startsQueueOf(type: HandoffType): string {
+  return `@${type}-starts`;
+}
+
 export function endsQueueOf(type: HandoffType): string {
   return `@${type}-ends`;
 }
 
 /** @throws StepFailure */
 export function startCommand(from: ActorAddress, to: Target, prepared: unknown, meta?: Meta): EncodedMessage {
-  return { ...encode(from, `@${to.type}-starts`, to.id, { type: "start", prepared }, meta), opens: 1 };
+  return { ...encode(from, startsQueueOf(to.type), to.id, { type: "start", prepared }, meta), opens: 1 };
+}
+
+/** Starts an open hand-off that its service does not have. @throws StepFailure */
+export function restartCommand(from: ActorAddress, to: Target, prepared: unknown): EncodedMessage {
+  return { ...encode(from, startsQueueOf(to.type), to.id, { type: "start", prepared, isRestart: true }), opens: 0 };
 }
 
 export function endCommand(from: ActorAddress, to: Target, type: "cancel" | "release"): EncodedMessage {
@@ -54,10 +63,17 @@ export function strayRelease(from: ActorAddress, to: Target): EncodedMessage {
   return { ...endCommand(from, to, "release"), opens: 0 };
 }
 
-export function startsIn({ messages }: MessageBatch): readonly HandoffStart[] {
+export function startsIn({ messages }: Pick<MessageBatch, "messages">): readonly HandoffStart[] {
   return messages.map(({ sequence, id, data }) => {
     const { from, event, meta } = decodeMessage(data) as Message;
-    return { sequence, id, actor: from.id, prepared: event["prepared"] as unknown, meta };
+    return {
+      sequence,
+      id,
+      actor: from.id,
+      prepared: event["prepared"] as unknown,
+      meta,
+      isRestart: event["isRestart"] === true,
+    };
   });
 }
 

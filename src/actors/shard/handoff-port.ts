@@ -2,6 +2,7 @@
 import type { Meta } from "../../protocol/messages.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
 import type { HandoffStatus } from "../kind/views.js";
+import type { StoredActor } from "../state/state.js";
 
 export interface HandoffRef {
   /** Of the task or run. */
@@ -16,6 +17,16 @@ export interface HandoffStart extends HandoffRef {
   readonly prepared: unknown;
   /** The headers of the trace of the step that started it. */
   readonly meta: Meta | undefined;
+  /** The service had lost or released it. If it still exists, it is held again. */
+  readonly isRestart: boolean;
+}
+
+/** The answer to starts that were sent ahead of their turn. */
+export interface StartsAhead {
+  /** The last sequence number that was looked at. */
+  readonly through: number;
+  /** For each type without room, the number of its first start. */
+  readonly rejected: readonly number[];
 }
 
 /** Releases a task or run, and with `isCancel` also cancels it. It may overtake its start. */
@@ -29,6 +40,16 @@ export type HandoffOutcome = { readonly output: unknown } | { readonly error: un
 export interface HandoffResult extends HandoffRef {
   readonly outcome: HandoffOutcome;
   readonly meta: Meta | undefined;
+  /** When the service recorded the end. Undefined if it runs an earlier release, or has rejected the task. */
+  readonly endedAtMs?: number | undefined;
+  /** For work that was cancelled or never ran, which no bulk retry covers: how a `resume` gets it done. */
+  readonly remedy?: "retry" | "replace" | undefined;
+}
+
+export interface HandoffFindings {
+  readonly results: readonly HandoffResult[];
+  /** The ids that the service does not hold. */
+  readonly missing: readonly string[];
 }
 
 /** A shard, as a service sees it. Its promises reject when the shard has ended. */
@@ -58,8 +79,20 @@ export interface HandoffChannel {
   watch(signal: AbortSignal): void;
   /** Offers a result again, if there is one. */
   repeat(id: string): void;
+  /** Reads what has become of these hand-offs. A root of an earlier release finds nothing. */
+  look(ids: readonly string[]): Promise<HandoffFindings>;
+  /** Queues a task again whose result has the remedy `retry`. */
+  retry?(id: string, signal: AbortSignal): Promise<void>;
+  /** Takes starts before their turn, which `start` will then skip. Returns null if the root is too old. */
+  startAhead?(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null>;
   /** Returns null if the service has no such task or run. */
   describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null>;
 }
+
+/** Passes on the shard's actors that wait for hand-offs, a page at a time. */
+export type WaitingScan = (
+  visit: (rows: readonly StoredActor[]) => Promise<void>,
+  signal: AbortSignal,
+) => Promise<void>;
 
 export type HandoffPort = (type: HandoffType, holder: HandoffHolder) => HandoffChannel;

@@ -5,18 +5,24 @@
  * HST3. A hand-off starts in the step that adds its invocation, and ends in the step that removes the invocation. It is
  *       released if that step applies its result, and otherwise cancelled. Loading an actor does neither.
  * HST4. A result is applied only while the record lists its id, which no other hand-off ever has.
+ * HST5. Resuming an actor that cannot handle cancelled or rejected work starts that work again.
  */
 import { handoffOf, isInvoked } from "../../../machines/actors/progress.js";
+import { WrongStateError } from "../../errors.js";
+import { textOf } from "../../mishaps.js";
 import type { InvocationSpec } from "../../statechart/invocation.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
 import { type HandoffSpec, handoffSpecOf } from "../kind/handoff-logic.js";
-import type { ShardContext } from "./context.js";
-import { endCommand, startCommand, strayRelease } from "./handoff-commands.js";
-import type { HandoffOutcome } from "./handoff-port.js";
+import { activate } from "./activation.js";
+import { type ShardContext, wholeNowMs } from "./context.js";
+import { endCommand, restartCommand, startCommand, strayRelease } from "./handoff-commands.js";
+import type { HandoffOutcome, HandoffResult } from "./handoff-port.js";
 import type { EncodedMessage } from "./messages.js";
 import type { ActorRecord, Handoff } from "./record.js";
 import type { Change, HandoffInput, Input } from "./steps.js";
+
+type Report = Extract<Input, { type: "report" }>;
 
 /** Bounds the row, and the cancels of one step. */
 const HANDOFFS_MAX = 1_000;
@@ -66,25 +72,104 @@ export interface HandoffTaker {
   readonly stepper: {
     readonly head: ActorRecord | null;
     add(change: Change): void;
-    report(input: Extract<Input, { type: "report" }>): void;
+    report(input: Report): void;
   };
+  retry(handoff: Handoff): void;
 }
 
 /** Applies a result, unless the actor is paused, waits for a retry, or is too new. The service keeps such a result. */
-export function takeHandoff({ kind }: ShardContext, { id, tooNew, stepper }: HandoffTaker, input: HandoffInput): void {
+export function takeHandoff(context: ShardContext, taker: HandoffTaker, input: HandoffInput): void {
+  const { id, tooNew, stepper } = taker;
   const { head } = stepper;
   const { result } = input;
   const handoff = head?.handoffs.find((each) => each.id === input.id); // HST4
   const isAwaited = head === null && tooNew !== null ? null : handoff !== undefined;
-  if (head !== null && handoff !== undefined && result !== undefined && tooNew === null) {
-    const report = { type: "snapshot", snapshot: snapshotOf(result.outcome) } as const;
-    const { serial } = handoff;
-    stepper.report({ type: "report", incarnation: head.incarnation, serial, report, meta: result.meta });
+  const canTake = head !== null && handoff !== undefined && tooNew === null && isInvoked(head, handoff.serial);
+  if (input.isLost === true) {
+    const messages = canTake ? restartOf(context, taker, head, handoff) : [];
+    return stepper.add({ input, messages, done: () => input.answer(messages.length > 0) });
+  }
+  if (canTake && result !== undefined) {
+    const remedy = (record: ActorRecord): Change | undefined => remedyOf(context, taker, record, handoff, result);
+    stepper.report({ ...reportOf(head, result), remedy: isStale(head, result) ? remedy : undefined });
   }
   const isStray = isAwaited === false && result !== undefined;
   const target = { type: input.service, id: input.id };
-  const messages = isStray ? [strayRelease({ kind: kind.name, id }, target)] : undefined;
+  const messages = isStray ? [strayRelease({ kind: context.kind.name, id }, target)] : undefined;
   stepper.add({ input, messages, done: () => input.answer(isAwaited) });
+}
+
+/** The report that applies the result of one of the actor's hand-offs. */
+export function reportOf({ incarnation, handoffs }: ActorRecord, { id, outcome, meta }: HandoffResult): Report {
+  const { serial } = handoffs.find((each) => each.id === id) as Handoff;
+  return { type: "report", incarnation, serial, report: { type: "snapshot", snapshot: snapshotOf(outcome) }, meta };
+}
+
+/** Notes that an operator resumes an actor which a hand-off has paused (HST5). */
+export function withResumption(context: ShardContext, record: ActorRecord): ActorRecord {
+  const paused = handoffOf(record, record.pause?.serial ?? 0);
+  if (paused === undefined) return record;
+  const resumed = { ...paused, resumedAtMs: wholeNowMs(context) };
+  return { ...record, handoffs: record.handoffs.map((each) => (each === paused ? resumed : each)) };
+}
+
+/** Whether the work was cancelled or rejected before an operator resumed its actor (HST5). */
+export function isStale({ handoffs }: ActorRecord, { id, remedy, endedAtMs = 0 }: HandoffResult): boolean {
+  return remedy !== undefined && endedAtMs <= (handoffs.find((each) => each.id === id)?.resumedAtMs ?? -1);
+}
+
+/** Returns undefined if the work cannot be started again, so that the actor is paused again. */
+function remedyOf(
+  context: ShardContext,
+  taker: HandoffTaker,
+  head: ActorRecord,
+  handoff: Handoff,
+  { remedy }: HandoffResult,
+): Change | undefined {
+  if (remedy === "retry") return { done: () => taker.retry(handoff) };
+  try {
+    const { spec, prepared } = prepareAgain(context, head, handoff);
+    const from = { kind: context.kind.name, id: head.id };
+    const next = newHandoff(context, spec, handoff);
+    const handoffs = head.handoffs.map((each) => (each.id === handoff.id ? next : each));
+    const messages = [endCommand(from, handoff, "cancel"), startCommand(from, next, prepared)];
+    return { record: { ...head, handoffs }, messages };
+  } catch {
+    return undefined;
+  }
+}
+
+/** If the lost work cannot be started again, the invocation fails instead. */
+function restartOf(
+  context: ShardContext,
+  { id, stepper }: HandoffTaker,
+  head: ActorRecord,
+  handoff: Handoff,
+): readonly EncodedMessage[] {
+  try {
+    return [restartCommand({ kind: context.kind.name, id }, handoff, prepareAgain(context, head, handoff).prepared)];
+  } catch (thrown) {
+    const error = new WrongStateError(
+      `the ${handoff.type} ${handoff.id} was lost, and cannot start: ${textOf(thrown)}`,
+    );
+    stepper.report(reportOf(head, { id: handoff.id, actor: id, outcome: { error }, meta: undefined }));
+    return [];
+  }
+}
+
+/** The snapshot has the input of each active invocation. @throws what a `prepare` throws */
+function prepareAgain(
+  context: ShardContext,
+  head: ActorRecord,
+  { serial, type }: Handoff,
+): { readonly spec: HandoffSpec; readonly prepared: unknown } {
+  const activation = activate(context, head);
+  for (const effect of activation.actor === null ? [] : activation.effects) {
+    if (effect.type !== "start" || effect.spec.serial !== serial) continue;
+    const spec = handoffSpecOf(effect.spec.logic);
+    if (spec?.type === type) return { spec, prepared: spec.prepare(inputOf(effect.spec)) };
+  }
+  throw new Error(`the machine no longer invokes a ${type} there`);
 }
 
 /** The hand-offs whose results the actor could not take before this commit, and can now. */
@@ -99,7 +184,11 @@ export function resumedHandoffs(before: ActorRecord | null, after: ActorRecord):
 }
 
 /** The id is random, because a storage that has lost commits gives out an invocation's number again (HST4). */
-function newHandoff({ kind, random }: ShardContext, { type, name }: HandoffSpec, { serial }: InvocationSpec): Handoff {
+function newHandoff(
+  { kind, random }: ShardContext,
+  { type, name }: HandoffSpec,
+  { serial }: Pick<Handoff, "serial">,
+): Handoff {
   return { serial, type, name, id: `${kind.name}-${randomId(random, 16)}` };
 }
 

@@ -8,7 +8,8 @@
  */
 import { unlessAborted } from "../../async/abort.js";
 import { withDeadline } from "../../async/deadline.js";
-import { textOf, toError } from "../../mishaps.js";
+import { sleep } from "../../async/sleep.js";
+import { propertyOf, textOf, toError } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
@@ -16,31 +17,38 @@ import type { HandoffType } from "../kind/handoff-logic.js";
 import type { ActorHandoff, HandoffStatus } from "../kind/views.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
-import { endsIn, type HandoffQueue, handoffQueueOf, startsIn } from "./handoff-commands.js";
+import { endsIn, endsQueueOf, type HandoffQueue, handoffQueueOf, startsIn, startsQueueOf } from "./handoff-commands.js";
 import type {
   HandoffChannel,
   HandoffEnd,
+  HandoffFindings,
   HandoffHolder,
   HandoffPort,
   HandoffRef,
   HandoffResult,
   HandoffStart,
+  WaitingScan,
 } from "./handoff-port.js";
+import { HandoffRecovery } from "./handoff-recovery.js";
 import type { EncodedMessage } from "./messages.js";
 import type { MessageBatch } from "./ports.js";
 import type { Handoff } from "./record.js";
+import { Overtaker } from "./starts-ahead.js";
 import type { HandoffInput } from "./steps.js";
+
+interface HandoffOutbox {
+  readonly source: string;
+  delivered(queue: string, signal: AbortSignal, through?: number): Promise<void>;
+  read(queue: string, after: number): Promise<MessageBatch["messages"]>;
+}
 
 export interface HandoffsPort {
   readonly open: HandoffPort | undefined;
   readonly heldResultsMax: number;
-  source(): string;
+  readonly scanWaiting: WaitingScan | undefined;
+  outbox(): HandoffOutbox;
+  whenCommitted(): Promise<unknown>;
   post(actor: string, input: HandoffInput): void;
-}
-
-/** The outbox queue of a service's ends. */
-interface DeliveredEnds {
-  deliveredThrough(sequence: number, signal: AbortSignal): Promise<void>;
 }
 
 const TYPES: readonly HandoffType[] = ["task", "workflow"];
@@ -48,6 +56,8 @@ const TYPES: readonly HandoffType[] = ["task", "workflow"];
 const DELIVERY_MS = 20_000;
 /** How long a watch outlasts the last open hand-off, so that a busy shard does not begin one for each. */
 const LINGER_MS = 2_000;
+/** How long after a failed retry of a task its result is offered again. */
+const RETRY_MS = 2_000;
 const TRACES_MAX = 1_000;
 
 const counterOf = (type: HandoffType): string => `handoffs:${type}`;
@@ -56,14 +66,25 @@ export class Handoffs {
   readonly #context: ShardContext;
   readonly #port: HandoffsPort;
   readonly #services = new Map<HandoffType, Service>();
+  readonly #recovery: HandoffRecovery;
 
   constructor(context: ShardContext, port: HandoffsPort) {
     this.#context = context;
     this.#port = port;
+    this.#recovery = new HandoffRecovery(context, {
+      missing: async (type, ids) => (await this.#lookInTime(type, ids)).missing,
+      started: async (type) => {
+        await port.whenCommitted();
+        await port.outbox().delivered(startsQueueOf(type), context.signal);
+      },
+      restart: (type, handoff) => this.#serviceOf(type).restart(handoff),
+    });
   }
 
   start(): void {
     for (const type of TYPES) if (this.#context.store.counters.get(counterOf(type))) this.#serviceOf(type).review();
+    const { scanWaiting } = this.#port;
+    if (this.#services.size > 0 && scanWaiting !== undefined) void this.#recovery.checkAll(scanWaiting);
   }
 
   /** Sets the counters that go with the messages of a commit. */
@@ -83,13 +104,14 @@ export class Handoffs {
   }
 
   /** Returns the last sequence number that the service has taken. */
-  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch, ends: DeliveredEnds | undefined): Promise<number> {
+  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch): Promise<number> {
     const { clock, signal: ended } = this.#context;
     const service = this.#serviceOf(type);
     const wait = { clock, signal: ended, what: `an answer of the ${type} service` };
     return withDeadline({ timeoutMs: DELIVERY_MS }, wait, async ({ signal }) => {
       if (isEnds) return await service.end(endsIn(batch), signal);
-      if (type === "workflow") await ends?.deliveredThrough(batch.messages.at(-1)?.sequence ?? 0, signal); // HSH3
+      const last = batch.messages.at(-1)?.sequence ?? 0;
+      if (type === "workflow") await this.#port.outbox().delivered(endsQueueOf(type), signal, last); // HSH3
       return await service.start(startsIn(batch), signal);
     }).catch((cause: unknown) => {
       // The outbox would give up a message that is too large, and its actor would wait for ever.
@@ -97,9 +119,20 @@ export class Handoffs {
     });
   }
 
-  /** Asks for a result again that its actor could not take. */
-  repeat({ type, id }: Handoff): void {
+  /** Asks for a result again that its actor could not take. Nor could the actor start lost work meanwhile. */
+  repeat(actor: string, { type, id }: Handoff): void {
     this.#serviceOf(type).repeat(id);
+    void this.#recovery.check(type, { id, actor });
+  }
+
+  /** Queues a cancelled task again. */
+  retry({ type, id }: Handoff): void {
+    void this.#serviceOf(type).retry(id);
+  }
+
+  /** Reads what has become of these hand-offs. */
+  look(type: HandoffType, ids: readonly string[]): Promise<HandoffFindings> {
+    return this.#serviceOf(type).look(ids);
   }
 
   describe({ type, id }: ActorHandoff, signal: AbortSignal): Promise<HandoffStatus | null> {
@@ -110,6 +143,12 @@ export class Handoffs {
   trace({ type, id }: Handoff, meta: Meta): void {
     const { traces } = this.#serviceOf(type);
     if (traces.set(id, meta).size > TRACES_MAX) traces.delete(traces.keys().next().value as string);
+  }
+
+  #lookInTime(type: HandoffType, ids: readonly string[]): Promise<HandoffFindings> {
+    const { clock, signal } = this.#context;
+    const wait = { clock, signal, what: `an answer of the ${type} service` };
+    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, () => this.look(type, ids));
   }
 
   #serviceOf(type: HandoffType): Service {
@@ -128,6 +167,7 @@ class Service implements HandoffHolder {
   readonly #port: HandoffsPort;
   readonly #type: HandoffType;
   readonly #channel: HandoffChannel | undefined;
+  readonly #overtaker: Overtaker;
   /** The results that were offered, and whose release is not confirmed. */
   readonly #held = new Set<string>();
   /** Why the results that earlier owners left have not all been counted yet. */
@@ -137,13 +177,17 @@ class Service implements HandoffHolder {
   #linger: Timer | null = null;
 
   constructor(context: ShardContext, port: HandoffsPort, type: HandoffType) {
-    this.source = port.source();
+    this.source = port.outbox().source;
     this.open = context.store.counters.get(counterOf(type)) ?? 0;
     this.#context = context;
     this.#port = port;
     this.#type = type;
     this.#uncounted = this.open > 0 ? "the shard reads the results that are held for it first" : null;
     this.#channel = port.open?.(type, this);
+    this.#overtaker = new Overtaker({
+      read: async (after) => startsIn({ messages: await port.outbox().read(startsQueueOf(type), after) }),
+      send: async (starts, signal) => (await this.#channel?.startAhead?.(starts, signal)) ?? null,
+    });
     onAbort(context.signal, () => this.#unwatch());
   }
 
@@ -164,7 +208,13 @@ class Service implements HandoffHolder {
       throw new Error(`${held}, and the limit is ${heldResultsMax} (heldResultsMax); resume or delete them`); // HSH2
     }
     const traced = starts.map((start) => ({ ...start, meta: this.traces.get(start.id) ?? start.meta }));
-    const through = await this.#requireChannel().start(traced, signal);
+    const through = await this.#requireChannel()
+      .start(traced, signal)
+      .catch(async (error: unknown) => {
+        const isFull = propertyOf(error, "reason") === "TOO_MANY_TASKS";
+        if (isFull) await this.#overtaker.send(starts[0] as HandoffStart, signal);
+        throw error;
+      });
     for (const { sequence, id } of starts) if (sequence <= through) this.traces.delete(id);
     return through;
   }
@@ -177,6 +227,26 @@ class Service implements HandoffHolder {
 
   repeat(id: string): void {
     this.#channel?.repeat(id);
+  }
+
+  async retry(id: string): Promise<void> {
+    const { clock, signal } = this.#context;
+    try {
+      await this.#channel?.retry?.(id, signal);
+    } catch {
+      await sleep(clock, RETRY_MS, signal);
+      if (!signal.aborted) this.repeat(id);
+    }
+  }
+
+  async look(ids: readonly string[]): Promise<HandoffFindings> {
+    return (await this.#channel?.look(ids)) ?? { results: [], missing: [] };
+  }
+
+  async restart({ id, actor }: HandoffRef): Promise<boolean> {
+    const input = { type: "handoff", service: this.#type, id, result: undefined, isLost: true } as const;
+    const answered = new Promise<boolean | null>((answer) => this.#port.post(actor, { ...input, answer }));
+    return (await unlessAborted(answered, this.#context.signal)) === true;
   }
 
   describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null> {
@@ -209,12 +279,12 @@ class Service implements HandoffHolder {
     observer.incident?.(text);
   }
 
-  /** The shard's next owner delivers again what the stored outbox has: everything, if both went back together. */
+  /** The shard's next owner delivers again what the stored outbox has, and `handoff-recovery.ts` finds the rest. */
   lost(): void {
     const { kind, store, logger, observer, hasEnded } = this.#context;
     if (hasEnded) return;
     const reason = `the root's log has lost starts or cancels of the ${this.#type}s of ${kind.name}`;
-    const text = `${reason}; those that are still in the outbox are repeated, and an actor whose ${this.#type} stays unknown waits until it leaves its state`;
+    const text = `${reason}; the shard reopens, and starts those again for which its actors wait`;
     logger.error({ event: "actor.handoffsLost", kind: kind.name, shard: store.shard }, text);
     observer.incident?.(text);
     this.#context.end("failed", reason);

@@ -81,6 +81,12 @@ export function decodeMessage(data: Uint8Array): Message | null {
   }
 }
 
+/** When `post` was called. Undefined for a message from an actor. */
+export function postedAtMs(data: Uint8Array): number | undefined {
+  const message = decodeMessage(data);
+  return message?.from?.kind === "" ? message.sentAtMs : undefined;
+}
+
 export async function checkMessage(
   { kind, clock }: { readonly kind: ActorKind; readonly clock: Clock },
   data: Uint8Array,

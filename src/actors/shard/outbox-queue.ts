@@ -106,6 +106,12 @@ export class OutboxQueue {
       await unlessAborted(new Promise<void>((resolve) => this.#waiters.push(resolve)), signal);
   }
 
+  /** Reads a page of the committed messages after this number. */
+  async after(sequence: number): Promise<readonly Numbered[]> {
+    if (sequence >= this.#last) return [];
+    return (await this.#page(sequence, this.#last)).map((stored) => this.#restore(stored));
+  }
+
   /** For each message of this sender that waits in memory behind a failed attempt, the reason. */
   failuresOf(id: string): readonly string[] {
     return [this.#unrouted, ...this.#lanes.values()].flatMap(({ messages, reason }) =>

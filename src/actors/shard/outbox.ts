@@ -7,7 +7,7 @@ import type { UndeliveredMessages } from "../kind/views.js";
 import type { QueueTrim } from "../state/state.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
-import { endsQueueOf, handoffQueueOf } from "./handoff-commands.js";
+import { handoffQueueOf } from "./handoff-commands.js";
 import type { Handoffs } from "./handoffs.js";
 import type { EncodedMessage } from "./messages.js";
 import { type Numbered, type OutboxPort, OutboxQueue } from "./outbox-queue.js";
@@ -49,6 +49,16 @@ export class Outbox {
 
   get size(): number {
     return [...this.#queues.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** Resolves when a queue has no message left up to this number, by default the latest. */
+  async delivered(kind: string, signal: AbortSignal, through: number = this.#sent): Promise<void> {
+    await this.#queues.get(kind)?.deliveredThrough(through, signal);
+  }
+
+  /** Reads a page of a queue's committed messages after this number. */
+  read(kind: string, after: number): Promise<readonly Numbered[]> {
+    return this.#queueOf(kind).after(after);
   }
 
   sizeOf(kind: string): number {
@@ -99,8 +109,7 @@ export class Outbox {
         const port: OutboxPort = {
           ...this.#port,
           shardOf: () => Promise.resolve(0),
-          deliver: (_kind, _shard, batch) =>
-            this.#handoffs.deliver(service, batch, this.#queues.get(endsQueueOf(service.type))),
+          deliver: (_kind, _shard, batch) => this.#handoffs.deliver(service, batch),
         };
         queue = new OutboxQueue(this.#context, port, { ...options, retryDelayMaxMs: HANDOFF_RETRY_DELAY_MAX_MS });
       }

@@ -7,7 +7,7 @@ import type { ActorKind } from "../kind/actor-kind.js";
 import type { ActorAddress, ActorAnswer, ActorChange, ActorExplanation, ActorView, StepSource } from "../kind/views.js";
 import type { StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
-import type { HandoffPort } from "./handoff-port.js";
+import type { HandoffPort, WaitingScan } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { Answered, SentEvent } from "./steps.js";
 import type { StreamCursor, StreamStart } from "./stream-cursor.js";
@@ -99,6 +99,16 @@ export interface MessagePort {
   deliver(kind: string, shard: number, batch: MessageBatch, signal: AbortSignal): Promise<number>;
 }
 
+/** The posts that are stored for a shard. They reach it through `Shard.receive`. */
+export interface PostSource {
+  /** The posts that were committed by this time are stored with their actors. */
+  readonly storedThroughMs: number;
+  /** How many posts have been delivered. */
+  readonly delivered: number;
+  /** Resolves when the posts that were committed before the call are stored with their actors. */
+  flush(): Promise<void>;
+}
+
 /** A committed step. */
 export interface StepReport extends ActorAddress {
   readonly revision: number;
@@ -159,6 +169,9 @@ export interface ShardOptions extends ShardLimits {
   readonly messages: MessagePort;
   /** @default none, so that tasks and runs never start */
   readonly handoffs?: HandoffPort;
+  /** @default none, so that a claim does not look for lost tasks and runs */
+  readonly scanWaiting?: WaitingScan;
+  readonly posts?: PostSource | undefined;
   readonly observer?: ShardObserver;
   readonly tracing?: Tracing | undefined;
   /** The node that ready-made actor logic, such as `callTree`, uses. */

@@ -11,8 +11,10 @@ import { handoffSpecOf } from "../kind/handoff-logic.js";
 import type { StoredActor } from "../state/state.js";
 import { tooNewReason } from "./activation.js";
 import { type Callee, takeCall } from "./calls.js";
+import { CatchUp } from "./catch-up.js";
 import type { ShardContext } from "./context.js";
 import { takeFilteredCall } from "./filtered-calls.js";
+import type { HandoffResult } from "./handoff-port.js";
 import { resumedHandoffs, takeHandoff } from "./handoff-steps.js";
 import type { Handoffs } from "./handoffs.js";
 import { Inbox } from "./inbox.js";
@@ -21,7 +23,7 @@ import { Invocations } from "./invocations.js";
 import { bytesOfStep } from "./memory-budget.js";
 import { markUnchecked } from "./messages.js";
 import { Overflow } from "./overflow.js";
-import { type ActorRecord, fromRow, isReadableFormat } from "./record.js";
+import { type ActorRecord, fromRow, type Handoff, isReadableFormat } from "./record.js";
 import { Revision } from "./revision.js";
 import { Stepper } from "./stepper.js";
 import {
@@ -85,6 +87,9 @@ export class Resident implements StepOwner, Callee {
   #invocations: Invocations | undefined;
   /** For the timers of an actor whose stored wake time says only that it has an invocation. */
   #alarm: WallAlarm | undefined;
+  #catchUp: CatchUp | undefined;
+  /** This many inputs had arrived when the last finished catch-up began. They wait for no further one. */
+  #caughtUpInputs = 0;
 
   constructor(context: ShardContext, port: ResidentPort, id: string) {
     this.id = id;
@@ -96,6 +101,7 @@ export class Resident implements StepOwner, Callee {
       add: (change: Change) => this.#add(change),
       hasOutboxCapacity: (kind: string) => port.hasOutboxCapacity(kind),
       messageBytesMax: (kind: string) => port.messageBytesMax(kind),
+      hasOverflow: () => (this.#overflow?.size ?? 0) > 0,
     };
     this.stepper = new Stepper(context, stepperPort, id, null);
   }
@@ -118,12 +124,18 @@ export class Resident implements StepOwner, Callee {
 
   /** Whether further messages should wait for a commit. */
   get isBusy(): boolean {
-    return this.#context.budget.isFull || (this.#inbox.size > 0 && this.#uncommitted > 0);
+    return this.#context.budget.isFull || (this.#inbox.size > 0 && this.#uncommitted > 0 && !this.#isBehind);
+  }
+
+  /** Its present search for earlier posts and results. */
+  get catchUp(): CatchUp | undefined {
+    return this.#catchUp;
   }
 
   /** Whether it can be dropped from memory. */
   get isIdle(): boolean {
-    return this.isLoaded && this.pending === 0 && this.holds === 0 && this.invocations === 0 && !this.#isDraining;
+    const isBusy = this.#isDraining || this.#isBehind;
+    return this.isLoaded && this.pending === 0 && this.holds === 0 && this.invocations === 0 && !isBusy;
   }
 
   loaded(row: StoredActor | undefined): void {
@@ -141,23 +153,26 @@ export class Resident implements StepOwner, Callee {
 
   post(input: Input): void {
     const canPass = this.#inbox.size === 0 && this.#canDrain && !this.#mustWait(input);
-    if (canPass) return this.#drain(input);
+    if (canPass || this.#overtakes(input)) return this.#drain(input);
     if (input.type === "local" && this.#inbox.ownEvents >= INBOX_SIZE_MAX) {
       return this.#complain(
         "send",
         `the machine has sent itself over ${INBOX_SIZE_MAX} events that still wait; check it for a loop`,
       );
     }
-    this.#inbox.push(input);
-    if (isCall(input)) this.#port.countInputs(1);
+    this.#enqueue(input);
     this.drain();
+  }
+
+  retry(handoff: Handoff): void {
+    this.#port.handoffs.retry(handoff);
   }
 
   retake(call: Call): void {
     this.#port.post(this.id, call);
   }
 
-  /** Takes the inputs in the inbox, up to the first one that must wait for its schema or for a commit. */
+  /** Takes the inputs in the inbox, up to the first one that must wait for its schema, a commit or a catch-up. */
   drain(): void {
     if (this.#canDrain) this.#drain(undefined);
   }
@@ -167,7 +182,7 @@ export class Resident implements StepOwner, Callee {
     if (this.tooNew !== null) return this.#standBack(input, this.tooNew);
     if (input?.type === "amend") return stepper.amend(input);
     if (isCall(input) && input.filter !== undefined) return takeFilteredCall(this.#context, this, input, input.filter);
-    stepper.advance();
+    stepper.advance(resultIn(input));
     if (input === undefined || input.type === "wake") return;
     if (isCall(input)) takeCall(this.#context, this, input);
     else if (input.type === "report") stepper.report(input);
@@ -190,9 +205,10 @@ export class Resident implements StepOwner, Callee {
     if (overflow !== undefined) this.#overflow?.committed(overflow);
     if (key !== undefined) this.keys.delete(key);
     if (record && record.handoffs.length > 0)
-      for (const handoff of resumedHandoffs(this.#committed, record)) this.#port.handoffs.repeat(handoff);
+      for (const handoff of resumedHandoffs(this.#committed, record)) this.#port.handoffs.repeat(this.id, handoff);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
+    this.stepper.timeline.committed(current);
     if (cause !== undefined && current !== null) {
       const { kind, observer } = this.#context;
       const { revision, updatedAtMs: atMs } = current;
@@ -225,6 +241,7 @@ export class Resident implements StepOwner, Callee {
   halt(): void {
     this.stopInvocations();
     this.#alarm?.clear();
+    if (this.#context.hasEnded) this.#catchUp?.stop();
   }
 
   /** Returns a check of whether the inputs that wait now have been taken. */
@@ -254,10 +271,55 @@ export class Resident implements StepOwner, Callee {
     return isValidating(input) || (this.#uncommitted > 0 && this.#context.budget.isFull);
   }
 
+  get #isBehind(): boolean {
+    return this.#catchUp !== undefined || this.stepper.gap !== null;
+  }
+
+  /** The inputs in the inbox may be waiting for this page, and an explanation shows what they wait for. */
+  #overtakes(input: Input): boolean {
+    if (input.type === "page") return this.#context.posts !== undefined && this.#canDrain;
+    return input.type === "explain" && this.#catchUp !== undefined && this.#canDrain;
+  }
+
+  /** Does what is due before the input. Returns false if some of that has to wait for posts or results. */
+  #advanceTo(input: Input): boolean {
+    const { stepper } = this;
+    const { head } = stepper;
+    const { posts, clock } = this.#context;
+    if (head === null || this.tooNew !== null || (posts === undefined && head.handoffs.length === 0)) return true;
+    if (isUnordered(input) || (input.type === "get" && this.#catchUp?.isSlow === true)) return true;
+    // A filter is tested before the machine is loaded.
+    if (isCall(input) && input.filter !== undefined && stepper.timeline.next(head, clock.wallNow()) === null)
+      return true;
+    stepper.advance(resultIn(input));
+    return stepper.gap === null || (stepper.gap === "catchUp" && this.#inbox.taken < this.#caughtUpInputs);
+  }
+
+  #startCatchUp(): void {
+    const inputs = this.#inbox.taken + this.#inbox.size;
+    const done = (throughMs: number, results: readonly HandoffResult[]): void => {
+      this.#catchUp = undefined;
+      this.#caughtUpInputs = inputs;
+      this.stepper.timeline.learn(throughMs, results);
+      this.stepper.gap = null;
+      if (this.#inbox.size > 0) this.drain();
+      this.post({ type: "wake" });
+    };
+    const port = { handoffs: this.#port.handoffs, slow: () => this.drain(), done };
+    this.#catchUp = new CatchUp(this.#context, port, this.stepper.head as ActorRecord, resultIn(this.#inbox.first));
+  }
+
+  #enqueue(input: Input): void {
+    this.#inbox.push(input);
+    if (isCall(input)) this.#port.countInputs(1);
+  }
+
   #drain(first: Input | undefined): void {
     this.#isDraining = true;
-    if (first !== undefined) this.replay(first);
+    if (first !== undefined && this.#advanceTo(first)) this.replay(first);
+    else if (first !== undefined) this.#enqueue(first);
     for (let input = this.#inbox.first; input !== undefined && !this.#mustWait(input); input = this.#inbox.first) {
+      if (!this.#advanceTo(input)) break;
       this.#inbox.shift();
       if (isCall(input)) this.#port.countInputs(-1);
       this.replay(input);
@@ -318,13 +380,16 @@ export class Resident implements StepOwner, Callee {
     if (overflow?.isReading === false && this.tooNew === null && overflow.isDue(this.stepper.head)) {
       if (!this.#port.isClosing()) void this.#readOverflow(overflow);
     }
+    const needsCatchUp = this.stepper.gap === "catchUp" && this.stepper.head !== null && this.#catchUp === undefined;
+    if (needsCatchUp && !this.#context.hasEnded) this.#startCatchUp();
     if (this.#uncommitted > 0) return;
     this.#schedule();
     this.#port.onSettled(this);
   }
 
   #schedule(): void {
-    const record = this.tooNew === null ? this.#committed : null;
+    // An actor that is behind goes on when it has caught up.
+    const record = this.tooNew === null && !this.#isBehind ? this.#committed : null;
     const { doneMs } = this.#context.kind.settings;
     const atMs = record && Revision.nextWakeOf(record, doneMs);
     const isStored = record === null || atMs === Revision.storedWakeOf(record, doneMs);
@@ -420,6 +485,15 @@ export class Resident implements StepOwner, Callee {
       "an action failed after its step was committed",
     );
   }
+}
+
+function resultIn(input: Input | undefined): HandoffResult | undefined {
+  return input?.type === "handoff" ? input.result : undefined;
+}
+
+/** Whether the input gives the machine no event, and so need not follow what is due. */
+function isUnordered({ type }: Input): boolean {
+  return type === "wake" || type === "amend" || type === "page" || type === "explain";
 }
 
 function isValidating(input: Input): boolean {

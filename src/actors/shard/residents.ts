@@ -1,5 +1,6 @@
 /** The actors of a shard that are in memory. It loads them in groups, and drops those that are idle. */
 import type { Timer } from "../../time/clock.js";
+import type { CatchUp } from "./catch-up.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Resident, type ResidentPort } from "./resident.js";
 import { PromisedAnswer } from "./steps.js";
@@ -61,6 +62,15 @@ export class Residents {
       loads.push(load.promise);
     }
     await Promise.all(loads);
+  }
+
+  /** Resolves when these actors, or all, have caught up, or have tried to for a second. */
+  async whenCaughtUp(ids: Iterable<string> = this.#all.keys()): Promise<void> {
+    await Promise.all([...ids].flatMap((id) => this.catchUpOf(id)?.brief ?? []));
+  }
+
+  catchUpOf(id: string): CatchUp | undefined {
+    return this.#all.get(id)?.catchUp;
   }
 
   settled(resident: Resident): void {

@@ -70,7 +70,9 @@ class OwnedShard implements Shard {
     this.#handoffs = new Handoffs(context, {
       open: options.handoffs,
       heldResultsMax: options.heldResultsMax ?? 10_000,
-      source: () => this.#outbox.source,
+      scanWaiting: options.scanWaiting,
+      outbox: () => this.#outbox,
+      whenCommitted: () => this.#committer.barrier(),
       post: (id, input) => this.#post(id, input),
     });
     const outboxPort: OutboxPort = {
@@ -129,7 +131,9 @@ class OwnedShard implements Shard {
     const explanation = await this.#ask<ActorExplanation>(id, "explain", { event: undefined });
     const parkedMessages = explanation.parkedMessages + (this.#overflows.get(id)?.size ?? 0);
     const stored = withUndelivered({ ...explanation, parkedMessages }, this.#outbox.undeliveredOf(id));
-    return await withHandoffStatus(this.#context, this.#handoffs, stored);
+    const wait = this.#residents.catchUpOf(id)?.explanation;
+    const described = await withHandoffStatus(this.#context, this.#handoffs, stored);
+    return wait === undefined ? described : { ...described, summary: `${described.summary} ${wait}` };
   }
 
   async history(id: string, request: HistoryRequest): Promise<HistoryPage> {
@@ -187,6 +191,7 @@ class OwnedShard implements Shard {
       this.#halt("its shard is moving to another host");
       this.#committer.flushTrims();
       await this.#residents.whenLoaded();
+      await this.#residents.whenCaughtUp();
       // The effects of a commit may add steps, which get one more commit.
       for (let round = 0; round < 2 && this.#committer.size > 0; round++) await this.#commitBacklog();
       this.#end("closed", "its shard has moved to another host");
@@ -211,6 +216,7 @@ class OwnedShard implements Shard {
       host: options.host ?? invocationHost(kind, clock, { boot: `${store.token}`, isLeaving: false, isOver: false }),
       windDown: new WindDown(clock),
       streams: new Streams(options),
+      posts: options.posts,
       tracing,
       recorder: kind.settings.history && new HistoryRecorder(options, kind.settings.history),
       // Work that can wait leaves most of `maxPending` to callers.
@@ -294,6 +300,7 @@ class OwnedShard implements Shard {
 
   async #whenCommitted(ids: readonly string[]): Promise<void> {
     await this.#residents.whenLoaded(ids);
+    await this.#residents.whenCaughtUp(ids);
     if (this.#committer.size > 0) await this.#committer.barrier();
   }
 

@@ -3,18 +3,10 @@
  *
  * SP1. A step that fails leaves the record as it was: the machine is dropped, and restored from that record.
  * SP2. A timer leaves the record in the step that it causes, and so does a message.
- * SP3. Timers that are due fire before the next input is applied.
+ * SP3. Timers that are due fire before the next input is applied. `timeline.ts` puts posts and results among them.
  */
 import type { AnyEventObject, StateValue } from "xstate";
-import {
-  HEALTHY_MS,
-  isInvoked,
-  MESSAGE_SERIAL,
-  messageAtMs,
-  restartAtMs,
-  retryOf,
-  timerAtMs,
-} from "../../../machines/actors/progress.js";
+import { HEALTHY_MS, isInvoked, MESSAGE_SERIAL, restartAtMs, retryOf } from "../../../machines/actors/progress.js";
 import { isMeta } from "../../protocol/fields.js";
 import type { Meta } from "../../protocol/messages.js";
 import { type DurableActor, type StepInput, type StepResult, toFailure } from "../../statechart/durable-actor.js";
@@ -28,13 +20,16 @@ import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { restoreImport } from "./import.js";
-import { cancelsOf, withHandoffs } from "./handoff-steps.js";
+import type { HandoffResult } from "./handoff-port.js";
+import { cancelsOf, reportOf, withHandoffs, withResumption } from "./handoff-steps.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type Undeliverable } from "./messages.js";
 import { NO_RECENT_EVENTS, withEvent } from "./recent-events.js";
 import { type ActorRecord, NO_HANDOFFS } from "./record.js";
 import { Revision } from "./revision.js";
 import type { Amendment, Arrival, Cause, Change, Input } from "./steps.js";
 import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } from "./supervision.js";
+import { type Gap, Timeline } from "./timeline.js";
+import { warnOfUnstarted } from "./unstarted-handoffs.js";
 import { contentOf, copyContent } from "./views.js";
 
 export interface StepperPort {
@@ -43,6 +38,8 @@ export interface StepperPort {
   hasOutboxCapacity(kind: string): boolean;
   /** The size of the largest message that can reach this kind. */
   messageBytesMax(kind: string): number;
+  /** Whether messages are stored beside the actor's row. */
+  readonly hasOverflow: () => boolean;
 }
 
 /** How often one step is taken again because it sends to a child that was pruned. */
@@ -60,6 +57,9 @@ function nextUpdateMs(lastMs: number, nowMs: number): number {
 }
 
 export class Stepper {
+  readonly timeline: Timeline;
+  /** What the last `advance` has stopped for. */
+  gap: Gap | null = null;
   readonly #context: ShardContext;
   readonly #port: StepperPort;
   readonly #id: string;
@@ -74,6 +74,7 @@ export class Stepper {
     this.#port = port;
     this.#id = id;
     this.#head = record;
+    this.timeline = new Timeline(context, port.hasOverflow);
   }
 
   get head(): ActorRecord | null {
@@ -92,22 +93,21 @@ export class Stepper {
     this.#port.add(recorded);
   }
 
-  /** Loads the machine, and does what is due (SP3). */
-  advance(): void {
+  /**
+   * Loads the machine, and does what is due (SP3), up to a `gap`. With `offered`, it does only what precedes that result.
+   */
+  advance(offered?: HandoffResult): void {
+    this.gap = null;
     if (this.#head === null) return;
     this.#activate();
     const wakeAtMs = Revision.nextWakeOf(this.#head, this.#context.kind.settings.doneMs);
     const nowMs = this.#context.clock.wallNow();
-    if (wakeAtMs === null || wakeAtMs > nowMs) return;
-    if (this.#head.isDone) return this.add(this.deletion());
-    // The bound makes a cycle of timers without delay wait for a commit.
-    for (let left = this.#head.timers.length; left > 0 && this.#isDue(timerAtMs, nowMs); left--) this.#fireTimer();
-    while (this.#isDue(messageAtMs, nowMs)) {
-      this.#applyMessage();
-      // The rest stays due, so the actor is woken after the commit.
-      if (this.#context.budget.isFull) break;
-    }
-    this.#restartInvocations(nowMs);
+    const isDue = wakeAtMs !== null && wakeAtMs <= nowMs;
+    if (!isDue && offered === undefined && !this.timeline.hasResults) return;
+    if (this.#head.isDone) return isDue ? this.add(this.deletion()) : undefined;
+    this.#restartInvocations(this.#head.handoffs, nowMs);
+    this.#applyDue(nowMs, offered);
+    this.#restartInvocations(this.#head.invocations, nowMs);
   }
 
   /** Takes the initial step, or imports `input`. The caller adds the change. @throws StepFailure, ActorError */
@@ -166,6 +166,7 @@ export class Stepper {
     const deadLetters = this.#undeliverable(this.#head?.parked ?? [], "the receiver was deleted");
     this.#actor = null;
     this.#isMisfit = false;
+    this.gap = null;
     const messages = cancelsOf(this.#context, this.#head);
     return { record: null, messages, deadLetters, done: () => this.#context.observer.count?.("deletion") };
   }
@@ -174,7 +175,7 @@ export class Stepper {
   resumption(isDiscarding: boolean, meta: Meta | undefined): Change | StepFailure {
     const head = this.#head as ActorRecord;
     const { cause: failed, serial = 0 } = head.pause ?? {};
-    const base = { ...head, pause: null, retries: [] };
+    const base = { ...withResumption(this.#context, head), pause: null, retries: [] };
     const cause = runtimeCause("resumed", meta);
     if (isDiscarding && failed === "timer")
       return this.attempt({ type: "timer", serial, isDiscarded: true }, cause, base);
@@ -219,12 +220,30 @@ export class Stepper {
           "it sends events faster than they can be committed, and exceeds callbackBytesMax; send fewer, or raise the limit",
         )
       : this.attempt({ type: "report", serial, report }, step, base);
-    if (change instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, change, input);
-    else this.add({ ...change, input });
+    const outcome = change instanceof StepFailure ? (input.remedy?.(head) ?? change) : change;
+    if (outcome instanceof StepFailure) this.#failed({ cause: "invocation", serial, name, step }, outcome, input);
+    else this.add({ ...outcome, input });
   }
 
-  #isDue(dueAtMs: (record: ActorRecord) => number, nowMs: number): boolean {
-    return this.#head !== null && this.#head.pause === null && dueAtMs(this.#head) <= nowMs;
+  #applyDue(nowMs: number, offered: HandoffResult | undefined): void {
+    // The bound makes a cycle of timers without delay wait for a commit.
+    let timersLeft = (this.#head as ActorRecord).timers.length;
+    for (let hasMessages = false; ;) {
+      const head = this.#head as ActorRecord;
+      const due = this.timeline.next(head, nowMs, offered, timersLeft > 0);
+      if (due === null) return;
+      if (due.type === "gap") return void (this.gap = due.gap);
+      if (due.type === "result") this.report(reportOf(head, due.result));
+      else if (due.type === "timer") {
+        timersLeft--;
+        this.#fireTimer();
+      } else {
+        // The rest stays due, so the actor is woken after the commit.
+        if (hasMessages && !due.isUrgent && this.#context.budget.isFull) return;
+        hasMessages = true;
+        this.#applyMessage(due.place);
+      }
+    }
   }
 
   #activate(): void {
@@ -273,7 +292,8 @@ export class Stepper {
     else this.add(change);
   }
 
-  #applyMessage(): void {
+  #applyMessage(place: number): void {
+    if (place > 0) this.#moveToFront(place);
     const head = this.#head as ActorRecord;
     const { event, meta } = decodeMessage(head.parked[0] as Uint8Array) ?? {};
     const retries = head.retries.filter(({ serial }) => serial !== MESSAGE_SERIAL);
@@ -288,9 +308,15 @@ export class Stepper {
     else this.add(change);
   }
 
-  #restartInvocations(nowMs: number): void {
+  /** A message that fails is retried as the first one. */
+  #moveToFront(place: number): void {
     const head = this.#head as ActorRecord;
-    const due = head.invocations.filter(({ serial }) => restartAtMs(head, serial) <= nowMs).map(({ serial }) => serial);
+    this.add({ record: { ...head, parked: [head.parked[place] as Uint8Array, ...head.parked.toSpliced(place, 1)] } });
+  }
+
+  #restartInvocations(invocations: readonly { readonly serial: number }[], nowMs: number): void {
+    const head = this.#head as ActorRecord;
+    const due = invocations.filter(({ serial }) => restartAtMs(head, serial) <= nowMs).map(({ serial }) => serial);
     if (due.length === 0 || head.pause !== null) return;
     const retries = head.retries.map((retry) => (due.includes(retry.serial) ? { ...retry, isStarted: true } : retry));
     this.add({ record: { ...head, retries } });
@@ -323,6 +349,7 @@ export class Stepper {
   /** @throws StepFailure */
   #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause, settled?: number): Change {
     const change = this.#machineChangeOf(base, stepped, result, cause);
+    if (result.unstarted.length > 0) warnOfUnstarted(this.#context.kind, result.unstarted);
     if (stepped.invocations.length + base.handoffs.length === 0) return change;
     const isCallers = cause.source === "caller" || cause.source === "create";
     const hasCapacity = (queue: string): boolean => !isCallers || this.#port.hasOutboxCapacity(queue);

@@ -137,6 +137,8 @@ export interface HandoffInput {
   readonly service: HandoffType;
   readonly id: string;
   readonly result: HandoffResult | undefined;
+  /** The service does not have it, so it is started again. The answer is whether it was. */
+  readonly isLost?: true;
   /** Runs after the commit. Null if this release cannot read the actor. */
   answer(isAwaited: boolean | null): void;
 }
@@ -155,6 +157,8 @@ export type Input =
       readonly report: InvocationReport;
       /** Too many bytes of earlier reports were waiting, so the run has failed. */
       readonly isOverrun?: boolean;
+      /** Returns what is done instead if the step fails. */
+      readonly remedy?: ((head: ActorRecord) => Change | undefined) | undefined;
       readonly meta: Meta | undefined;
     }
   | { readonly type: "local"; readonly incarnation: string; readonly path: ActorPath; readonly event: Validated };

@@ -46,6 +46,8 @@ export interface PostListener {
 export interface ShardPosts {
   /** Calls the listener until the claim ends. */
   listen(listener: PostListener): void;
+  /** Whether the shard has posts, by a read that begins after the call. */
+  exist(): Promise<boolean>;
   /** Returns the first posts that no commit has stored yet, or an empty page if the claim is fenced. */
   take(query: PostQuery): Promise<PostPage>;
 }

@@ -305,6 +305,8 @@ export interface ActorFilter {
 }
 
 export interface PageQuery extends ActorFilter {
+  /** Only rows with this `format`. A storage may ignore it. */
+  readonly format?: string;
   /** The last id of the previous page. */
   readonly after?: string;
   readonly limit: number;

@@ -11,7 +11,7 @@ import { RequestRefusedError } from "../../errors.js";
 import { codeOf, textOf } from "../../mishaps.js";
 import { onAbort } from "../../shared-listeners.js";
 import { BatchedReads } from "./batched-reads.js";
-import type { BoardLine } from "./board-line.js";
+import type { AnswerTo, BoardLine } from "./board-line.js";
 import { reasonOf, type RemoteBoard } from "./task-board.js";
 import { shortText } from "./task-values.js";
 
@@ -22,6 +22,8 @@ export interface HeldTasksListener {
   caughtUp(): void;
   /** The number of the last start that a root has confirmed. */
   lastStarted(): number;
+  /** The root has shown that it has taken the starts up to this number, maybe from an earlier owner. */
+  started(through: number): void;
   /** The root no longer has that start. */
   lost(): void;
   /** The watch goes on after a pause. */
@@ -38,6 +40,11 @@ interface Watch {
   resume(): void;
 }
 
+type Overtaken = AnswerTo<"handoff.overtaken">;
+type Found = AnswerTo<"handoff.found">;
+
+/** A full batch of such reads must fit into one message. */
+const LOOKS_MAX = 32;
 const REQUEST_BYTES = 65_536;
 const REPEATS_MAX = 256;
 const RETRY_MS = 1_000;
@@ -75,16 +82,34 @@ export class HeldTasks {
 
   /** Sends the first of the starts, and returns the last sequence number that the root has taken. */
   async start(sender: HeldSender, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<number> {
-    let bytes = 0;
-    const starts = all.filter(({ task }, place) => (bytes += weigh(task)) <= REQUEST_BYTES || place === 0);
-    try {
-      return (await this.#board.insist<"handoff.taken">({ type: "handoff.start", ...sender, starts }, signal)).through;
-    } catch (error) {
-      const [first] = starts;
-      if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
-      const rest = starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)];
-      return await this.start(sender, rest, signal);
+    const send = (starts: readonly HeldTaskStart[]) =>
+      this.#board.insist<"handoff.taken">({ type: "handoff.start", ...sender, starts }, signal);
+    return (await sendFirst(all, send)).through;
+  }
+
+  /** Sends the first of the starts ahead of their turn. Returns null if the root is too old. */
+  startAhead(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<Overtaken | null> {
+    const send = (starts: readonly HeldTaskStart[]) =>
+      this.#board.insist<"handoff.overtaken">({ type: "handoff.overtake", source, starts }, signal);
+    return sendFirst(all, send).catch(nullIfTooOld);
+  }
+
+  /** Reads the results of these tasks, and which of them are not held. A root that is too old finds nothing. */
+  async look(ids: readonly string[]): Promise<Pick<Found, "results" | "missing">> {
+    const pages: Found[] = [];
+    for (let place = 0; place < ids.length;) {
+      const tasks = ids.slice(place, place + LOOKS_MAX);
+      const page = await this.#reads.ask<"handoff.found">({ type: "handoff.look", tasks }).catch(nullIfTooOld);
+      if (page === null) break;
+      pages.push(page);
+      place += page.count;
     }
+    return { results: pages.flatMap(({ results }) => results), missing: pages.flatMap(({ missing }) => missing) };
+  }
+
+  /** Queues an ended task again. */
+  async redrive(id: string, signal: AbortSignal): Promise<void> {
+    await this.#board.insist({ type: "task.redrive", id }, signal);
   }
 
   /** Returns the last sequence number that the root has taken. */
@@ -149,6 +174,7 @@ export class HeldTasks {
         const read = this.#reads.ask<"handoff.results">({ type: "handoff.read", source, after });
         const page = await unlessAborted(read, signal);
         if (page.started < lastStarted) listener.lost();
+        listener.started(page.started);
         await listener.results(page.results);
         after = page.last;
         if (page.hasMore) continue;
@@ -159,6 +185,27 @@ export class HeldTasks {
       for (const forget of forgets) forget();
     }
   }
+}
+
+/** Sends as many of the starts as fit into a request. A start that is too large by itself becomes a refusal. */
+async function sendFirst<Answer>(
+  all: readonly HeldTaskStart[],
+  send: (starts: readonly HeldTaskStart[]) => Promise<Answer>,
+): Promise<Answer> {
+  let bytes = 0;
+  const starts = all.filter(({ task }, place) => (bytes += weigh(task)) <= REQUEST_BYTES || place === 0);
+  try {
+    return await send(starts);
+  } catch (error) {
+    const [first] = starts;
+    if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
+    return await sendFirst(starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)], send);
+  }
+}
+
+function nullIfTooOld(error: unknown): null {
+  if (reasonOf(error) === "ROOT_TOO_OLD") return null;
+  throw error;
 }
 
 function wake(watch: Watch): void {

@@ -22,6 +22,7 @@ import { headersIn, runActivity } from "../execution/measured-steps.js";
 import { begin, creation, type NewRun } from "../orchestration/creation.js";
 import type { RunOptions } from "../orchestration/options.js";
 import type { Orchestrator } from "../orchestration/orchestrator.js";
+import { HeldLookup } from "./held-lookup.js";
 import { HeldResults } from "./held-results.js";
 import { predecessorOf } from "../orchestration/predecessors.js";
 import { type HeldRunStatus, statusOfRun } from "./run-status.js";
@@ -58,6 +59,7 @@ export function refusalOf({ hold, context }: Pick<WorkflowState, "hold" | "conte
 
 export class HeldRuns {
   readonly results: HeldResults;
+  readonly lookup: HeldLookup;
   readonly #orchestrator: Orchestrator;
   readonly #definitionOf: (workflow: DeclaredWorkflow) => WorkflowDefinition;
 
@@ -65,6 +67,7 @@ export class HeldRuns {
     this.#orchestrator = orchestrator;
     this.#definitionOf = definitionOf;
     this.results = new HeldResults(orchestrator);
+    this.lookup = new HeldLookup(orchestrator);
     orchestrator.onHeldEnd = (run) => this.results.endedHere(run);
   }
 
@@ -106,6 +109,16 @@ export class HeldRuns {
       return begin(run, by);
     });
     return isStored;
+  }
+
+  /** Holds a run that was released, for an actor that has been restored to a time before that. */
+  async holdAgain(id: string, hold: RunHold): Promise<void> {
+    await this.#change(id, (run) => {
+      if (run.hold !== undefined) return false;
+      run.hold = hold;
+      run.note({ type: "run.held", by: this.#orchestrator.node.path });
+      return true;
+    });
   }
 
   /** Deletes a run that is not known to be wanted, unless it has changed. */

@@ -66,9 +66,9 @@ const BUGS: readonly Bug[] = [
   [
     "early-timer",
     "a timer that is nearly due fires with another one",
-    `${SHARD}/stepper.ts`,
-    "dueAtMs(this.#head) <= nowMs",
-    "dueAtMs(this.#head) <= nowMs + 100",
+    `${SHARD}/timeline.ts`,
+    "timerAtMs(head) <= nowMs",
+    "timerAtMs(head) <= nowMs + 100",
   ],
   [
     "cancel-ignored",

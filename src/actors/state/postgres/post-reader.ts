@@ -31,6 +31,8 @@ export class PostReader {
   readonly #sql: Statements;
   readonly #inbox: InboxPoll;
   readonly #takes: GroupCommit<Take, PostPage>;
+  /** Each item is the name of a shard, and each outcome says whether it has posts. */
+  readonly #checks: GroupCommit<string, boolean>;
   /** By `nameOf`. */
   readonly #listeners = new Map<string, PostListener>();
   /** Aborts when the last claim has ended. */
@@ -41,11 +43,13 @@ export class PostReader {
     this.#sql = sql;
     this.#inbox = new InboxPoll(`${sql.schema}.actor_inbox`, "ordinal");
     this.#takes = new GroupCommit({ lanes: 2, shareOf: () => 1 / TAKES_MAX, write: (group) => this.#take(group) });
+    this.#checks = new GroupCommit({ lanes: 2, shareOf: () => 0, write: (names) => this.#check(names) });
   }
 
   of({ ended, ...claim }: PostClaim): ShardPosts {
     return {
       listen: (listener) => this.#listen(nameOf(claim.kind, claim.shard), listener, ended),
+      exist: () => this.#checks.add(nameOf(claim.kind, claim.shard)),
       take: (query) => this.#takes.add({ ...claim, ...query, keysExpireAtMs: toTime(query.keysExpireAtMs) }),
     };
   }
@@ -73,6 +77,11 @@ export class PostReader {
       }
       await sleep(realClock, this.#hasTable ? POLL_MS : TABLE_POLL_MS, signal);
     }
+  }
+
+  async #check(names: readonly string[]): Promise<readonly boolean[]> {
+    const posted = new Set((await this.#postedShards()).map(([kind, shard]) => nameOf(kind, shard)));
+    return names.map((name) => posted.has(name));
   }
 
   async #postedShards(): Promise<PostedShards> {

@@ -20,6 +20,7 @@ export function page<Row>(
   wait: StateWaitOptions = {},
 ): Promise<Row[]> {
   const where = new Conditions(kind, query);
+  if (query.format !== undefined) where.add("format = ?", toText(query.format));
   if (query.after !== undefined) where.add("id > ?", toText(query.after));
   return sql.query<Row>(
     `select json_build_array(${columns})::text as json

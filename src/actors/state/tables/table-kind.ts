@@ -74,11 +74,12 @@ export function tableKind(facts: KindFacts, source: ShardSource): KindStore {
 type Visit = (filter: Pick<ActorFilter, "shards">, read: (tables: Tables) => void) => Promise<void>;
 
 async function scan(visit: Visit, query: PageQuery): Promise<readonly StoredActor[]> {
-  const { after = "", limit } = query;
+  const { after = "", limit, format } = query;
+  const isMatch = (actor: StoredActor): boolean => (format ?? actor.format) === actor.format && matches(actor, query);
   const page = new Smallest<readonly [string, unknown]>(limit, ([left], [right]) => compareIds(left, right));
   await visit(query, (tables) => {
     for (const pair of tables.entries(ACTORS)) {
-      if (compareIds(pair[0], after) > 0 && page.admits(pair) && matches(actorOf(pair), query)) page.add(pair);
+      if (compareIds(pair[0], after) > 0 && page.admits(pair) && isMatch(actorOf(pair))) page.add(pair);
     }
   });
   return page.sorted().map(actorOf);
