@@ -7,6 +7,7 @@ import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { Commit, KindStore, ShardStore } from "../../../src/actors/state/state.js";
 import type { SimulatedClock, SimulatedHost } from "../../../src/testing/index.js";
 import type { Random } from "../../../src/time/clock.js";
+import type { MemoryInbox } from "../memory-inbox.js";
 import type { History, Writer } from "./history.js";
 import type { Journal } from "./journal.js";
 import type { KeyRetention } from "./key-retention.js";
@@ -19,6 +20,7 @@ export interface DatabaseOptions {
   readonly history: Pick<History, "committed" | "restart" | "lost">;
   readonly keys: KeyRetention;
   readonly shards: number;
+  readonly inbox?: MemoryInbox | undefined;
 }
 
 /** A host's connection. */
@@ -88,6 +90,7 @@ export class Database {
     const writer = { name: connection.name, version: connection.version, wallNow: () => nowMs };
     if (!isEmpty(commit)) this.writes.push({ shard: store.shard, committed: { commit, writer } });
     history.committed(commit, writer);
+    this.options.inbox?.committed(store.shard, commit);
     keys.committed(store.shard, commit.keys ?? []);
     return outcome;
   }

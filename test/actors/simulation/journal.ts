@@ -31,6 +31,8 @@ export type Invariant =
   | "handoff-release"
   | "handoff-sleep"
   | "handoff-rollback"
+  | "in-time"
+  | "nobody-waits"
   | "no-uncaught";
 
 /** What is still wrong, and the invariant that breaks if it stays so. */
@@ -39,6 +41,8 @@ export type Problem = readonly [Invariant, string] | null;
 export class Journal {
   readonly lines: string[] = [];
   readonly broken: BrokenRule[] = [];
+  /** If it is set, no other invariant applies any more. */
+  only: readonly Invariant[] | null = null;
   readonly #clock: Clock;
 
   constructor(clock: Clock) {
@@ -57,6 +61,7 @@ export class Journal {
   }
 
   violated(invariant: Invariant, what: string): void {
+    if (this.only?.includes(invariant) === false) return;
     this.note(`BROKEN ${invariant}: ${what}`);
     this.broken.push({ invariant, what, atMs: this.#clock.now() });
   }

@@ -3,6 +3,7 @@
  * reads are not fenced, a request outlives the process that sent it, and a claim learns of its end only by a request.
  */
 import { memoryActors } from "../../../src/actors/state/memory.js";
+import type { ShardPosts } from "../../../src/actors/state/posts.js";
 import type { ActorState, KindStore, ShardStore, WriteFailure } from "../../../src/actors/state/state.js";
 import { pick } from "../../workflows/simulation/dags.js";
 import type { Claim, Connection, Database } from "./database.js";
@@ -81,6 +82,7 @@ class FaultyShard implements ShardStore {
   readonly counters: ShardStore["counters"];
   readonly outboxQueues: readonly string[];
   readonly ended: Promise<void>;
+  readonly posts?: ShardPosts;
   readonly #storage: Storage;
   readonly #claim: Claim;
   #end: (() => void) | null = null;
@@ -91,6 +93,15 @@ class FaultyShard implements ShardStore {
     this.#storage = storage;
     this.#claim = claim;
     this.ended = new Promise((resolve) => (this.#end = resolve));
+    const { inbox } = storage.database.options;
+    if (inbox === undefined) return;
+    const { connection } = claim;
+    const request = <Result>(work: () => Result): Promise<Result> =>
+      storage.request(connection, async () => {
+        if (storage.isFaulty()) throw new Error("injected: the inbox did not answer");
+        return work();
+      });
+    this.posts = inbox.of({ shard: this.shard, clock: connection.process.clock, ended: this.ended, request });
   }
 
   readonly load: ShardStore["load"] = (...args) => this.#read((store) => store.load(...args));

@@ -9,6 +9,7 @@ import { unpackValue } from "../../../../src/services/tasks/task-values.js";
 import type { Writer } from "../history.js";
 import type { Journal } from "../journal.js";
 import type { Job, JobsContext, Outcome } from "./machine.js";
+import type { Races } from "./races.js";
 
 export interface CommittedJob extends Job {
   /** Of its task or run. */
@@ -24,13 +25,15 @@ export class Commits {
   /** By `op`. */
   readonly jobs = new Map<string, CommittedJob>();
   readonly rows = new Map<string, StoredActor>();
-  /** The database never goes back in these runs. */
+  /** These runs follow no idempotency keys. */
   readonly lost = new Set<string>();
   readonly #journal: Journal;
+  readonly #races: Races;
   readonly #isEarlier: (version: number) => boolean;
 
   /** `isEarlier` tells whether the hosts of a version run the previous release. */
-  constructor(journal: Journal, isEarlier: (version: number) => boolean) {
+  constructor(journal: Journal, races: Races, isEarlier: (version: number) => boolean) {
+    this.#races = races;
     this.#isEarlier = isEarlier;
     this.#journal = journal;
   }
@@ -39,8 +42,10 @@ export class Commits {
     return [...this.jobs.values()].filter(({ end }) => end === null);
   }
 
-  restart(): void {
-    throw new Error("the database does not go back in these runs");
+  restart(kept: readonly { readonly commit: Commit; readonly writer: Writer }[]): void {
+    this.jobs.clear();
+    this.rows.clear();
+    for (const { commit, writer } of kept) this.committed(commit, writer);
   }
 
   committed({ actors = [], deletions = [], messages = [], deadLetters = [] }: Commit, writer: Writer): void {
@@ -55,6 +60,7 @@ export class Commits {
 
   #command({ from, to, event }: Message, { name }: Writer): void {
     this.#journal.note(`${name} commits the ${event.type} of ${to.id} for ${from.id}`);
+    if (event["isRestart"] === true) return this.#journal.violated("handoff-once", `${to.id} is taken for lost`);
     if (event.type !== "start") {
       const ended = this.open.find(({ id }) => id === to.id);
       if (ended !== undefined) ended.end = event.type as "cancel" | "release";
@@ -78,14 +84,18 @@ export class Commits {
 
   #stored(row: StoredActor, { name }: Writer): void {
     const record = fromRow(row);
-    const { open, outcomes } = viewOf(record).context as JobsContext;
+    const { open, outcomes, invoked, exits } = viewOf(record).context as JobsContext;
     this.#journal.note(`${name} stored ${row.id}, ${row.status}: ${JSON.stringify({ open, outcomes })}`);
     this.rows.set(row.id, row);
     this.#compare(row.id, open);
     for (const outcome of outcomes) this.#checkOutcome(outcome);
+    for (const { dueAtMs } of record.timers) this.#races.happens(invoked?.op ?? "", "limit", dueAtMs);
+    for (const { op } of outcomes) this.#races.won(op, "result");
+    for (const [op, by] of exits) this.#races.won(op, by);
     if (new Set(outcomes.map(({ op }) => op)).size < outcomes.length)
       this.#journal.violated("handoff-result", `${row.id} has applied an outcome twice`);
-    if (row.wakeAtMs !== null && record.retries.length === 0 && record.pause === null)
+    const pending = record.retries.length + record.timers.length + record.parked.length;
+    if (row.wakeAtMs !== null && pending === 0 && record.pause === null)
       this.#journal.violated("handoff-sleep", `${row.id} only waits, and each new owner would wake it`);
   }
 

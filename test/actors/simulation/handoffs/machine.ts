@@ -15,6 +15,8 @@ export interface Job {
   /** How long it takes. Null if only a cancel ends it. */
   readonly ms: number | null;
   readonly fails: boolean;
+  /** How long the state that invokes it waits. */
+  readonly limitMs?: number;
 }
 
 export interface Outcome {
@@ -28,9 +30,13 @@ export interface JobsContext {
   readonly open: readonly string[];
   readonly invoked: Job | null;
   readonly outcomes: readonly Outcome[];
+  /** The jobs whose state a time limit or a post has left. */
+  readonly exits: readonly (readonly [op: string, by: "limit" | "post"])[];
 }
 
 export const work = task("work", operation<Job, string>());
+/** A second type, which may overtake the first in a full queue. */
+export const otherWork = task("otherWork", operation<Job, string>());
 export const book = stepType("book", operation<string, string>());
 export const unbook = stepType("unbook", operation<string, void>());
 export const ship = stepType("ship", operation<Job, string>());
@@ -41,6 +47,7 @@ const order = workflow("order", operation<{ op: string; job: Job }, object>())
 
 const LOGIC: Readonly<Record<string, AnyActorLogic>> = {
   task: fromTask(work, { attempts: 1 }),
+  otherTask: fromTask(otherWork, { attempts: 1 }),
   run: fromWorkflow(order, ({ job }) => ({ cancelMode: job.ms === null ? "immediate" : "graceful" })),
 };
 
@@ -49,12 +56,13 @@ interface Args {
   readonly event: AnyEventObject;
 }
 
-const INITIAL: JobsContext = { open: [], invoked: null, outcomes: [] };
-const inputOf = (src: string, job: Job): unknown => (src === "task" ? job : { op: job.op, job });
+const INITIAL: JobsContext = { open: [], invoked: null, outcomes: [], exits: [] };
+const inputOf = (src: string, job: Job): unknown => (src === "run" ? { op: job.op, job } : job);
 const without = ({ open }: JobsContext, op: unknown): readonly string[] => open.filter((each) => each !== op);
 
 /**
  * `task` and `run` enter a state that invokes a job, and `leave` leaves it. `spawn` spawns a job, and `stop` stops it.
+ * A job with a limit is invoked by `limitedtask` or `limitedrun`, which `posted` leaves too.
  * `applying` is called in the step that applies an outcome, and throws to fail that step.
  */
 export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
@@ -77,6 +85,15 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
       invoke: { src, input: ({ event }: Args) => inputOf(src, event["job"] as Job), onDone: end, onError: end },
     };
   };
+  const exit = (by: "limit" | "post"): object => ({
+    target: "idle",
+    actions: assign(({ context }: Args) => ({ exits: [...context.exits, [context.invoked?.op ?? "", by] as const] })),
+  });
+  const limited = (src: string): object => ({
+    ...invoking(src),
+    after: { limit: exit("limit") },
+    on: { posted: { ...exit("post"), guard: ({ context, event }: Args) => event["op"] === context.invoked?.op } },
+  });
   const spawned = { actions: ended(({ event }) => event["actorId"] as string) };
   const spawn = enqueueActions(({ context, event, enqueue }) => {
     const { src, job } = event as AnyEventObject;
@@ -92,10 +109,18 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
   const config = {
     context: INITIAL,
     initial: "idle",
-    states: { idle: {}, task: invoking("task"), run: invoking("run") },
+    states: {
+      idle: {},
+      task: invoking("task"),
+      run: invoking("run"),
+      limitedtask: limited("task"),
+      limitedrun: limited("run"),
+    },
     on: {
       task: ".task",
       run: ".run",
+      limitedtask: ".limitedtask",
+      limitedrun: ".limitedrun",
       leave: ".idle",
       spawn: { actions: spawn },
       stop: { actions: stop },
@@ -103,7 +128,7 @@ export function jobsMachine(applying: (op: string) => void): AnyStateMachine {
       "xstate.error.actor.*": spawned,
     },
   };
-  return createMachine(config as never, { actors: LOGIC });
+  return createMachine(config as never, { actors: LOGIC, delays: { limit: ({ event }) => event["job"].limitMs } });
 }
 
 /** The machine before it had jobs. */

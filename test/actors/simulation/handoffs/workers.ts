@@ -5,7 +5,8 @@ import { onAbort } from "../../../../src/shared-listeners.js";
 import type { Executors } from "../../../../src/workflows.js";
 import type { Journal, Problem } from "../journal.js";
 import type { Commits } from "./commits.js";
-import { book, type Job, ship, unbook, work } from "./machine.js";
+import { book, type Job, otherWork, ship, unbook, work } from "./machine.js";
+import type { Races } from "./races.js";
 
 export class Workers {
   /** The `op`s whose task or last step has begun. */
@@ -13,21 +14,24 @@ export class Workers {
   readonly #undone = new Set<string>();
   readonly #commits: Commits;
   readonly #journal: Journal;
+  readonly #races: Races;
 
-  constructor(commits: Commits, journal: Journal) {
+  constructor(commits: Commits, journal: Journal, races: Races) {
+    this.#races = races;
     this.#commits = commits;
     this.#journal = journal;
   }
 
   /** For a process that is never harmed. */
   handlers(node: Node): ReturnType<typeof work.handler> {
-    return work.handler(({ id, input, signal }) => {
+    const handle: Parameters<typeof work.handler>[0] = ({ id, input, signal }) => {
       this.#checkStart(input.op, true);
       if (this.#commits.jobs.get(input.op)?.id !== id)
         this.#journal.violated("handoff-once", `${input.op} has two tasks`);
       onAbort(signal, () => void this.#retryCancelled(node));
       return this.#perform(node, input, signal);
-    });
+    };
+    return { ...work.handler(handle), ...otherWork.handler(handle) };
   }
 
   /** A process that may have been frozen can begin a step that another has since finished. */
@@ -79,7 +83,12 @@ export class Workers {
     this.begun.add(op);
     return new Promise((resolve, reject) => {
       onAbort(signal, () => reject(signal.reason as Error));
-      if (ms !== null) clock.setTimeout(() => (fails ? reject(new Error(`injected: ${op} fails`)) : resolve(op)), ms);
+      const end = (): void => {
+        this.#races.returned(op);
+        if (fails) reject(new Error(`injected: ${op} fails`));
+        else resolve(op);
+      };
+      if (ms !== null) clock.setTimeout(end, ms);
     });
   }
 
