@@ -276,7 +276,7 @@ export class HandoffsRun {
       this.#races.happens(op, "post", clock.wallNow());
       this.#inbox.post(KIND, id, { type: "posted", op }, Math.floor(clock.wallNow() - SKEW_MS));
     };
-    if (random() < 0.5) clock.setTimeout(post, random() * 3_000);
+    if (random() < 0.8) clock.setTimeout(post, random() * 3_000);
     const killHosts = (): void => {
       this.journal.note("fault: all hosts are killed");
       if (this.journal.only === null) for (const host of this.#cluster.hosts) this.#cluster.kill(host, 3_000);
@@ -294,6 +294,7 @@ export class HandoffsRun {
   }
 
   #send(id: string, event: { readonly type: string; readonly [field: string]: unknown }): void {
+    if (this.#cluster.clients.length === 0) return;
     this.journal.note(`send to ${id}: ${JSON.stringify(event)}`);
     this.#call(this.#client.send(id, event, WAIT));
   }
