@@ -62,6 +62,11 @@ export class DraftTable {
     this.set(key, undefined);
   }
 
+  /** Whether this decision has set or deleted the key. */
+  isWritten(key: string): boolean {
+    return this.#written(key) !== undefined;
+  }
+
   /** What is set or deleted meanwhile is seen, too. */
   *entries(): Generator<Entry> {
     for (const entry of this.#tables.entries(this.#name)) {

@@ -30,7 +30,8 @@ export function sequenceOf(terms: Terms): string | null {
   const limit = serialLimitOf(terms);
   if (terms === null || limit === undefined) return null;
   const { fairKey = null, limits = null, priority = 0 } = terms;
-  return JSON.stringify([limit.key, fairKey, (fairKey ?? limits) === null ? 0 : priority]);
+  const name = `${(fairKey ?? limits) === null ? 0 : priority} ${limit.key.length} ${limit.key}`;
+  return fairKey === null ? name : `${name} ${fairKey}`;
 }
 
 /** Returns undefined for a task that is in no sequence, or that an older root has created. A retry keeps its position. */
@@ -45,7 +46,14 @@ export function sequenceTable(sequence: string): string {
 }
 
 export function membersOf(draft: Draft<unknown>, sequence: string, type: string): SortedSet {
-  return new SortedSet(draft.table(sequenceTable(sequence)), type, draft.table(NODES), `${sequence}${type}\n`);
+  const prefix = `${sequence.length} ${sequence}${type.length} ${type}`;
+  return new SortedSet({
+    heads: draft.table(sequenceTable(sequence)),
+    name: type,
+    appended: draft.table(`sequence tail ${prefix}`),
+    nodes: draft.table(NODES),
+    prefix,
+  });
 }
 
 /** Adds a task to its sequence, or moves it to its present position. */
@@ -55,6 +63,7 @@ export function joinSequence(draft: Draft<unknown>, id: string, row: TaskRow, st
 }
 
 export function leaveSequence(draft: Draft<unknown>, id: string, [type, terms]: TaskRow): void {
-  if (terms?.position !== undefined && draft.size(NODES) > 0)
-    membersOf(draft, sequenceOf(terms) as string, type).delete(id);
+  if (terms?.position === undefined) return;
+  const sequence = sequenceOf(terms) as string;
+  if (draft.size(sequenceTable(sequence)) > 0) membersOf(draft, sequence, type).delete(id);
 }
