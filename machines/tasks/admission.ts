@@ -23,6 +23,7 @@ import {
   linesAt,
   mayDeadlock,
   nextAt,
+  swapPlaces,
 } from "./limit-lines.js";
 import { findPredecessor } from "./predecessors.js";
 import { dequeue, givePermitBack, takePermit } from "./queues.js";
@@ -166,8 +167,9 @@ function letThrough(board: Board, gate: Gate, id: string): Task | "closed" | "ch
     return earlier.isOverflow ? "skipped" : "closed";
   }
   const next = earlier === null ? task : board.task(earlier.id);
-  if (earlier?.sort !== "late") return take(board, limitAt(next, gate)) ? next : "closed";
-  admitLate(board, next);
+  if (earlier === null || earlier.sort === "inLine") return take(board, limitAt(next, gate)) ? next : "closed";
+  if (earlier.sort === "late") admitLate(board, next);
+  else swapPlaces(board, next, task);
   return "changed";
 }
 

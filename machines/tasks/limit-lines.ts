@@ -57,6 +57,15 @@ export function isWaitingAt(board: Board, id: string, gate: Gate): boolean {
   return gateWaitOf(board, id)?.[0] === gate || board.get(plainLine(gate), id) !== undefined;
 }
 
+/** Whether the task `id` has the same list of `limits` as `other`, and waits at one that comes before this gate. */
+export function isWaitingBefore(board: Board, id: string, gate: Gate, other: string): boolean {
+  const [at] = gateWaitOf(board, id) ?? [];
+  if (at === undefined) return false;
+  const limits = limitsOf(board.task(id));
+  const gates = limits.map(gateOf);
+  return gates.indexOf(at) < gates.indexOf(gate) && JSON.stringify(limits) === JSON.stringify(board.task(other).limits);
+}
+
 /** Returns how many tasks wait at the gate. */
 export function countAt(board: Board, gate: Gate): number {
   return linesAt(board, gate).reduce((sum, line) => sum + board.size(line), 0);
@@ -99,6 +108,16 @@ export function leaveLine(board: Board, task: Task, gate: Gate): readonly Gate[]
   board.delete(AT_GATE, task.id);
   countWait(board, wait, -1);
   return wait[1];
+}
+
+/** Two tasks with the same limits exchange their gates and what they hold. The graph stays as it is (TK13). */
+export function swapPlaces(board: Board, one: Task, other: Task): void {
+  const oneWait = gateWaitOf(board, one.id) as GateWait;
+  const otherWait = gateWaitOf(board, other.id) as GateWait;
+  leaveLine(board, one, oneWait[0]);
+  leaveLine(board, other, otherWait[0]);
+  joinLine(board, one, otherWait);
+  joinLine(board, other, oneWait);
 }
 
 function countWait(board: Board, [gate, held]: GateWait, change: number): void {

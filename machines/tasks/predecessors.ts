@@ -3,11 +3,15 @@ import { isBefore } from "../state/sorted-set.js";
 import { CLOCK_TOLERANCE_MS } from "../state/wall-clock.js";
 import { findEarlierRows, type Stall } from "./backlog/stored-order.js";
 import type { Board } from "./board.js";
-import { type Gate, isWaitingAt } from "./limit-lines.js";
-import { membersOf, type Position, positionOf, sequenceOf, sequenceTable } from "./sequences.js";
+import { type Gate, gateOf, isWaitingAt, isWaitingBefore } from "./limit-lines.js";
+import type { TaskLimit } from "./requests.js";
+import { membersOf, type Position, positionOf, sequenceOf, sequenceTable, serialLimitOf } from "./sequences.js";
 
-/** `late` is due but in no line yet, because its timer or the resume of its type has not come to it. */
-type Member = { readonly sort: "inLine" | "late"; readonly id: string; readonly position: Position };
+/**
+ * `late` is due but in no line yet, because its timer or the resume of its type has not come to it. `behind` has yet to
+ * pass a limit that the given task has passed, as after a release.
+ */
+type Member = { readonly sort: "inLine" | "late" | "behind"; readonly id: string; readonly position: Position };
 
 export type Predecessor = Member | ({ readonly sort: "stored" } & Stall);
 
@@ -20,12 +24,13 @@ export function findPredecessor(board: Board, id: string, gate: Gate): Predecess
   const sequence = sequenceOf(row[1]) as string;
   // A timer may fire a little before the clock shows its time.
   const dueByMs = stand.dueMs - board.nowMs < CLOCK_TOLERANCE_MS ? Math.max(board.nowMs, stand.dueMs) : board.nowMs;
-  const first = firstMember(board, { sequence, gate, dueByMs }, position);
+  const first = firstMember(board, { id, sequence, gate, dueByMs }, position);
   const stall = findEarlierRows(board, sequence, first?.position ?? position, dueByMs);
   return stall === null ? first : { sort: "stored", ...stall };
 }
 
 interface Search {
+  readonly id: string;
   readonly sequence: string;
   readonly gate: Gate;
   readonly dueByMs: number;
@@ -42,7 +47,7 @@ function firstMember(board: Board, search: Search, before: Position): Member | n
   return first;
 }
 
-/** Tasks that wait at another gate are passed over: waiting for them could close a cycle (TK13). */
+/** Tasks that wait for a limit of another list are passed over: waiting for them could close a cycle (TK13). */
 function firstOfType(board: Board, search: Search, type: string, before: Position): Member | null {
   const members = membersOf(board, search.sequence, type);
   const outdated: string[] = [];
@@ -65,9 +70,12 @@ function isCurrent(board: Board, id: string, position: Position): boolean {
   return isMember && positionOf(board.row(id), stand)?.[1] === position[1];
 }
 
-function sortOf(board: Board, { gate, dueByMs }: Search, id: string): Member["sort"] | null {
+function sortOf(board: Board, { id: later, gate, dueByMs }: Search, id: string): Member["sort"] | null {
   const { state, dueMs } = board.stand(id);
   if (state === "delayed") return dueMs <= dueByMs ? "late" : null;
   if (isWaitingAt(board, id, gate)) return "inLine";
-  return board.get(`parked ${board.row(id)[0]}`, id) === undefined ? null : "late";
+  const [type, terms] = board.row(id);
+  if (board.get(`parked ${type}`, id) !== undefined) return "late";
+  const isSerial = gate === gateOf(serialLimitOf(terms) as TaskLimit);
+  return isSerial && isWaitingBefore(board, id, gate, later) ? "behind" : null;
 }

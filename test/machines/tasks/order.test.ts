@@ -84,6 +84,26 @@ describe.each(KEYED)("tasks with %s", (_, wish) => {
 });
 
 test.each([
+  [
+    "a release",
+    (board: TaskBoard, token: number) => board.ask("o", { type: "task.release", token, isDeclined: false }),
+  ],
+  ["a failure without a backoff", (board: TaskBoard, token: number) => board.fail("old", token)],
+  ["a crash", (board: TaskBoard) => board.leave("o")],
+])("after %s, a task goes before those that have passed the rate limit in front of their limit of 1", (_, end) => {
+  const board = new TaskBoard();
+  board.register("old");
+  create(board, "a b c d", { limits: [{ key: "partner", max: 3, perMs: 100 }, ONE], backoffMs: 0 });
+  board.ask("o", { type: "worker.unregister", worker: "old" });
+  end(board, board.given("old")[0]?.token ?? 0);
+  judge(board);
+  board.register("w", { slots: 3 });
+  expect(drain(board)).toBe("a b");
+  board.pass(100);
+  expect(drain(board)).toBe("c d");
+});
+
+test.each([
   ["a plain limit", { limit: ONE }, "a b urgent"],
   ["limits", { limits: [ONE] }, "a urgent b"],
 ])("priority under %s", (_, wish, order) => {
