@@ -12,8 +12,7 @@ import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 import { firstOf } from "../../shared-listeners.js";
 
-/** An attempt waits this long for an earlier handler, which may hang for ever, or for its `timeoutMs` if that is longer. */
-const EARLIER_HANDLER_MS = 5_000;
+const HUNG_MIN_MS = 5_000;
 const OUTCOMES_MAX = 1_000;
 
 export interface LocalAttempt {
@@ -30,6 +29,11 @@ interface Outcome {
   readonly token: number;
   readonly attempt: number;
   readonly replay: Replay;
+}
+
+/** Returns how long an attempt of a task or a step waits for an earlier one that ignores its signal and may never end. */
+export function hungAfterMs(timeoutMs = 0): number {
+  return Math.max(HUNG_MIN_MS, timeoutMs);
 }
 
 export class LocalAttempts<Attempt extends LocalAttempt> {
@@ -78,9 +82,9 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   }
 
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */
-  turnOf(attempt: Attempt, { runMs = 0 }: Assignment): Promise<void> | null {
+  turnOf(attempt: Attempt, { runMs }: Assignment): Promise<void> | null {
     if (this.#started.get(attempt.id) === undefined) return null;
-    return this.#awaitEarlier(attempt, Math.max(EARLIER_HANDLER_MS, runMs));
+    return this.#awaitEarlier(attempt, hungAfterMs(runMs));
   }
 
   async #awaitEarlier({ id, attempt, signal }: Attempt, waitMs: number): Promise<void> {

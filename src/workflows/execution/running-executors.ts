@@ -4,6 +4,7 @@
  */
 import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
+import { hungAfterMs } from "../../services/tasks/local-attempts.js";
 import type { Assignment } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
@@ -13,8 +14,6 @@ interface Running {
   /** When it first held back another attempt. */
   heldSinceMs?: number;
 }
-
-const WAIT_MIN_MS = 5_000;
 
 export class RunningExecutors {
   readonly #node: Endpoint;
@@ -56,7 +55,7 @@ export class RunningExecutors {
 /** An attempt that was only interrupted may take as long as the step allows. */
 function waitMaxMs({ step, attempt, idempotencyKey }: Assignment, next: AttemptName): number {
   const wasInterrupted = attempt === next.attempt && idempotencyKey === next.idempotencyKey;
-  return Math.max(WAIT_MIN_MS, step.timeoutMs ?? (wasInterrupted ? Infinity : 0));
+  return hungAfterMs(step.timeoutMs ?? (wasInterrupted ? Infinity : 0));
 }
 
 function keyOf({ runId, stepId }: AttemptName): string {
