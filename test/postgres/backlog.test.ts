@@ -137,6 +137,19 @@ it("keeps a key's order across types, due times and a commit of several batches"
   expect(starts).toEqual(created.map(({ id }) => id));
 });
 
+it("starts a key's task after committed ones whose inputs are too large for one read", async () => {
+  await using app = await start();
+  const limits = [{ key: "account", max: 1 }];
+  const transaction = await begin();
+  const committed = await createMany(app, { type: "post", limits, input: "x".repeat(60_000), transaction }, 110);
+  await transaction.query("commit");
+  const created = [...committed, await app.tasks.create({ type: "post", limits })];
+  const starts: string[] = [];
+  await app.tasks.work({ post: ({ id }) => void starts.push(id) });
+  await resultsOf(created);
+  expect(starts).toEqual(created.map(({ id }) => id));
+});
+
 it("runs a due task although replaceable tasks for tomorrow have filled tasksMax", async () => {
   await using app = await start({ tasks: { mail: echo }, parts: { services: { tasks: { tasksMax: 20 } } } });
   await createMany(app, (index) => ({ type: "mail", delayMs: 86_400_000, replace: { key: `cart-${index}` } }), 20);
@@ -230,9 +243,13 @@ it("redrives an oversized row only once valueBytesMax allows it", async () => {
   await first.tasks.create({ type: "mail", id: "refused", ifUnrunnable: "refuse", transaction });
   await transaction.query("commit");
   await expect(first.tasks.redrive("large")).rejects.toMatchObject({ reason: "TOO_LARGE" });
-  expect(await first.tasks.redriveMany()).toEqual({ count: 1 });
+  expect(await first.tasks.redriveMany()).toMatchObject({ count: 1, skipped: 1 });
   await first.stop();
-  await using second = await start({ schema: "large", tasks: { mail: echo } });
+  await using second = await start({
+    schema: "large",
+    tasks: { mail: echo },
+    parts: { services: { tasks: { valueBytesMax: 1_000 } } },
+  });
   await second.tasks.redrive("large");
   expect(await second.tasks.result("large")).toHaveLength(500);
 });

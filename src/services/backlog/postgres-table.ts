@@ -24,6 +24,8 @@ const IS_READABLE = "format <= 1";
 const ROW = "json_build_array(lane, number, encode(id, 'base64'), encode(task, 'base64'))::text as json";
 const COLUMNS = "lane, number, id, task";
 const INBOX_COLUMNS = `${INBOX}::bigint as lane, number, id, task`;
+/** `max: 1` in MessagePack. Every row with a limit of 1 has these bytes. */
+const SERIAL_BYTES = "decode('a36d617801', 'hex')";
 const IS_AT = `flushed = $1 and ${GENERATION} = $2`;
 
 export class PostgresTable implements BacklogTable {
@@ -169,6 +171,14 @@ export class PostgresTable implements BacklogTable {
   readInbox(limit: number): Promise<readonly StoredRow[]> {
     const select = `select ${INBOX_COLUMNS} from ${this.#s}.task_inbox where ${IS_READABLE} order by number limit $1`;
     return this.#readFirst(select, "number", [limit]);
+  }
+
+  /** The scan may skip rows, so the poll must not learn from its answer. */
+  async lastInInbox(rows: "any" | "serial"): Promise<number | null> {
+    const filter = rows === "any" ? IS_READABLE : `${IS_READABLE} and position(${SERIAL_BYTES} in task) > 0`;
+    const { expression } = this.#inbox.ask(`(select max(number) from ${this.#s}.task_inbox where ${filter})`);
+    const [answer] = await this.#database.rows<InboxAnswer<number>>(`select ${expression}::text as json`);
+    return answer?.[1] ?? null;
   }
 
   /** Returns as many of the selected rows as fit into `READ_BYTES_MAX`. */

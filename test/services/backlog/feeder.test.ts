@@ -1,5 +1,6 @@
 /** The feeder shares its table between the admission of tasks and the requests of clients. */
 import { expect, it } from "vitest";
+import { NO_CREATOR, NOT_CREATED } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskNotice } from "../../../machines/tasks/requests.js";
 import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
 import { Roots } from "./simulation/roots.js";
@@ -30,4 +31,32 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
   void play();
   await clock.runUntil(() => startsBeforeLastAnswer !== undefined, { withinMs: 60_000 });
   expect(startsBeforeLastAnswer).toBe(20);
+});
+
+const limit = { key: "account", max: 1 };
+
+it.each([
+  ["without a limit of 1 holds up neither a read nor a task with one", null, ["create", "read"]],
+  ["with a limit of 1 holds up only a task with one", { limit }, ["read"]],
+])("an import %s", async (_, terms, expected) => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  const roots = new Roots({ clock, random, table, told: () => {}, breaks: (what) => expect.fail(what) });
+  const task = ["mail", terms, null, NO_CREATOR, NOT_CREATED, null] as const;
+  table.inbox = Array.from({ length: 4_000 }, (_each, n) => ({ lane: 0, number: n + 1, id: `t${n}`, task }));
+  const answeredEarly: string[] = [];
+  const answered = (name: string) => (): unknown => table.inbox.length > 1_000 && answeredEarly.push(name);
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    await Promise.all([
+      roots.send({ type: "task.create", task: { id: "entry", type: "post", limit } }).then(answered("create")),
+      roots.send({ type: "task.describe", id: "other" }).then(answered("read")),
+    ]);
+  };
+  let isOver = false;
+  void play().then(() => (isOver = true));
+  await clock.runUntil(() => isOver, { withinMs: 60_000 });
+  expect(answeredEarly.toSorted()).toEqual(expected);
 });

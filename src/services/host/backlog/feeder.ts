@@ -120,25 +120,27 @@ export class Feeder {
     const load = async (): Promise<readonly [Promise<Result>]> => [
       decideWith(await this.#load(first, lookUp).catch(unavailable)),
     ];
-    const inTurn = async (): Promise<readonly [Promise<Result>]> => {
-      if (first.followsInbox) await this.#drainInbox().catch(unavailable);
-      return await this.#serial.run(load);
-    };
-    return this.#requests.run(inTurn).then(([deciding]) => deciding); // BKF3
+    const inTurn = (): Promise<Result> => this.#inTurn(load).then(([deciding]) => deciding);
+    return first.followsInbox ? this.#followInbox().then(inTurn, unavailable) : inTurn();
   }
 
-  /** Each batch takes its own turn, so that a large import holds up no admission. */
-  async #drainInbox(): Promise<void> {
-    let count = ROWS_MAX;
-    while (count === ROWS_MAX) {
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#requests.run(() => this.#serial.run(work)); // BKF3
+  }
+
+  /** Reads the inbox as far as it has tasks of sequences now. Each batch takes its own turn, and holds up no request. */
+  async #followInbox(): Promise<void> {
+    const last = await this.#port.table.lastInInbox("serial");
+    if (last === null) return;
+    for (let isRead = false; !isRead;) {
       this.#closed.signal.throwIfAborted();
-      count = await this.#serial.run(() => this.#ingest());
+      isRead = reaches(await this.#inTurn(() => this.#ingest()), last);
     }
   }
 
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
-    await this.#requests.run(() => this.#serial.run(() => this.#load(first, lookUp)));
+    await this.#inTurn(() => this.#load(first, lookUp));
     const read = lookUp()?.list ?? null;
     return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
   }
@@ -152,7 +154,8 @@ export class Feeder {
     const { table } = this.#port;
     this.#closed.signal.throwIfAborted();
     let batches = INBOX_BATCHES_MAX;
-    if (needsInbox) while (batches > 0 && (await this.#ingest()) === ROWS_MAX) batches -= 1;
+    const last = needsInbox ? await table.lastInInbox("any") : null;
+    if (last !== null) while (batches > 0 && !reaches(await this.#ingest(), last)) batches -= 1;
     for (;;) {
       await this.#writer.flush();
       const lookup = lookUp();
@@ -205,7 +208,7 @@ export class Feeder {
     }
     const plan = this.#machine.peek({ type: "backlog.plan" });
     await this.#admit(plan);
-    if (this.#hasInbox) this.#hasInbox = (await this.#ingest()) > 0;
+    if (this.#hasInbox) this.#hasInbox = (await this.#ingest()).length > 0;
     if (this.#wakeMs <= clock.wallNow()) await this.#wake();
     if (plan.wakeMs !== null && plan.wakeMs <= clock.wallNow()) await this.#reportWoken();
   }
@@ -232,12 +235,12 @@ export class Feeder {
     await this.#machine.decide({ type: "backlog.woken", next });
   }
 
-  /** Returns how many rows it has read. */
-  async #ingest(): Promise<number> {
+  /** Returns the rows that it has read. */
+  async #ingest(): Promise<readonly StoredRow[]> {
     await this.#writer.flush();
     const rows = await this.#port.table.readInbox(ROWS_MAX); // BKF2
     if (rows.length > 0) await this.#create(rows);
-    return rows.length;
+    return rows;
   }
 
   async #create(rows: readonly StoredRow[]): Promise<void> {
@@ -271,6 +274,11 @@ export class Feeder {
   #report(error: unknown): void {
     if (!isPassing(error) && !this.#closed.signal.aborted) this.#port.failed(error);
   }
+}
+
+/** A short batch is not the inbox's end, because a read of large rows returns few. */
+function reaches(batch: readonly StoredRow[], number: number): boolean {
+  return (batch.at(-1)?.number ?? number) >= number;
 }
 
 function isPassing(error: unknown): boolean {

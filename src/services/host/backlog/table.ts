@@ -45,6 +45,8 @@ export interface BacklogTable {
   readPage(read: PageRead): Promise<readonly StoredRow[]>;
   readWoken(nowMs: number, limit: number): Promise<readonly StoredRow[]>;
   readInbox(limit: number): Promise<readonly StoredRow[]>;
+  /** Returns the inbox's last number, or null. With `serial`, it may leave out the rows that have no limit of 1. */
+  lastInInbox(rows: "any" | "serial"): Promise<number | null>;
 }
 
 /** How a client writes tasks in its user's transaction. */

@@ -46,7 +46,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "lookup-races",
     bug: "rows are read for a request while the feeder moves them",
     file: FEEDER,
-    find: "this.#serial.run(load)",
+    find: "this.#inTurn(load)",
     replace: "new SerialQueue().run(load)",
   },
   {
@@ -60,8 +60,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "overtakes-inbox",
     bug: "a task with a limit of 1 is created before the committed rows of the inbox",
     file: FEEDER,
-    find: "if (first.followsInbox)",
-    replace: "if (false)",
+    find: "return first.followsInbox ?",
+    replace: "return false ?",
   },
   {
     name: "overtakes-other-lane",

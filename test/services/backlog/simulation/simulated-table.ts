@@ -6,6 +6,7 @@ import {
   type PageRead,
   type StoredRow,
 } from "../../../../machines/tasks/backlog/contract.js";
+import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
 import { sleep } from "../../../../src/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
 import type { BacklogTable, Position, TableChange, TableStatus } from "../../../../src/services/host/backlog/table.js";
@@ -95,7 +96,12 @@ export class SimulatedTable implements BacklogTable {
   }
 
   readInbox(limit: number): Promise<readonly StoredRow[]> {
-    return this.#run(() => this.inbox.slice(0, limit));
+    return this.#read(() => this.inbox.slice(0, limit));
+  }
+
+  lastInInbox(rows: "any" | "serial"): Promise<number | null> {
+    const counts = ({ task }: StoredRow): boolean => rows === "any" || serialLimitOf(task?.[1] ?? null) !== undefined;
+    return this.#run(() => this.inbox.findLast(counts)?.number ?? null);
   }
 
   /** Sometimes returns only the first row, as if it were large. */
