@@ -7,14 +7,11 @@ import type { AppEvent } from "./records.js";
 import { toText } from "./report.js";
 import { runAppChaos } from "./run.js";
 
-/** The promises that the library does not keep yet. */
-const KNOWN_TO_FAIL = new Set([3, 4, 6, 7, 8]);
-
 it("keeps the application's promises under faults and an operator", async () => {
   const plan = { seed: 7, pace: "fast", storage: "postgres" } as const;
   const folder = await runAppChaos({ ...plan, programs: inject("programs"), forMs: 15_000, tell: () => {} });
   const judgement = judge(readJournals<AppEvent>(folder));
-  const verdicts = judgement.verdicts.filter(({ promise }) => !KNOWN_TO_FAIL.has(promise));
+  const { verdicts } = judgement;
   const violations = verdicts.flatMap((verdict) => verdict.violations);
   expect(violations.length, `${toText(judgement)}\nThe journals are in ${folder}`).toBe(0);
   expect(judgement.faults).not.toEqual([]);
