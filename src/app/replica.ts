@@ -9,7 +9,7 @@ import type { Actors } from "../actors/cluster/api.js";
 import { runtimeOf } from "../actors/cluster/directory-client.js";
 import { postTo } from "../actors/cluster/post.js";
 import { unlessAborted } from "../async/abort.js";
-import { textOf, toError } from "../mishaps.js";
+import { codeOf, textOf, toError } from "../mishaps.js";
 import { DeathHints } from "../node/directory/death-hints.js";
 import type { Node, StopOptions } from "../node/node.js";
 import type { Health } from "../node/obstacles.js";
@@ -117,7 +117,10 @@ export class Replica implements App {
       await this.#despiteOutage(() => declareSchedules(this.node, this.#settings, this.#options, signal), signal);
       await this.#settings.report(signal);
       // Actors come last, because no gate holds back their invocations.
-      await Promise.all([this.#work(signal), this.#despiteOutage(() => this.#hostActors(signal), signal)]);
+      await Promise.all([
+        this.#despiteOutage(() => this.#work(signal), signal),
+        this.#despiteOutage(() => this.#hostActors(signal), signal),
+      ]);
       this.#hasStarted = true;
       this.node.clock.defer(() => this.#gate.open());
     } catch (error) {
@@ -143,10 +146,11 @@ export class Replica implements App {
     }
   }
 
-  /** Repeats a step of the start while the storage is down. */
+  /** Repeats a step of the start while the storage is down, and after a stall that has outlasted the replica's lease. */
   #despiteOutage(step: () => Promise<unknown>, signal: AbortSignal): Promise<unknown> {
     const { isDown } = this.#storage;
-    return isDown === undefined ? step() : untilReachable(step, isDown, this.#options, signal);
+    const mayPass = (error: unknown): boolean => codeOf(error) === "LEASE_LOST" || isDown?.(error) === true;
+    return untilReachable(step, mayPass, this.#options, signal);
   }
 
   #fail(err: Error): void {

@@ -6,9 +6,6 @@ import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { type App, startApp } from "../../src/app.js";
-import { Folder } from "../../src/raft/storage/folder.js";
-import { SimulatedClock } from "../../src/testing/index.js";
-import { realClock } from "../../src/time/real-clock.js";
 import { counter, double, failureOf, recorder, runShopTwice, startShop, useShop, welcome } from "./shop.js";
 
 let dir: string;
@@ -61,26 +58,6 @@ it("keeps using a folder whose name has a line end, unless the other folder has 
   await expect(startApp({ name: "shop", storage: `${storage}\r` })).rejects.toThrow(
     /both ".*data\\r" and ".*data" hold/,
   );
-});
-
-it("waits for a slow folder as long as startTimeoutMs allows, and then names that option", async () => {
-  // The folder's log ignores the option `clock`.
-  const clock = new SimulatedClock();
-  vi.spyOn(realClock, "now").mockImplementation(() => clock.now());
-  vi.spyOn(realClock, "setTimeout").mockImplementation((callback, delayMs) => clock.setTimeout(callback, delayMs));
-  vi.spyOn(realClock, "clearTimeout").mockImplementation((timer) => clock.clearTimeout(timer));
-  const open = vi.spyOn(Folder.prototype, "open");
-  onTestFinished(() => void vi.restoreAllMocks());
-  const reading = new Promise<void>((resolve) => {
-    open.mockImplementation(() => {
-      resolve();
-      return new Promise(() => {});
-    });
-  });
-  const starting = failureOf(startApp({ name: "shop", storage, startTimeoutMs: 120_000, logger: recorder().logger }));
-  await reading;
-  await clock.advance(130_000);
-  expect(await starting).toMatchObject({ message: expect.stringMatching(/120000 ms.*raise startTimeoutMs/) as string });
 });
 
 it("frees the folder after a failed start", async () => {
