@@ -1,6 +1,6 @@
 /** The command line on an application of `startApp`, with a real PostgreSQL. The commands run in the test's process. */
-import files, { rm, truncate, writeFile } from "node:fs/promises";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { rm, truncate, writeFile } from "node:fs/promises";
+import files, { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -155,7 +155,10 @@ test("messages travel as those of the replicas do, and runs are read from the da
 });
 
 test("a wrong storage is rejected with its cause, and creates nothing", async () => {
-  expect(await cli(`tree --storage postgress://test:${PASSWORD}@localhost`)).toMatch(/^UsageError.*postgres:\/\/ URL$/);
+  expect(await cli(`tree --storage postgress://test:${PASSWORD}@localhost`)).toMatch(
+    /^UsageError.*postgres:\/\/ URL, got "postgress:\/\/…"$/,
+  );
+  expect(await cli(`tree --storage ${urlOf()}&schema=staging`)).toMatch(/"staging".*"public".*--schema/);
   expect(await cli("tree --storage=")).toMatch(/^UsageError/);
   expect(await cli("tree --storage file:./data")).toContain("dashboard(app.node)");
   expect(await cli("tree --schema shop", {})).toBe("UsageError: --schema needs --storage");
@@ -240,11 +243,11 @@ test("restore reads a backup once, and restores no backlog beside a log that it 
   await (await start({ storage: `file:${join(folder, "plain")}` })).stop();
   await cli(`backup ${plain} --dir ${join(folder, "plain")}`);
   await cli(`backup ${stored}`);
-  const readFile = vi.spyOn(files, "readFile");
+  const read = vi.spyOn(files, "createReadStream");
   syncBuiltinESMExports();
-  onTestFinished(() => (readFile.mockRestore(), syncBuiltinESMExports()));
+  onTestFinished(() => (read.mockRestore(), syncBuiltinESMExports()));
   expect(await cli(`restore ${plain} --schema taken --log shop`)).toMatch(/^exit 0/);
-  expect(readFile.mock.calls.filter(([path]) => path === plain)).toHaveLength(1);
+  expect(read.mock.calls.filter(([path]) => path === plain)).toHaveLength(1);
   for (const name of ["", " --log shop"])
     expect(await cli(`restore ${stored} --schema taken${name}`)).toContain("holds data, so nothing was restored");
   expect(await cli(`restore ${stored} ${stored} --schema twice`)).toContain("both have a backlog");
