@@ -69,10 +69,16 @@ export function schemaInUrl(connectionString: string): string | null {
 }
 
 function folderOf(option: string, text: string, typed: string): string {
-  const literal = typed.startsWith("file:") ? pathIn(typed) : undefined;
-  return folderPathOf(option, pathIn(text.replace(/^file:\/\/localhost\//i, "file:///")), literal);
+  const literal = typed.startsWith("file:") ? pathIn(option, typed) : undefined;
+  return folderPathOf(option, pathIn(option, text.replace(/^file:\/\/localhost\//i, "file:///")), literal);
 }
 
-function pathIn(text: string): string {
-  return /^file:\/\/\/.*%[\da-f]{2}/i.test(text) ? fileURLToPath(text) : (FOLDER.exec(text)?.[1] ?? "");
+function pathIn(option: string, text: string): string {
+  if (!/^file:\/\/\/.*%[\da-f]{2}/i.test(text)) return FOLDER.exec(text)?.[1] ?? "";
+  try {
+    return fileURLToPath(text);
+  } catch {
+    const problem = 'but its percent-encoding is not that of a path; write "file:" and the plain path';
+    throw new InvalidOptionError(option, withoutSecrets(text), "a file URL", problem);
+  }
 }

@@ -13,6 +13,7 @@ const MISTAKES: readonly (readonly [pattern: RegExp, cause: string])[] = [
   [/\$[{(A-Za-z_]|^%\w+%$/, "a variable that was not expanded"],
   [/^(?:undefined|null)$/, "the value of an unset variable"],
   [/\?\w+=/, "parameters, which a folder does not take"],
+  [/^(?:file|postgres(?:ql)?):/i, "the start of another storage"],
   [/[,;]$/, "a separator at its end"],
 ];
 

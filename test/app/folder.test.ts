@@ -126,6 +126,8 @@ it.each<[object, RegExp]>([
   [{ storage: "DATABASE_URL=postgres://ann:hunter2@127.0.0.1/shop" }, /^storage must be .*the name of a variable/],
   [{ storage: "./data" }, /^storage must be .*put "file:" before it/],
   [{ storage: "file:undefined/data" }, /^storage must be .*an unset variable/],
+  [{ storage: "file:postgres://ann:hunter2@127.0.0.1/shop" }, /^storage must be .*another storage/],
+  [{ storage: "file:///data/100%zz%20" }, /^storage must be a file URL.*percent-encoding/],
   [{ storage: "file:$DATA_DIR" }, /^storage must be .*not expanded/],
   [{ storage: { password: "hunter2" } }, /^storage must be/],
   [{ storage: "jetstream" }, /^nats must be the address/],
