@@ -48,7 +48,7 @@ export function startHeld(board: Board, { source, starts, confirmed = 0 }: Reque
 }
 
 /** Takes starts before their turn. Once a type has no room, its later starts stay behind too. */
-export function startAhead(board: Board, { source, starts }: RequestOf<"handoff.overtake">): TaskOutcome {
+export function startAhead(board: Board, source: string, starts: readonly HeldTaskStart[]): TaskOutcome {
   const [started] = sourceOf(board, source);
   const rejected = new Map<string, number>();
   let through = 0;
@@ -129,7 +129,7 @@ export function readHeld(board: Board, { source, after }: RequestOf<"handoff.rea
   return { type: "handoff.results", results, started, last, hasMore: false };
 }
 
-export function lookAtHeld(board: Board, { tasks }: RequestOf<"handoff.look">): TaskOutcome {
+export function lookAtHeld(board: Board, tasks: readonly string[]): TaskOutcome {
   const results: HeldTaskResult[] = [];
   const missing: string[] = [];
   let count = 0;

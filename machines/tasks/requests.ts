@@ -270,16 +270,23 @@ export type TaskRequest =
   /** The answer to the notice of this name. */
   | { readonly type: "worker.doubted" }
   /** See `handoffs.ts`. */
-  | ({ readonly type: "handoff.start"; readonly starts: readonly HeldTaskStart[] } & HeldSender)
-  /** Starts that overtake earlier ones, whose type has no room. */
-  | ({ readonly type: "handoff.overtake"; readonly starts: readonly HeldTaskStart[] } & HeldSender)
+  | ({
+      readonly type: "handoff.start";
+      readonly starts: readonly HeldTaskStart[];
+      /** In place of `starts`: those that overtake a type without room. Older roots ignore it. */
+      readonly ahead?: readonly HeldTaskStart[];
+    } & HeldSender)
   | ({ readonly type: "handoff.end"; readonly ends: readonly HeldTaskEnd[] } & HeldSender)
   | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
   /** Lists those of the tasks that have ended again, as the latest results. */
   | { readonly type: "handoff.offer"; readonly tasks: readonly string[] }
-  | { readonly type: "handoff.read"; readonly source: string; readonly after: number }
-  /** Reads the results of these tasks, and which of them are not held. */
-  | { readonly type: "handoff.look"; readonly tasks: readonly string[] }
+  /** With `tasks`, it reads their results instead, and which of them are not held. Older roots ignore that field. */
+  | {
+      readonly type: "handoff.read";
+      readonly source: string;
+      readonly after: number;
+      readonly tasks?: readonly string[];
+    }
   | { readonly type: "task.stats" }
   | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }

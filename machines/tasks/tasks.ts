@@ -215,11 +215,7 @@ function ofWorkerOrHolder(board: Board, request: OfWorkerOrHolder | OfTask): Tas
     case "worker.describe":
       return { type: "worker.described", worker: describeWorker(board, request.worker) };
     case "handoff.start":
-      return startHeld(board, request);
-    case "handoff.overtake":
-      return startAhead(board, request);
-    case "handoff.look":
-      return lookAtHeld(board, request);
+      return request.ahead === undefined ? startHeld(board, request) : startAhead(board, request.source, request.ahead);
     case "handoff.end":
       return endHeld(board, request);
     case "handoff.watch":
@@ -227,7 +223,7 @@ function ofWorkerOrHolder(board: Board, request: OfWorkerOrHolder | OfTask): Tas
     case "handoff.offer":
       return offerAgain(board, request);
     case "handoff.read":
-      return readHeld(board, request);
+      return request.tasks === undefined ? readHeld(board, request) : lookAtHeld(board, request.tasks);
     default:
       return ofTask(board, request);
   }

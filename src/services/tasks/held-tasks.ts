@@ -88,22 +88,17 @@ export class HeldTasks {
   }
 
   /** Sends the first of the starts ahead of their turn. Returns null if the root is too old. */
-  startAhead(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<Overtaken | null> {
-    const send = (starts: readonly HeldTaskStart[]) =>
-      this.#board.insist<"handoff.overtaken">({ type: "handoff.overtake", source, starts }, signal);
-    return sendFirst(all, send).catch(nullIfTooOld);
+  async startAhead(source: string, all: readonly HeldTaskStart[], signal: AbortSignal): Promise<Overtaken | null> {
+    const send = (ahead: readonly HeldTaskStart[]) =>
+      this.#board.insist({ type: "handoff.start", source, starts: [], ahead }, signal);
+    const answer = await sendFirst(all, send);
+    return answer.type === "handoff.overtaken" ? answer : null;
   }
 
   /** Reads the results of these tasks, and which of them are not held. A root that is too old finds nothing. */
   async look(ids: readonly string[]): Promise<Pick<Found, "results" | "missing">> {
-    const pages: Found[] = [];
-    for (let place = 0; place < ids.length;) {
-      const tasks = ids.slice(place, place + LOOKS_MAX);
-      const page = await this.#reads.ask<"handoff.found">({ type: "handoff.look", tasks }).catch(nullIfTooOld);
-      if (page === null) break;
-      pages.push(page);
-      place += page.count;
-    }
+    const starts = Array.from({ length: Math.ceil(ids.length / LOOKS_MAX) }, (_, place) => place * LOOKS_MAX);
+    const pages = (await Promise.all(starts.map((start) => this.#pagesOf(ids.slice(start, start + LOOKS_MAX))))).flat();
     return { results: pages.flatMap(({ results }) => results), missing: pages.flatMap(({ missing }) => missing) };
   }
 
@@ -145,6 +140,13 @@ export class HeldTasks {
     const watch = this.#watches.get(source);
     if (watch !== undefined) wake(watch);
     else line.propose({ type: "handoff.watch", source, isWatching: false }).catch(() => {});
+  }
+
+  /** Large results take several answers. */
+  async #pagesOf(tasks: readonly string[]): Promise<readonly Found[]> {
+    const page = await this.#reads.ask({ type: "handoff.read", source: "", after: 0, tasks });
+    if (page.type !== "handoff.found") return [];
+    return page.count < tasks.length ? [page, ...(await this.#pagesOf(tasks.slice(page.count)))] : [page];
   }
 
   async #run(watch: Watch): Promise<void> {
@@ -201,11 +203,6 @@ async function sendFirst<Answer>(
     if (!isTooLarge(error) || first === undefined || first.refusal !== undefined) throw error;
     return await sendFirst(starts.length > 1 ? starts.slice(0, starts.length / 2) : [refused(first, error)], send);
   }
-}
-
-function nullIfTooOld(error: unknown): null {
-  if (reasonOf(error) === "ROOT_TOO_OLD") return null;
-  throw error;
 }
 
 function wake(watch: Watch): void {
