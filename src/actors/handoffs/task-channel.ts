@@ -11,7 +11,6 @@ import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
-  HandoffFindings,
   HandoffHolder,
   HandoffOutcome,
   HandoffResult,
@@ -74,9 +73,12 @@ export class TaskChannel implements HandoffChannel {
     this.#tasks.repeat(this.#holder.source, id);
   }
 
-  async look(ids: readonly string[]): Promise<HandoffFindings> {
-    const { results, missing } = await this.#tasks.look(ids);
-    return { results: results.map(toResult), missing };
+  async results(ids: readonly string[]): Promise<readonly HandoffResult[]> {
+    return (await this.#tasks.look(ids)).results.map(toResult);
+  }
+
+  async missing(ids: readonly string[]): Promise<readonly string[]> {
+    return (await this.#tasks.look(ids)).missing;
   }
 
   retry(id: string, signal: AbortSignal): Promise<void> {

@@ -24,7 +24,6 @@ import type { HandoffStatus } from "../kind/views.js";
 import type {
   HandoffChannel,
   HandoffEnd,
-  HandoffFindings,
   HandoffHolder,
   HandoffOutcome,
   HandoffResult,
@@ -33,6 +32,8 @@ import type {
 import type { PreparedRun, WorkflowSpec } from "./from-workflow.js";
 
 const RETRY_MS = 1_000;
+/** Of more runs than this, only those are read that the list of ended runs has. */
+const DIRECT_READS_MAX = 8;
 
 export class WorkflowChannel implements HandoffChannel {
   readonly #node: Endpoint;
@@ -68,12 +69,17 @@ export class WorkflowChannel implements HandoffChannel {
     heldRunsOf(this.#node)?.results.repeat(this.#holder.source, id);
   }
 
-  async look(ids: readonly string[]): Promise<HandoffFindings> {
+  async results(ids: readonly string[]): Promise<readonly HandoffResult[]> {
+    const { lookup, results } = this.#runs;
+    const listed = ids.length > DIRECT_READS_MAX ? await results.endedOf(this.#holder.source) : null;
+    const states = await Promise.all(ids.filter((id) => listed?.has(id) ?? true).map((id) => lookup.stateOf(id)));
+    return await Promise.all(states.filter((state) => typeof state !== "string").map((state) => this.#resultOf(state)));
+  }
+
+  async missing(ids: readonly string[]): Promise<readonly string[]> {
     const { lookup } = this.#runs;
     const states = await Promise.all(ids.map((id) => lookup.stateOf(id)));
-    const ended = states.filter((state) => typeof state !== "string");
-    const results = await Promise.all(ended.map((state) => this.#resultOf(state)));
-    return { results, missing: ids.filter((_, place) => states[place] === "missing") };
+    return ids.filter((_, place) => states[place] === "missing");
   }
 
   describe(id: string): Promise<HandoffStatus | null> {

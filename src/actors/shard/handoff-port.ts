@@ -46,12 +46,6 @@ export interface HandoffResult extends HandoffRef {
   readonly remedy?: "retry" | "replace" | undefined;
 }
 
-export interface HandoffFindings {
-  readonly results: readonly HandoffResult[];
-  /** The ids that the service does not hold. */
-  readonly missing: readonly string[];
-}
-
 /** A shard, as a service sees it. Its promises reject when the shard has ended. */
 export interface HandoffHolder {
   /** Names the shard. It is the same for all its owners. */
@@ -79,8 +73,10 @@ export interface HandoffChannel {
   watch(signal: AbortSignal): void;
   /** Offers a result again, if there is one. */
   repeat(id: string): void;
-  /** Reads what has become of these hand-offs. A root of an earlier release finds nothing. */
-  look(ids: readonly string[]): Promise<HandoffFindings>;
+  /** Reads the results that these hand-offs have now. A root of an earlier release finds none. */
+  results(ids: readonly string[]): Promise<readonly HandoffResult[]>;
+  /** Returns those of the ids that the service does not hold. A root of an earlier release finds none. */
+  missing(ids: readonly string[]): Promise<readonly string[]>;
   /** Queues a task again whose result has the remedy `retry`. */
   retry?(id: string, signal: AbortSignal): Promise<void>;
   /** Takes starts before their turn, which `start` will then skip. Returns null if the root is too old. */

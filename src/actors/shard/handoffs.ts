@@ -21,7 +21,6 @@ import { endsIn, endsQueueOf, type HandoffQueue, handoffQueueOf, startsIn, start
 import type {
   HandoffChannel,
   HandoffEnd,
-  HandoffFindings,
   HandoffHolder,
   HandoffPort,
   HandoffRef,
@@ -72,7 +71,7 @@ export class Handoffs {
     this.#context = context;
     this.#port = port;
     this.#recovery = new HandoffRecovery(context, {
-      missing: async (type, ids) => (await this.#lookInTime(type, ids)).missing,
+      missing: (type, ids) => this.#missing(type, ids),
       started: async (type) => {
         await port.whenCommitted();
         await port.outbox().delivered(startsQueueOf(type), context.signal);
@@ -130,9 +129,9 @@ export class Handoffs {
     void this.#serviceOf(type).retry(id);
   }
 
-  /** Reads what has become of these hand-offs. */
-  look(type: HandoffType, ids: readonly string[]): Promise<HandoffFindings> {
-    return this.#serviceOf(type).look(ids);
+  /** Reads the results that these hand-offs have now. */
+  results(type: HandoffType, ids: readonly string[]): Promise<readonly HandoffResult[]> {
+    return this.#serviceOf(type).results(ids);
   }
 
   describe({ type, id }: ActorHandoff, signal: AbortSignal): Promise<HandoffStatus | null> {
@@ -145,10 +144,10 @@ export class Handoffs {
     if (traces.set(id, meta).size > TRACES_MAX) traces.delete(traces.keys().next().value as string);
   }
 
-  #lookInTime(type: HandoffType, ids: readonly string[]): Promise<HandoffFindings> {
+  #missing(type: HandoffType, ids: readonly string[]): Promise<readonly string[]> {
     const { clock, signal } = this.#context;
     const wait = { clock, signal, what: `an answer of the ${type} service` };
-    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, () => this.look(type, ids));
+    return withDeadline({ timeoutMs: DELIVERY_MS }, wait, () => this.#serviceOf(type).missing(ids));
   }
 
   #serviceOf(type: HandoffType): Service {
@@ -239,8 +238,12 @@ class Service implements HandoffHolder {
     }
   }
 
-  async look(ids: readonly string[]): Promise<HandoffFindings> {
-    return (await this.#channel?.look(ids)) ?? { results: [], missing: [] };
+  async results(ids: readonly string[]): Promise<readonly HandoffResult[]> {
+    return (await this.#channel?.results(ids)) ?? [];
+  }
+
+  async missing(ids: readonly string[]): Promise<readonly string[]> {
+    return (await this.#channel?.missing(ids)) ?? [];
   }
 
   async restart({ id, actor }: HandoffRef): Promise<boolean> {

@@ -61,7 +61,7 @@ export class Timeline {
     if (!this.hasResults) return;
     const open = new Set(record?.handoffs.map(({ id }) => id));
     const listed = this.#results.filter(({ id }) => open.has(id));
-    const isIntact = record !== null && listed.every((result) => canTake(record, result));
+    const isIntact = record !== null && (isUntroubled(record) || listed.every((result) => canTake(record, result)));
     this.#results = isIntact ? listed : NO_RESULTS;
     if (!isIntact) this.#knownThroughMs = -Infinity;
   }
@@ -71,7 +71,7 @@ export class Timeline {
     if (head === null || head.pause !== null) return null;
     const timerMs = mayFire && timerAtMs(head) <= nowMs ? (head.timers[0]?.dueAtMs ?? Infinity) : Infinity;
     const offeredMs = offered !== undefined && canTake(head, offered) ? endOf(offered) : Infinity;
-    const result = this.#results.find((each) => canTake(head, each));
+    const result = this.#firstResult(head);
     const resultMs = Math.min(offeredMs, result === undefined ? Infinity : endOf(result));
     const otherMs = Math.min(timerMs, resultMs);
     const hasMessage = messageAtMs(head) <= nowMs;
@@ -88,6 +88,12 @@ export class Timeline {
     if (gap !== null) return { type: "gap", gap }; // TLN2
     if (isTimer) return TIMER;
     return result !== undefined && resultMs < offeredMs ? { type: "result", result } : null;
+  }
+
+  #firstResult(head: ActorRecord): HandoffResult | undefined {
+    if (!this.hasResults) return undefined;
+    const open = new Set(head.handoffs.map(({ id }) => id));
+    return this.#results.find((result) => open.has(result.id) && canTake(head, result));
   }
 
   /** `rivals` is the number of hand-offs that may have ended earlier. */
@@ -122,6 +128,10 @@ function covers(throughMs: number, atMs: number, nowMs: number): boolean {
 
 function endOf({ endedAtMs = Infinity }: HandoffResult): number {
   return endedAtMs;
+}
+
+function isUntroubled({ pause, retries }: ActorRecord): boolean {
+  return pause === null && retries.length === 0;
 }
 
 function canTake(record: ActorRecord, { id }: HandoffResult): boolean {

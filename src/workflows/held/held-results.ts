@@ -64,6 +64,13 @@ export class HeldResults {
     this.#watches.get(holder)?.passed.delete(id);
   }
 
+  /** Returns the ids of a holder's runs that have ended. */
+  async endedOf(holder: string): Promise<ReadonlySet<string>> {
+    const ids = new Set<string>();
+    for await (const runs of this.#pages([holder])) for (const { id } of runs) ids.add(id);
+    return ids;
+  }
+
   endedHere(run: Run): void {
     const watch = this.#watches.get(run.hold?.holder ?? "");
     if (watch !== undefined) void this.#pass(watch, run.summary.id, run.summary.version, () => Promise.resolve(run));

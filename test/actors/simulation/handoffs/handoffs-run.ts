@@ -276,12 +276,12 @@ export class HandoffsRun {
       this.#races.happens(op, "post", clock.wallNow());
       this.#inbox.post(KIND, id, { type: "posted", op }, Math.floor(clock.wallNow() - SKEW_MS));
     };
-    if (random() < 0.8) clock.setTimeout(post, random() * 3_000);
+    if (random() < 0.8) clock.setTimeout(post, 200 + random() * pick(random, [300, 3_000]));
     const killHosts = (): void => {
       this.journal.note("fault: all hosts are killed");
       if (this.journal.only === null) for (const host of this.#cluster.hosts) this.#cluster.kill(host, 3_000);
     };
-    if (random() < 0.3) clock.setTimeout(killHosts, random() * 200);
+    if (random() < 0.3) clock.setTimeout(killHosts, 100 + random() * 200);
   }
 
   /** Notes when the service first shows the job as ended. */
