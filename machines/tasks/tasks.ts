@@ -271,7 +271,8 @@ type OfTask = RequestOf<
 
 function ofTask(board: Board, request: OfTask): TaskOutcome {
   const { id } = request;
-  if (!board.has(id)) return { refusal: unknownTask(id) };
+  // A request of a later release may have no id.
+  if (typeof id !== "string" || !board.has(id)) return { refusal: unknownTask(id) };
   switch (request.type) {
     case "task.describe":
       return { type: "task.described", task: describeTask(board, id) };

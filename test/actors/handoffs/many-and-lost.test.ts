@@ -102,6 +102,16 @@ it("starts a lost task again if the stored outbox still has its start", async ()
   expect(await resultOf(0)).toBe("A");
 });
 
+it("rejects a request of a later release as too new while it has tasks", async () => {
+  const { cluster, node, create } = await startPress();
+  await create(["a"]);
+  const ask = vi.spyOn(RemoteBoard.prototype, "ask");
+  await cluster.settle(tasks(node).stats());
+  const board = ask.mock.contexts[0] as RemoteBoard;
+  const asked = cluster.settle(board.ask({ type: "handoff.later" } as never));
+  await expect(asked).rejects.toMatchObject({ reason: "ROOT_TOO_OLD" });
+});
+
 it("takes no start or end that follows a lost one", async () => {
   const { cluster, node } = await startPress();
   const [held, { signal }] = [heldTasksOf(node), new AbortController()];
