@@ -161,7 +161,9 @@ export class ServiceClient {
       if (answer.status === "gone") continue;
       const notified = ({ service, content }: Told): void => this.#listeners.get(service)?.(content);
       const port = { node: this.node, calls: this.#calls, window: this.#window, signal, notified };
-      return (this.#lease = new UsedLease(port, { ...answer, sentMs }));
+      this.#lease = new UsedLease(port, { ...answer, sentMs });
+      // An opening that has waited through an outage brings a lease that has expired already.
+      if (this.#lease.state !== "lost") return this.#lease;
     }
   }
 

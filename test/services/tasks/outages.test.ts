@@ -1,7 +1,7 @@
 /** Tasks whose handlers outlive their lease, because the root was away or the worker was. */
 import { expect, test } from "vitest";
 import { memoryLog, type Node } from "../../../src/index.js";
-import { hosting, type RunningTask, tasks, type TasksOptions } from "../../../src/services.js";
+import { hosting, type RunningTask, stores, tasks, type TasksOptions } from "../../../src/services.js";
 import { World } from "../../node/kit.js";
 
 const LEASE_MS = 3_000;
@@ -171,4 +171,12 @@ test("a retry starts beside a hung handler after 5 s, with a warning", async () 
   const [first, second] = [await started(1), await started(2)];
   expect(second.atMs - first.atMs).toBeGreaterThanOrEqual(6_000);
   expect(warnings).toContainEqual(expect.objectContaining({ event: "task.overlapped", task: "x", attempt: 2 }));
+});
+
+test("a write that has waited for its lease for longer than a lease lasts gets another one", async () => {
+  const { world, b, stall } = await setUp();
+  const writing = stores(b).put("key", 1);
+  writing.catch(() => {});
+  await stall(b);
+  await expect(world.settle(writing)).resolves.toBeDefined();
 });
