@@ -94,6 +94,8 @@ export class Claim implements ClaimedTask {
   attempt: number;
   token: number;
   input: unknown;
+  /** It reports a failure that was logged under an earlier lease. */
+  isFailureLogged = false;
   #port: ClaimPort;
   #unuse: () => void;
   /** Made when somebody asks for it: on Node 20 it costs more than all else of a claim. */
@@ -328,7 +330,7 @@ export class Claim implements ClaimedTask {
     const error = { ...toStoredError(thrown), ...delay };
     const closing = { type: "task.fail", token: this.token, error, isFinal: flag("isFinal", isFinal) } as const;
     const { crew, assignment } = this.#port;
-    if (this.isOpen && !this.isAborted) logFailure(crew.board.node, assignment, thrown, error);
+    if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure(crew.board.node, assignment, thrown, error);
     await crew.board.within(within, () => this.#close(closing));
   }
 

@@ -22,13 +22,15 @@ export interface LocalAttempt {
   readonly signal: AbortSignal;
 }
 
-/** Returns what a handler returned, or throws what it threw. */
-export type Replay = () => unknown;
+export interface Outcome {
+  /** Returns what the handler returned, or throws what it threw. */
+  readonly replay: () => unknown;
+  readonly isFailure: boolean;
+}
 
-interface Outcome {
+interface KeptOutcome extends Outcome {
   readonly token: number;
   readonly attempt: number;
-  readonly replay: Replay;
 }
 
 /** Returns how long an attempt of a task or a step waits for an earlier one that ignores its signal and may never end. */
@@ -42,7 +44,7 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
   /** Aborts when the started attempt of this task has ended. */
   readonly #ends = new Map<string, AbortController>();
   /** The outcomes that no root has accepted, oldest first. */
-  readonly #outcomes = new Map<string, Outcome>();
+  readonly #outcomes = new Map<string, KeptOutcome>();
 
   constructor(node: Endpoint) {
     this.#node = node;
@@ -68,17 +70,17 @@ export class LocalAttempts<Attempt extends LocalAttempt> {
     return started !== undefined && started.token >= firstToken ? started : undefined;
   }
 
-  keepOutcome({ id, token, attempt }: Attempt, replay: Replay): void {
-    const [oldest = ""] = this.#outcomes.set(id, { token, attempt, replay }).keys();
+  keepOutcome({ id, token, attempt }: Attempt, outcome: Outcome): void {
+    const [oldest = ""] = this.#outcomes.set(id, { ...outcome, token, attempt }).keys();
     if (this.#outcomes.size > OUTCOMES_MAX) this.#outcomes.delete(oldest);
   }
 
   /** A later attempt gets no outcome: the root may have counted the failure, and only its answer was lost. */
-  takeOutcome({ id, attempt, firstToken = Infinity }: Assignment): Replay | undefined {
+  takeOutcome({ id, attempt, firstToken = Infinity }: Assignment): Outcome | undefined {
     const outcome = this.#outcomes.size === 0 ? undefined : this.#outcomes.get(id);
     if (outcome === undefined) return undefined;
     this.#outcomes.delete(id);
-    return outcome.token >= firstToken && outcome.attempt === attempt ? outcome.replay : undefined;
+    return outcome.token >= firstToken && outcome.attempt === attempt ? outcome : undefined;
   }
 
   /** Returns null if no earlier handler of the task runs. The wait also ends when the attempt's signal aborts. */

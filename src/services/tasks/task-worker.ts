@@ -19,7 +19,7 @@ import type { HostWaitOptions } from "../client/client.js";
 import { logInterruption } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
 import type { Claim, ClaimedTask, FailTaskOptions, RunningTask } from "./claimed-task.js";
-import type { Replay } from "./local-attempts.js";
+import type { Outcome } from "./local-attempts.js";
 import { askForHelp, type BlockerOptions } from "./task-blockers.js";
 import { unlessOver } from "./task-board.js";
 import type { Crew, CrewMember } from "./task-crew.js";
@@ -283,7 +283,9 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     const turn = isReady ? attempts.turnOf(claim, assignment) : null; // TW3
     if (turn !== null) await turn;
     if (!isReady || !claim.start()) return this.#slots?.free(cost);
-    const run = attempts.takeOutcome(assignment) ?? handler;
+    const kept = attempts.takeOutcome(assignment);
+    const run = kept?.replay ?? handler;
+    claim.isFailureLogged = kept?.isFailure === true;
     let how = {};
     let result: unknown;
     try {
@@ -292,7 +294,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
       how = { isFinal: true };
       await claim.complete(result);
     } catch (error) {
-      if (!claim.isOpen) return this.#keepIfLost(claim, error, () => result);
+      if (!claim.isOpen) return this.#keepIfLost(claim, error, { replay: () => result, isFailure: false });
       if (claim.isAborted && codeOf(claim.signal.reason) === "LEASE_LOST")
         logInterruption(this.#crew.board.node, assignment, error);
       // An attempt that ends with its node has not failed.
@@ -305,14 +307,14 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     try {
       await claim.fail(thrown, how);
     } catch (error) {
-      this.#keepIfLost(claim, error, () => Promise.reject(thrown));
+      this.#keepIfLost(claim, error, { replay: () => Promise.reject(thrown), isFailure: true });
       throw error;
     }
   }
 
   /** The root had taken the task back. It may return (TW3). */
-  #keepIfLost(claim: Claim, error: unknown, replay: Replay): void {
-    if (codeOf(error) === "LEASE_LOST" && !claim.isRevoked) this.#crew.attempts.keepOutcome(claim, replay);
+  #keepIfLost(claim: Claim, error: unknown, outcome: Outcome): void {
+    if (codeOf(error) === "LEASE_LOST" && !claim.isRevoked) this.#crew.attempts.keepOutcome(claim, outcome);
   }
 
   async #handle(claim: Claim, handler: TaskHandler, cost: number): Promise<unknown> {
