@@ -246,7 +246,7 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "failure-not-logged",
     bug: "a failed attempt reaches no logger",
     file: "src/services/tasks/claimed-task.ts",
-    find: "if (this.isOpen && !this.isAborted) logFailure",
+    find: "if (this.isOpen && !this.isAborted && !this.isFailureLogged) logFailure",
     replace: "if (false) logFailure",
   },
   {
