@@ -53,15 +53,16 @@ export class FolderLimit {
   whyFull(): string | null {
     const { share, remedy } = this.#usage();
     if (share < WARNING_SHARE) return null;
+    const { name: app, logger } = this.#options;
     const percent = Math.floor(100 * share);
     const advice = `delete actors or tasks, shorten their retention, ${remedy}, or move to PostgreSQL`;
     if (share < 1) {
       const message = `the folder holds ${percent} % of the data that this process can load, and rejects writes at 100 %`;
-      this.#log("warn", { event: "app.folderNearlyFull", percent }, `${message}; ${advice}`);
+      if (this.#mayLog("warn")) logger.warn({ event: "app.folderNearlyFull", app, percent }, `${message}; ${advice}`);
       return null;
     }
     const why = `the folder is full: it holds as much data as this process can load; ${advice}`;
-    this.#log("error", { event: "app.folderFull", percent }, why);
+    if (this.#mayLog("error")) logger.error({ event: "app.folderFull", app, percent }, why);
     return why;
   }
 
@@ -80,10 +81,10 @@ export class FolderLimit {
     return { share: ofMemory, remedy: "give the process more memory" };
   }
 
-  #log(level: "warn" | "error", fields: object, message: string): void {
-    const { name: app, logger, clock } = this.#options;
-    if (clock.now() - this.#loggedAtMs[level] < WARNING_INTERVAL_MS) return;
-    this.#loggedAtMs[level] = clock.now();
-    logger[level]({ ...fields, app }, message);
+  #mayLog(level: "warn" | "error"): boolean {
+    const nowMs = this.#options.clock.now();
+    if (nowMs - this.#loggedAtMs[level] < WARNING_INTERVAL_MS) return false;
+    this.#loggedAtMs[level] = nowMs;
+    return true;
   }
 }
