@@ -1,10 +1,11 @@
 /** The task queue with a backlog in PostgreSQL, and the same tests without one. */
 import { Pool, type PoolClient } from "pg";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { NewRow } from "../../machines/tasks/backlog/contract.js";
 import { type App, type AppOptions, startApp } from "../../src/app.js";
 import { checkTaskLimits } from "../../src/cli/doctor/jobs.js";
 import { createNode, memoryLog, memoryTransport, type Node } from "../../src/index.js";
+import { Database } from "../../src/postgres/database.js";
 import { postgresBacklog } from "../../src/postgres.js";
 import { hosting, type HostingOptions, type RunningTask, type Tasks, tasks } from "../../src/services.js";
 import type { MachineCalls } from "../../src/services/host/backlog/machine-calls.js";
@@ -252,6 +253,21 @@ it("redrives an oversized row only once valueBytesMax allows it", async () => {
   });
   await second.tasks.redrive("large");
   expect(await second.tasks.result("large")).toHaveLength(500);
+});
+
+it("looks up a batch of ids after an import without a plan that the server would compile", async () => {
+  await using backlog = postgresBacklog({ connectionString: storage, schema: "imported" });
+  await backlog.migrate();
+  await admin.query(`alter table imported.task_inbox set (autovacuum_enabled = false);
+    insert into imported.task_inbox (id, task) select int4send(n), repeat('x', 200)::bytea from generate_series(1, 40000) n`);
+  const rows = vi.spyOn(Database.prototype, "rows");
+  onTestFinished(() => rows.mockRestore());
+  const ids = Array.from({ length: 500 }, (_, index) => `id-${index}`);
+  expect(await partsOf(backlog).table.find(ids, [])).toEqual([]);
+  const [statement, values] = rows.mock.lastCall as [string, unknown[]];
+  const explained = await admin.query(`explain (format json) ${statement}`, values);
+  const jitAboveCost = 100_000;
+  expect(explained.rows[0]["QUERY PLAN"][0].Plan["Total Cost"]).toBeLessThan(jitAboveCost);
 });
 
 it("enqueues the backlog's tasks again when the log is lost", async () => {

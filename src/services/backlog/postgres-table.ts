@@ -12,7 +12,7 @@ import type { Database } from "../../postgres/database.js";
 import { GENERATION } from "../../postgres/generation.js";
 import { type InboxAnswer, InboxPoll } from "../../postgres/inbox-poll.js";
 import { decodeRow, encodeRow } from "./row-codec.js";
-import type { BacklogTable, Position, TableChange, TableStatus } from "../host/backlog/table.js";
+import type { BacklogTable, FindScope, Position, TableChange, TableStatus } from "../host/backlog/table.js";
 
 type Selected = readonly [lane: number, number: number, id: string, task: string];
 
@@ -114,18 +114,17 @@ export class PostgresTable implements BacklogTable {
   }
 
   /** Of the inbox's rows with one id or key, it finds the first. `+ 0` keeps the planner from scanning the primary key. */
-  find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
-    const first = (columns: string, table: string, column: string, values: string): string =>
-      `select found.* from unnest(${values}::bytea[]) wanted,
-         lateral (select ${columns} from ${this.#s}.${table} ${column} = wanted order by number + 0 limit 1) found`;
-    const inbox = `task_inbox where ${IS_READABLE} and`;
-    return this.#read(
-      `select ${ROW} from (
-         ${first(COLUMNS, "task_backlog where", "id", "$1")} union ${first(COLUMNS, "task_backlog where", "key", "$2")}
-         union ${first(INBOX_COLUMNS, inbox, "id", "$1")} union ${first(INBOX_COLUMNS, inbox, "key", "$2")}
-       ) found order by number`,
-      [byteas(ids.map(utf8)), byteas(keys.map(utf8))],
+  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
+    const backlog = firstOfEach(`select ${COLUMNS} from ${this.#s}.task_backlog where`);
+    const inbox = firstOfEach(
+      `select ${INBOX_COLUMNS} from ${this.#s}.task_inbox where ${IS_READABLE} and`,
+      "order by number + 0",
     );
+    const select = scope === "all" ? `${backlog} union ${inbox}` : backlog;
+    return this.#read(`select ${ROW} from (${select}) found order by number`, [
+      byteas(ids.map(utf8)),
+      byteas(keys.map(utf8)),
+    ]);
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
@@ -200,6 +199,17 @@ export class PostgresTable implements BacklogTable {
       task: decodeRow(Buffer.from(task, "base64")),
     }));
   }
+}
+
+/**
+ * Selects one row for each id in `$1` and each key in `$2`. The subquery hides their number from the planner, whose
+ * estimates for a table that an import has just filled would make it compile the statement (JIT).
+ */
+function firstOfEach(select: string, order = ""): string {
+  const by = (column: string, values: string): string =>
+    `select found.* from unnest((select ${values}::bytea[])) wanted,
+       lateral (${select} ${column} = wanted ${order} limit 1) found`;
+  return `${by("id", "$1")} union ${by("key", "$2")}`;
 }
 
 function columnsOf(rows: readonly NewRow[]): readonly (Buffer | null)[] {

@@ -246,8 +246,9 @@ export class Feeder {
   async #create(rows: readonly StoredRow[]): Promise<void> {
     const ids = rows.map(({ id }) => id);
     const keys = rows.flatMap(({ task }) => task?.[1]?.idempotencyKey ?? []);
-    const found = this.#machine.peek({ type: "backlog.count" }) === 0 ? [] : await this.#find(ids, keys);
-    await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found.filter(({ lane }) => lane !== INBOX)) });
+    const found =
+      this.#machine.peek({ type: "backlog.count" }) === 0 ? [] : await this.#port.table.find(ids, keys, "backlog");
+    await this.#take("backlog.ingest", rows, { ...NO_ROWS, ...indexed(found) });
   }
 
   /** Has the machine deal with all rows, in as many decisions as that takes. */

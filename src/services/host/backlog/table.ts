@@ -29,6 +29,9 @@ export interface TableStatus {
   readonly wakeMs: number | null;
 }
 
+/** `backlog` leaves out the inbox. */
+export type FindScope = "all" | "backlog";
+
 /** Reads other than `find` may return only the first of the rows, if these are large. */
 export interface BacklogTable {
   /** Records the log that the table belongs to. @throws InvalidOptionError if that is another one */
@@ -39,7 +42,7 @@ export interface BacklogTable {
   moveToInbox(at: Position): Promise<number>;
   status(): Promise<TableStatus>;
   /** Returns the rows of the backlog and of the inbox that have one of these ids or idempotency keys. */
-  find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]>;
+  find(ids: readonly string[], keys: readonly string[], scope?: FindScope): Promise<readonly StoredRow[]>;
   /** Returns the rows in the order of the reads. */
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]>;
   readPage(read: PageRead): Promise<readonly StoredRow[]>;

@@ -32,8 +32,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "inbox-not-deduplicated",
     bug: "a row of the inbox is not compared with the backlog",
     file: FEEDER,
-    find: "=== 0 ? [] : await this.#find(ids, keys);",
-    replace: "=== 0 ? [] : [];",
+    find: 'await this.#port.table.find(ids, keys, "backlog");',
+    replace: "[];",
   },
   {
     name: "create-skips-inbox",

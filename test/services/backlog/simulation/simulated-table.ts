@@ -9,7 +9,13 @@ import {
 import { serialLimitOf } from "../../../../machines/tasks/sequences.js";
 import { sleep } from "../../../../src/async/sleep.js";
 import type { Random } from "../../../../src/index.js";
-import type { BacklogTable, Position, TableChange, TableStatus } from "../../../../src/services/host/backlog/table.js";
+import type {
+  BacklogTable,
+  FindScope,
+  Position,
+  TableChange,
+  TableStatus,
+} from "../../../../src/services/host/backlog/table.js";
 import type { Clock } from "../../../../src/time/clock.js";
 
 export class SimulatedTable implements BacklogTable {
@@ -65,10 +71,10 @@ export class SimulatedTable implements BacklogTable {
     });
   }
 
-  find(ids: readonly string[], keys: readonly string[]): Promise<readonly StoredRow[]> {
+  find(ids: readonly string[], keys: readonly string[], scope: FindScope = "all"): Promise<readonly StoredRow[]> {
     const isWanted = ({ id, task }: StoredRow): boolean =>
       ids.includes(id) || keys.includes(task?.[1]?.idempotencyKey ?? "");
-    return this.#run(() => [...this.rows, ...this.inbox].filter(isWanted));
+    return this.#run(() => [...this.rows, ...(scope === "all" ? this.inbox : [])].filter(isWanted));
   }
 
   readLanes(reads: readonly LaneRead[]): Promise<readonly StoredRow[]> {
