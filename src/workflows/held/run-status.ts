@@ -1,7 +1,9 @@
 /** Sums up a held run for the explanation of its actor. */
 import type { RunStatus } from "../../../machines/workflows/lifecycles.js";
 import { Run } from "../../../machines/workflows/run.js";
+import type { Step } from "../../../machines/workflows/step.js";
 import type { Endpoint } from "../../node/node.js";
+import { attemptId } from "../execution/assignment.js";
 import { explainLoaded } from "../reading.js";
 import type { StateManager } from "../state/state-manager.js";
 import { predecessorOf } from "../orchestration/predecessors.js";
@@ -16,14 +18,19 @@ export interface HeldRunStatus {
 
 const BLOCKED: ReadonlySet<RunStatus> = new Set(["paused", "failed", "cancelled"]);
 
-/** Returns null if there is no such run. */
+/** Returns null if there is no such run. A run that waits for a child run is explained by that child. */
 export async function statusOfRun(node: Endpoint, state: StateManager, id: string): Promise<HeldRunStatus | null> {
   const stored = await state.load(id);
   if (stored === null) return null;
   const run = new Run(stored.summary, stored);
   const { explanation, steps } = await explainLoaded(node, state, run, 1);
   const [first] = steps;
-  const record = run.steps.byId.get(first?.id ?? "")?.record;
+  const step = run.steps.byId.get(first?.id ?? "");
+  const childId = BLOCKED.has(run.status) ? undefined : childIdOf(run, step);
+  const child = childId === undefined ? null : await statusOfRun(node, state, childId);
+  if (child !== null)
+    return { ...child, state: run.status, explanation: `step ${first?.id} waits for its child: ${child.explanation}` };
+  const record = step?.record;
   const predecessor = run.hasPredecessor ? await predecessorOf(state, run.summary) : undefined;
   const isStepBlocked = record?.status === "unrunnable" || record?.isPaused === true;
   // Only the step's own explanation says where its attempt runs, and why its task waits.
@@ -35,4 +42,9 @@ export async function statusOfRun(node: Endpoint, state: StateManager, id: strin
     attempts: record?.failures ?? 0,
     isBlocked: BLOCKED.has(run.status) || isStepBlocked || predecessor?.undo === "failed",
   };
+}
+
+function childIdOf(run: Run, step: Step | undefined): string | undefined {
+  if (step?.isAtWork !== true || step.vertex.kind !== "workflow") return undefined;
+  return attemptId(run.summary, step.child.stepId, step.child.token);
 }

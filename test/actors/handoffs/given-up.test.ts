@@ -286,6 +286,7 @@ describe("the explanation of an actor", () => {
   it.for([
     ["task", "waiting", "no worker in the tree handles charge"],
     ["run", "running", "step pay cannot run: no executor"],
+    ["child", "running", "step pay cannot run: no executor"],
     ["remote", "running", "no worker in the tree handles step:charge"],
   ])("says why the work of the state %s cannot run", async ([type = "", state, why = ""]) => {
     const { summary, invocations } = await (await startShop({ hasWorker: false })).send(type);
