@@ -236,7 +236,13 @@ export type TaskRequest =
   /** A task that ran alone has done so for `aloneMs`: its worker takes others again. */
   | ({ readonly type: "task.share" } & ClaimName)
   /** The process had these leases, and still runs the attempts with these tokens: see `interruptions.ts`. */
-  | { readonly type: "task.resume"; readonly leases: readonly string[]; readonly tokens: readonly number[] }
+  | {
+      readonly type: "task.resume";
+      readonly leases: readonly string[];
+      readonly tokens: readonly number[];
+      /** Only for a root of an earlier release, which throws on an unknown request without an id. */
+      readonly id?: "";
+    }
   /** Has the client told how it ends. */
   | { readonly type: "task.follow"; readonly id: string; readonly taskType?: string }
   | { readonly type: "task.describe"; readonly id: string }

@@ -93,7 +93,7 @@ function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void 
 
 function namedId(request: TaskRequest): string | null {
   if (request.type === "task.pin") return request.task;
-  return "id" in request && typeof request.id === "string" ? request.id : null;
+  return "id" in request && typeof request.id === "string" && request.id !== "" ? request.id : null;
 }
 
 /** Returns null if the request is left to the rest of the machine. The task that it names is then at the root. */

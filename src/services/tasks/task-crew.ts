@@ -143,7 +143,8 @@ export class Crew {
   async #resume(line: BoardLine): Promise<void> {
     const tokens = this.#resumable().map(({ token }) => token);
     try {
-      const kept = await line.propose<"task.resumed">({ type: "task.resume", leases: this.#formerLeases, tokens });
+      const leases = this.#formerLeases;
+      const kept = await line.propose<"task.resumed">({ type: "task.resume", id: "", leases, tokens });
       if (line === this.#watched) this.#formerLeases = [];
       for (const token of kept.tokens) this.#keep(line, token);
     } catch (error) {
