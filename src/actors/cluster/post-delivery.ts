@@ -2,7 +2,7 @@
 import { codeOf, textOf, toError } from "../../mishaps.js";
 import type { NodeCore } from "../../node/core/core.js";
 import { isOutage } from "../../postgres/errors.js";
-import { GroupCommit } from "../../postgres/group-commit.js";
+import { GroupCommit } from "../../async/group-commit.js";
 import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { PostSource, Shard } from "../shard/ports.js";

@@ -3,7 +3,7 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
-import { GroupCommit } from "../../postgres/group-commit.js";
+import { GroupCommit } from "../../async/group-commit.js";
 import type { StateManager } from "../state/state-manager.js";
 
 /** `missing`: the run does not exist, is not held, or has not begun. */

@@ -10,7 +10,7 @@ import { atLeast, delay, knownOptions } from "../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../postgres/database.js";
 import { isLockTimeout } from "../../postgres/errors.js";
 import { GENERATION } from "../../postgres/generation.js";
-import { GroupCommit } from "../../postgres/group-commit.js";
+import { GroupCommit } from "../../async/group-commit.js";
 import { joinTransaction, type TransactionNeeds } from "../../postgres/joined-transaction.js";
 import { queryJson } from "../../postgres/session.js";
 import { transact } from "../../postgres/user-transaction.js";

@@ -6,7 +6,7 @@ import { type RunChange, type RunSummary, snapshotOf } from "../../../machines/w
 import { InvalidOptionError, StateManagerError } from "../../errors.js";
 import { codeOf, propertyOf } from "../../mishaps.js";
 import type { Endpoint } from "../../node/node.js";
-import { GroupCommit } from "../../postgres/group-commit.js";
+import { GroupCommit } from "../../async/group-commit.js";
 import { storeOperation } from "../../services/client/request-checks.js";
 import { type Store, stores } from "../../services/store/store.js";
 import type { Clock } from "../../time/clock.js";

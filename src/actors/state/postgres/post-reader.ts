@@ -1,7 +1,7 @@
 /** Finds and takes the posts of all claims within one generation of the server. One poll serves all kinds and shards. */
 import { sleep } from "../../../async/sleep.js";
 import { isOutage } from "../../../postgres/errors.js";
-import { GroupCommit } from "../../../postgres/group-commit.js";
+import { GroupCommit } from "../../../async/group-commit.js";
 import { type InboxAnswer, InboxPoll } from "../../../postgres/inbox-poll.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";

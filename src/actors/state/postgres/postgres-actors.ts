@@ -2,7 +2,7 @@
 import { withDeadline } from "../../../async/deadline.js";
 import { delay, knownOptions, positiveInteger } from "../../../option-checks.js";
 import { Database, type DatabaseOptions } from "../../../postgres/database.js";
-import { GroupCommit } from "../../../postgres/group-commit.js";
+import { GroupCommit } from "../../../async/group-commit.js";
 import { assertToken } from "../../../protocol/path.js";
 import { randomId } from "../../../time/clock.js";
 import { realClock } from "../../../time/real-clock.js";

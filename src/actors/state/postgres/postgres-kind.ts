@@ -2,7 +2,7 @@
 import { whenAborted } from "../../../async/abort.js";
 import { deadlineOf } from "../../../async/deadline.js";
 import { StateManagerError } from "../../../errors.js";
-import { GroupCommit } from "../../../postgres/group-commit.js";
+import { GroupCommit } from "../../../async/group-commit.js";
 import type { Clock } from "../../../time/clock.js";
 import { assertShard } from "../names.js";
 import type {

@@ -3,7 +3,7 @@
  * locked or missing. Such a shard gets a statement of its own, so its wait holds up no other shard and cannot deadlock.
  */
 import { GENERATION } from "../../../postgres/generation.js";
-import { GroupCommit } from "../../../postgres/group-commit.js";
+import { GroupCommit } from "../../../async/group-commit.js";
 import type { ClaimRow } from "./postgres-shard.js";
 import { LEDGER } from "./schema.js";
 import type { Statements } from "./statements.js";
