@@ -1,5 +1,5 @@
 /** The feeder shares its table between the admission of tasks and the requests of clients. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { NO_CREATOR, NOT_CREATED } from "../../../machines/tasks/backlog/contract.js";
 import type { TaskNotice } from "../../../machines/tasks/requests.js";
 import { seededRandom, SimulatedClock } from "../../../src/testing/index.js";
@@ -22,7 +22,7 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
   const play = async (): Promise<void> => {
     await roots.begin();
     for (let n = 0; n < 20; n++) await roots.send({ type: "task.create", task: { id: `t${n}`, type: "mail" } });
-    const reads = Array.from({ length: 500 }, (_, n) => roots.send({ type: "task.describe", id: `other-${n}` }));
+    const reads = Array.from({ length: 10_000 }, (_, n) => roots.send({ type: "task.describe", id: `other-${n}` }));
     const worker = { worker: "w", types: ["mail"], capabilities: {}, slots: 1, isPulling: false };
     await roots.send({ type: "worker.register", ...worker });
     await Promise.all(reads);
@@ -31,6 +31,25 @@ it("admits due tasks while a crowd of requests waits for the table", async () =>
   void play();
   await clock.runUntil(() => startsBeforeLastAnswer !== undefined, { withinMs: 60_000 });
   expect(startsBeforeLastAnswer).toBe(20);
+});
+
+it("serves a crowd of requests with a few reads of the table", async () => {
+  const clock = new SimulatedClock();
+  const random = seededRandom(1);
+  const table = new SimulatedTable(clock, random);
+  table.isCalm = true;
+  const find = vi.spyOn(table, "find");
+  const roots = new Roots({ clock, random, table, told: () => {}, breaks: (what) => expect.fail(what) });
+  let isAnswered = false;
+  const play = async (): Promise<void> => {
+    await roots.begin();
+    await Promise.all(Array.from({ length: 500 }, (_, n) => roots.send({ type: "task.describe", id: `other-${n}` })));
+    isAnswered = true;
+  };
+  void play();
+  await clock.runUntil(() => isAnswered, { withinMs: 60_000 });
+  expect(find.mock.calls.flatMap(([ids]) => ids)).toHaveLength(500);
+  expect(find.mock.calls.length).toBeLessThan(10);
 });
 
 const limit = { key: "account", max: 1 };

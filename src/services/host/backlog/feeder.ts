@@ -5,7 +5,8 @@
  * BKF1. A row is read and decided on without a flush in between, so it is still in the table or has a receipt. One
  *       serial queue orders the reads and the flushes.
  * BKF2. The inbox is always read from its start, because transactions commit out of the order of their rows.
- * BKF3. Clients' requests enter that queue one at a time, so that a crowd of them cannot keep due tasks in the table.
+ * BKF3. Clients' requests enter that queue one group at a time, and a group shares its reads. So a crowd of requests
+ *       holds up neither due tasks nor the next request.
  */
 import {
   type BacklogFacts,
@@ -17,10 +18,12 @@ import {
   type Taken,
 } from "../../../../machines/tasks/backlog/contract.js";
 import type { TaskRequest } from "../../../../machines/tasks/requests.js";
+import { GroupCommit } from "../../../async/group-commit.js";
 import { SerialQueue } from "../../../async/serial-queue.js";
 import { sleep } from "../../../async/sleep.js";
 import type { Decide } from "../../../log/decisions.js";
 import { codeOf } from "../../../mishaps.js";
+import { type Need, mergedLookup, shareOf } from "./needs.js";
 import { MachineCalls, type MachinePort } from "./machine-calls.js";
 import { TableWriter } from "./table-writer.js";
 import type { BacklogTable } from "./table.js";
@@ -58,6 +61,11 @@ export class Feeder {
   readonly #writer: TableWriter;
   readonly #serial = new SerialQueue();
   readonly #requests = new SerialQueue();
+  readonly #needs = new GroupCommit<Need, void>({
+    lanes: 1,
+    shareOf,
+    write: (needs) => this.#inTurn(() => this.#serve(needs)),
+  });
   readonly #closed = new AbortController();
   /** Ends the wait for the next poll. */
   #idle: AbortController | null = null;
@@ -111,17 +119,26 @@ export class Feeder {
     const lookUp = (): Lookup | null => this.#machine.peek({ type: "backlog.lookup", request, lease });
     const first = lookUp();
     if (first === null) return decide((decision) => decision);
-    const decideWith = (loaded: LoadedRows): Promise<Result> =>
-      decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts));
+    const decideWith = async (loaded: LoadedRows): Promise<Result> =>
+      await decide((decision) => (tables, facts) => decision(tables, { ...facts, loaded } as BacklogFacts));
     const unavailable = (error: unknown): never => this.#unavailable(error);
     if (request.type === "task.list" || request.type === "task.latest")
       return this.#loadList(first, lookUp).then(decideWith, unavailable);
-    // BKF1: the queue is held until the decision is made, but not until it counts.
-    const load = async (): Promise<readonly [Promise<Result>]> => [
-      decideWith(await this.#load(first, lookUp).catch(unavailable)),
-    ];
-    const inTurn = (): Promise<Result> => this.#inTurn(load).then(([deciding]) => deciding);
-    return first.followsInbox ? this.#followInbox().then(inTurn, unavailable) : inTurn();
+    return new Promise((resolve, reject) => {
+      const use = (loaded: LoadedRows): void => resolve(decideWith(loaded));
+      this.#meet({ first, lookUp, use }).catch(unavailable).catch(reject);
+    });
+  }
+
+  async #meet(need: Need): Promise<void> {
+    if (need.first.followsInbox) await this.#followInbox();
+    await this.#needs.add(need);
+  }
+
+  /** The queue is held until the decisions are made, but not until they count (BKF1). */
+  async #serve(needs: readonly Need[]): Promise<readonly void[]> {
+    const loaded = await this.#load(needs);
+    return needs.map((need) => need.use(loaded));
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -140,7 +157,7 @@ export class Feeder {
 
   /** A page with a large offset takes long, and holds up no admission. */
   async #loadList(first: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
-    await this.#inTurn(() => this.#load(first, lookUp));
+    await this.#needs.add({ first, lookUp, use: () => {} });
     const read = lookUp()?.list ?? null;
     return { ...NO_ROWS, list: read === null ? [] : await this.#port.table.readPage(read) };
   }
@@ -150,16 +167,16 @@ export class Feeder {
     throw new BacklogUnavailableError();
   }
 
-  async #load({ needsInbox }: Lookup, lookUp: () => Lookup | null): Promise<LoadedRows> {
+  async #load(needs: readonly Need[]): Promise<LoadedRows> {
     const { table } = this.#port;
     this.#closed.signal.throwIfAborted();
     let batches = INBOX_BATCHES_MAX;
+    const needsInbox = needs.some(({ first }) => first.needsInbox);
     const last = needsInbox ? await table.lastInInbox("any") : null;
     if (last !== null) while (batches > 0 && !reaches(await this.#ingest(), last)) batches -= 1;
     for (;;) {
       await this.#writer.flush();
-      const lookup = lookUp();
-      if (lookup === null) return NO_ROWS;
+      const lookup = mergedLookup(needs);
       const found = await this.#find(lookup.ids, lookup.keys);
       const committed = found.filter(({ lane }) => lane === INBOX);
       if (committed.length > 0) {

@@ -46,8 +46,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "lookup-races",
     bug: "rows are read for a request while the feeder moves them",
     file: FEEDER,
-    find: "this.#inTurn(load)",
-    replace: "new SerialQueue().run(load)",
+    find: "this.#inTurn(() => this.#serve(needs))",
+    replace: "new SerialQueue().run(() => this.#serve(needs))",
   },
   {
     name: "overtakes-backlog",
@@ -60,8 +60,8 @@ const BUGS: readonly (Edit & Pick<Mutation, "name" | "bug">)[] = [
     name: "overtakes-inbox",
     bug: "a task with a limit of 1 is created before the committed rows of the inbox",
     file: FEEDER,
-    find: "return first.followsInbox ?",
-    replace: "return false ?",
+    find: "if (need.first.followsInbox)",
+    replace: "if (false)",
   },
   {
     name: "overtakes-other-lane",
