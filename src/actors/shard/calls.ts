@@ -9,6 +9,7 @@ import { deletionKey } from "./deletion-key.js";
 import type { ActorRecord } from "./record.js";
 import type { Stepper } from "./stepper.js";
 import type { Call, Cause, Change } from "./steps.js";
+import { describePause } from "./supervision.js";
 import { actorAnswerOf, type Content, explanationOf, viewOf } from "./views.js";
 
 /** The actor that a call is for. */
@@ -78,8 +79,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
   const event = call.argument as Validated;
   if (typeof event === "string") return rejection("ACTOR_INVALID_EVENT", event);
   if (head.isDone) return rejection("ACTOR_DONE", "it has reached a final state, and takes no more events");
-  if (head.pause !== null)
-    return rejection("ACTOR_PAUSED", `it is paused: ${head.pause.reason}; fix the cause, then call resume`);
+  if (head.pause !== null) return rejection("ACTOR_PAUSED", `it is paused: ${describePause(head)}`);
   const cause: Cause = { source: "caller", event, meta: call.meta };
   return checked(`the event ${event.type}`, stepper.attempt({ type: "event", event }, cause));
 }

@@ -1,5 +1,5 @@
 /** What follows a failed timer, message or invocation: a retry with backoff, and after the last attempt a pause. */
-import { retryOf } from "../../../machines/actors/progress.js";
+import { handoffOf, retryOf } from "../../../machines/actors/progress.js";
 import type { StoredError } from "../../../machines/state/stored-error.js";
 import { retryDelayMs } from "../../../machines/workflows/retry.js";
 import { toError } from "../../mishaps.js";
@@ -82,8 +82,16 @@ export function reportFailure(context: ShardContext, id: string, failing: Failin
   context.observer.count?.("retry");
 }
 
-export function reportPause({ kind, logger, observer }: ShardContext, { id, pause }: ActorRecord): void {
-  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${pause?.reason}; fix the cause, then call resume`;
+/** Returns why an actor is paused, and the remedy. */
+export function describePause(record: ActorRecord): string {
+  const handoff = handoffOf(record, record.pause?.serial ?? 0);
+  const retry = handoff === undefined ? "" : `retry the ${handoff.type} ${handoff.id} if it has failed, `;
+  return `${record.pause?.reason}; fix the cause, ${retry}then call resume`;
+}
+
+export function reportPause({ kind, logger, observer }: ShardContext, record: ActorRecord): void {
+  const { id, pause } = record;
+  const text = `actor ${kind.name} ${JSON.stringify(shortened(id, 80))} is paused: ${describePause(record)}`;
   logger.error({ event: "actor.paused", kind: kind.name, id, cause: pause?.cause }, text);
   observer.count?.("pause");
   observer.incident?.(text);

@@ -78,7 +78,8 @@ describe.for(SERVICES)("an actor that waits for a %s", (src) => {
         src === "task" ? shop.queue.cancel(id) : shop.flows.cancel(id, { mode: "immediate" }),
       );
       await shop.world.run(10_000);
-      expect(await statusOf(shop)).toBe("paused");
+      const sent = shop.cluster.settle(shop.orders.send("o", { type: "task" }));
+      await expect(sent).rejects.toThrow(`${id} if it has failed, then call resume`);
       await shop.cluster.settle(shop.orders.resume("o"));
       await shop.world.run(3_000);
     }
