@@ -57,17 +57,6 @@ export function withoutSecrets(text: string): string {
   return `${/^[\w+.-]{1,20}:\/\//.exec(text)?.[0] ?? ""}…`;
 }
 
-/** Returns the schema that Prisma's `schema`, JDBC's `currentSchema` or a `search_path` selects; null for none. */
-export function schemaInUrl(connectionString: string): string | null {
-  const [, query = ""] = /^(?:.*@)?[^?]*\?(.*)$/s.exec(connectionString) ?? [];
-  const parameters = new URLSearchParams(query);
-  const inOptions = /search_path=(\S+)/.exec(parameters.get("options") ?? "")?.[1];
-  const list =
-    parameters.get("schema") ?? parameters.get("currentSchema") ?? parameters.get("search_path") ?? inOptions;
-  const names = (list ?? "").split(",").map(unwrapSetting);
-  return names.find((name) => name !== "" && name !== "$user") ?? null;
-}
-
 function folderOf(option: string, text: string, typed: string): string {
   const literal = typed.startsWith("file:") ? pathIn(option, typed) : undefined;
   return folderPathOf(option, pathIn(option, text.replace(/^file:\/\/localhost\//i, "file:///")), literal);

@@ -1,10 +1,10 @@
 /** How a command finds an application of `startApp` in PostgreSQL: the flags `--storage` and `--schema`. */
 import { describeOtherEnvironment } from "../app/app-schema.js";
-import { type NamedStorage, parseStorage, schemaInUrl } from "../app/storage-text.js";
+import { type NamedStorage, parseStorage } from "../app/storage-text.js";
 import { InvalidOptionError, StateManagerError, WaitTimeoutError } from "../errors.js";
 import { folderPathOf } from "../log/folder-path.js";
 import { Connections } from "../postgres/connections.js";
-import { quotedSchema } from "../postgres/schema-name.js";
+import { quotedSchema, schemaInUrl } from "../postgres/schema-name.js";
 import { queryJson, type SqlSession } from "../postgres/session.js";
 import type { Transport } from "../transport/transport.js";
 import { CONNECTION_OPTIONS, type ConnectionFlags } from "./connection.js";

@@ -18,7 +18,7 @@ import { heartbeatPoolOf } from "./kept-connection.js";
 import { type DatabaseIdentity, IDENTITY } from "./identity.js";
 import { LongRead, type LongReadLimits } from "./long-read.js";
 import { type Ledger, migrate, missingMigrations } from "./migrations.js";
-import { quotedSchema } from "./schema-name.js";
+import { quotedSchema, warnOfSchemaInUrl } from "./schema-name.js";
 import { queryJson, type SqlPool, type SqlSession } from "./session.js";
 
 export interface DatabaseOptions {
@@ -65,6 +65,7 @@ export class Database {
   constructor(options: DatabaseOptions, ledger: Ledger, writeTimeoutMs: number, silenceMinMs = SILENCE_MIN_MS) {
     const { schema = "fractal_tree", autoMigrate = true } = options;
     checkAddress(options);
+    if (options.schema === undefined) warnOfSchemaInUrl(options.connectionString ?? "");
     this.schema = quotedSchema(schema);
     this.silenceMs = Math.min(Math.max(silenceMinMs, writeTimeoutMs + 1_000), DELAY_MAX_MS);
     this.#options = { ...options, autoMigrate: flag("autoMigrate", autoMigrate) };

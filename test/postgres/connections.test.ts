@@ -24,6 +24,16 @@ beforeAll(async () => {
   };
 });
 
+it("a part warns of a schema in its URL, unless it has the option schema", async () => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  const url = `${connectionString}&schema=staging`;
+  await postgresActors({ connectionString: url, schema: "staging" }).close();
+  expect(emitWarning).not.toHaveBeenCalled();
+  await postgresActors({ connectionString: url }).close();
+  expect(String(emitWarning.mock.calls[0]?.[0])).toContain('the URL selects the schema "staging"');
+});
+
 describe("a user's pool without an error listener", () => {
   it("survives the end of an idle connection", async () => {
     const pool = new Pool({ connectionString, application_name: "idle" });
