@@ -108,8 +108,9 @@ test("schedule remove deletes a schedule, and rejects an unknown one", async () 
 
 test("doctor names a setting on which running replicas disagree", async () => {
   const keeping = (endedMax: number) => start({ schema: "unequal", parts: { services: { tasks: { endedMax } } } });
-  await using _older = await keeping(100);
-  await using _newer = await keeping(200);
+  await using older = await keeping(100);
+  await using newer = await keeping(200);
+  expect([older.isRoot, newer.isRoot]).toEqual([true, false]);
   expect(await cli("doctor", { FRACTAL_TREE_STORAGE: urlOf(), FRACTAL_TREE_SCHEMA: "unequal" })).toMatch(
     /warn +settings +running replicas disagree on parts\.services\.tasks\.endedMax.*200\s+applies/s,
   );

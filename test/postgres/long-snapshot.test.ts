@@ -28,8 +28,8 @@ async function inboxNamed(table: string) {
   const inbox = new InboxPoll(table, "number");
   const poll = async (times: number): Promise<number | null> => {
     const question = inbox.ask<number>(`(select min(number) from ${table})`);
-    const { rows } = await reader.query<{ answer: InboxAnswer<number> }>(`select ${question.expression} as answer`);
-    const found = question.read(rows[0]!.answer);
+    const { rows } = await reader.query(`select ${question.expression} as answer`);
+    const found = question.read(rows[0].answer as InboxAnswer<number>);
     return times === 1 ? found : await poll(times - 1);
   };
   return { reader, writer, poll };
