@@ -156,7 +156,9 @@ export class BoardLine {
   #failed(count: number, error: unknown): void {
     const isLost = this.lease.state === "lost";
     if (!isLost && count > 1) return this.#sendSoon(Math.floor(count / 2));
-    for (const pending of this.#take(isLost ? this.#pending.length : 1)) pending.reject(error);
+    // The size of a batch is no fault of its requests, which their callers repeat under the next lease.
+    const reason: unknown = isLost && codeOf(error) !== "LEASE_LOST" ? this.lease.signal.reason : error;
+    for (const pending of this.#take(isLost ? this.#pending.length : 1)) pending.reject(reason);
   }
 
   #take(count: number): readonly Pending[] {
