@@ -51,10 +51,10 @@ it("lets a worker that has lost its lease go on without an error under a root of
   const queue = tasks(worker);
   const charge = vi.fn();
   await cluster.settle(queue.work({ charge }));
-  await cluster.settle(queue.create(task("mail", operation<void, void>())));
+  await cluster.settle(queue.create({ type: "mail" }));
   cluster.world.host("worker").pause(60_000);
   await cluster.world.run(70_000);
-  await cluster.settle(queue.create(task("charge", operation<void, void>())));
+  await cluster.settle(queue.create({ type: "charge" }));
   await cluster.world.run(1_000);
   expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([]);
   expect(charge).toHaveBeenCalledOnce();
