@@ -101,9 +101,11 @@ function verdictOn(around: Surroundings, row: StoredActor): Verdict {
   const activation = activate(around, record);
   if (activation.actor === null) return { problem: activation.reason, warnings: [] };
   try {
+    // Read before the trial steps of `upgradeFindings`, which change the actor.
+    const current = activation.migrated ?? steppedBy(around, activation.actor.save());
     const findings = upgradeFindings(kind.machine, activation.actor, decodeSnapshot(record.snapshot).root);
     if (oversleeps(row, record, activation.migrated)) findings.push({ severity: "warning", reason: OVERSLEEPS });
-    if (isFilteredOtherwise(row, activation.migrated ?? steppedBy(around, activation.actor.save())))
+    if (isFilteredOtherwise(row, current))
       findings.push({ severity: "warning", reason: activation.migrated === null ? STALE_UNVERSIONED : STALE });
     return verdictFrom(findings, row.version !== kind.version || kind.version === "");
   } catch (thrown) {

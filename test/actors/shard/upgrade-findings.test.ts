@@ -248,7 +248,10 @@ describe("the check", () => {
     const next = order("2", open({ always: "closed" }, { context: { items: [] } }), {
       migrate: (snapshot) => ({ ...snapshot, value: "closed", context: { items: [] } }),
     });
-    expect(await check(await stored(order("1", open({}))), next)).toMatchObject({ ok: true, warnings: [] });
+    expect(await check(await stored(order("1", open({}))), next)).toMatchObject({
+      ok: true,
+      warnings: [{ reason: expect.stringContaining("call migrateAll after the deploy") }],
+    });
   });
 
   it("lists at most maxProblems warnings", async () => {
