@@ -1,5 +1,5 @@
 /** Why a task does not go on, in one sentence with what would change that (TK6). */
-import { findEarlierRows } from "./backlog/stored-order.js";
+import { findEarlierOverflow, findEarlierRows } from "./backlog/stored-order.js";
 import { backoffOf } from "./backoff.js";
 import type { Board } from "./board.js";
 import { ableKinds, isAvoided } from "./crew.js";
@@ -104,9 +104,8 @@ function explainOrder(board: Board, id: string): string {
   const row = board.row(id);
   const [sequence, position] = [sequenceOf(row[1]), positionOf(row, board.stand(id))];
   if (sequence === null || position === undefined) return "";
-  const stall = findEarlierRows(board, sequence, position, board.nowMs);
-  if (stall === null) return "";
-  return stall.isOverflow
+  if (findEarlierRows(board, sequence, position, board.nowMs) === null) return "";
+  return findEarlierOverflow(board, sequence, position) !== undefined
     ? "; an earlier task with its key is in the backlog, in the line of a type that has more keys than keysMax"
     : "; earlier tasks with its key may be in the backlog, and go first";
 }

@@ -198,6 +198,17 @@ it("runs further keys while limited keys have all of keysMax, and reports one th
   expect(await later.result).toBe("later");
 });
 
+it("names keysMax for a task whose key has earlier tasks both in an overflow and in another type's line", async () => {
+  await using app = await start();
+  const limit = { key: "account", max: 1 };
+  await createMany(app, { type: "print", limit }, 6);
+  for (const key of ["k0", "k1", "k2", "k3"])
+    await createMany(app, { type: "mail", rateLimit: { key, max: 1, perMs: 3_600_000 } }, 6);
+  await createMany(app, { type: "mail", limit }, 6);
+  const later = await app.tasks.create({ type: "print", input: "later", limit });
+  await eventually(async () => expect((await app.tasks.explain(later.id)).explanation).toContain("keysMax"));
+});
+
 it("rejects a transaction that it cannot join, and leaves it usable", async () => {
   await using app = await start({ schema: "joined" });
   await using plain = await startApp({ name: "shop", storage: "memory" });

@@ -36,15 +36,21 @@ const STALL_MAX_MS = 30_000;
 /** Returns null unless a row of the sequence may be due and before this position. */
 export function findEarlierRows(board: Board, sequence: string, position: Position, dueByMs: number): Stall | null {
   if (board.window === null || board.size(LANES) === 0) return null;
-  const isEarlier = (number: string): boolean => {
-    const lane = board.get(LANES, number) as LaneOrder | undefined;
-    return lane?.position !== undefined && isBefore(lane.position, position) && !board.isPaused(lane.type);
-  };
   for (const [number] of board.entries(lanesTable(sequence)))
-    if (isEarlier(number)) return { lane: Number(number), position, isOverflow: false };
-  const overflow = Object.keys(overflowCounts(board, sequence)).find(isEarlier);
+    if (startsBefore(board, number, position)) return { lane: Number(number), position, isOverflow: false };
+  const overflow = findEarlierOverflow(board, sequence, position);
   if (overflow !== undefined) return { lane: Number(overflow), position, isOverflow: true };
   return hasEarlierDelayed(board, position, dueByMs) ? { lane: DELAYED, position, isOverflow: false } : null;
+}
+
+/** Returns the number of an overflow that may have a row of the sequence before this position. */
+export function findEarlierOverflow(board: Board, sequence: string, position: Position): string | undefined {
+  return Object.keys(overflowCounts(board, sequence)).find((number) => startsBefore(board, number, position));
+}
+
+function startsBefore(board: Board, laneNumber: string, position: Position): boolean {
+  const lane = board.get(LANES, laneNumber) as LaneOrder | undefined;
+  return lane?.position !== undefined && isBefore(lane.position, position) && !board.isPaused(lane.type);
 }
 
 export function hasEarlierDelayed(board: Board, position: Position, dueByMs: number): boolean {

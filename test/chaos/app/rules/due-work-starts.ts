@@ -35,12 +35,19 @@ function* checkIdleSlots(history: History): Iterable<Finding> {
     const idle = history.calm.longStretchIn(waited, [...busy, ...limited, ...pausesOf(history, task)]);
     const explained = explanations.get(work);
     if (idle === undefined) yield held(situation);
-    else if (NAMES_A_BOUND.test(explained?.explanation ?? "")) yield undecided(situation);
+    else if (mayWaitForBound(history, waited, explained?.explanation)) yield undecided(situation);
     else {
       const what = `${work} was due for ${Math.round(lengthOf(idle))} calm ms beside an idle slot`;
       yield broken(situation, what, [creating, accepted, explained, executions[0]?.start]);
     }
   }
+}
+
+/** A task is explained once. If that did not happen, or a pause hid the cause, only the log can name the bound. */
+function mayWaitForBound(history: History, waited: Span, explanation: string | undefined): boolean {
+  if (explanation !== undefined && !explanation.includes("until the type is resumed"))
+    return NAMES_A_BOUND.test(explanation);
+  return history.of("logged").some(({ event, atMs }) => event === "tasks.heldUp" && overlaps(waited, [atMs, atMs + 1]));
 }
 
 function waitOf({ endMs }: History, { storedIn, dueMs = 0, executions }: Task): Span {
