@@ -66,10 +66,6 @@ export class KindHandle implements ActorsOf {
     this.#queueMax = queueMax;
   }
 
-  static clientOf(handle: KindHandle): KindClient {
-    return handle.#client;
-  }
-
   async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
     checkCall(id, options, WRITE);
     return await this.#write("create", id, this.#encode(id, input, "input"), options);

@@ -12,6 +12,7 @@ import { known, list, positiveInteger, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
 import type { DryRunReport } from "../kind/views.js";
+import { checkId } from "../shard/checks.js";
 import { dryRun, versionWarnings } from "../shard/dry-run.js";
 import { checkState } from "../state/check-state.js";
 import { ActorCalls } from "./actor-calls.js";
@@ -20,6 +21,8 @@ import type { ActorCheck, ActorCheckOptions, Actors, ActorsOf, ActorsOfOptions, 
 import { askDirectory, isTransient, runtimeOf } from "./directory-client.js";
 import { type ActorHost, type ActorHostOptions, checkKind, checkKinds, Hosts } from "./host.js";
 import { Router } from "./router.js";
+import { subscribe } from "./stream-reader.js";
+import { type ActorsInternals, INTERNALS } from "./subscription.js";
 import { Watches } from "./watches.js";
 
 const byEndpoint = new WeakMap<Endpoint, Actors>();
@@ -64,6 +67,16 @@ class ActorsOfNode implements Actors {
     else node.on("node.ended", end);
     // With one listener that stays, none is added to the signal and removed again for each call.
     onAbort(ended.signal, () => {});
+  }
+
+  get [INTERNALS](): ActorsInternals {
+    return {
+      core: this.#runtime.core,
+      subscribe: (kind, id, listener, replay) => {
+        checkId(id);
+        return subscribe({ ...this.#clientOf(kind), id }, listener, { needsViews: true, replay });
+      },
+    };
   }
 
   async host(kinds: readonly ActorKind[], options: ActorHostOptions = {}): Promise<ActorHost> {

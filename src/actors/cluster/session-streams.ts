@@ -6,6 +6,7 @@
  */
 import { encodeKept } from "../../protocol/payload.js";
 import type { Shard } from "../shard/ports.js";
+import { type StepKey, stepKeyOf, type StepMark } from "../shard/step-mark.js";
 import type { StreamEntry } from "../shard/stream-buffer.js";
 import type { StreamCursor, StreamStart } from "../shard/stream-cursor.js";
 import type { StreamItem } from "../shard/streams.js";
@@ -21,7 +22,9 @@ export interface SessionPort {
 }
 
 interface Reader {
+  readonly id: string;
   readonly cursor: StreamCursor;
+  readonly wantsReplay: boolean;
   hasView: boolean;
 }
 
@@ -46,7 +49,7 @@ export class SessionStreams {
       this.#due.add(watcher);
       this.#port.wake();
     });
-    const reader: Reader = { cursor, hasView: false };
+    const reader: Reader = { id, cursor, wantsReplay: start.replayAfter !== undefined, hasView: false };
     this.#readers.set(watcher, reader);
     this.#port.push(watcher, encodeKept({ known: cursor.knownRuns() } satisfies StreamItem, "runs"));
   }
@@ -58,15 +61,25 @@ export class SessionStreams {
   }
 
   /** Call it before a view is pushed (AC1). A run that this revision has started follows the view. */
-  beforeView(watcher: number, revision: number): void {
+  beforeView(watcher: number, view: StepKey | null): void {
     const reader = this.#readers.get(watcher);
     if (reader === undefined) return;
     const { cursor, hasView } = reader;
+    const revision = view?.revision ?? Infinity;
+    const isReplay = reader.wantsReplay && !hasView;
     const isEarlier = ({ run }: StreamEntry): boolean => (hasView ? run.revision < revision : run.end !== null);
-    const last = cursor.lastUnread((entry) => isEarlier(entry) && entry.sequence !== entry.run.end?.sequence);
+    const mustPrecede = (entry: StreamEntry): boolean => isReplay || entry.sequence !== entry.run.end?.sequence;
+    const last = cursor.lastUnread((entry) => isEarlier(entry) && mustPrecede(entry));
     const isDue = (entry: StreamEntry): boolean => entry.sequence <= last || isEarlier(entry);
+    let lost: StepMark | null = null;
     for (let entry = cursor.take(isDue); entry !== undefined; entry = cursor.take(isDue)) {
       if (this.#port.bytes() < BACKLOG_BYTES_MAX) this.#port.push(watcher, entry.data);
+      else lost = entry.run.end?.step ?? lost;
+    }
+    if (isReplay) {
+      const replayed = { ...this.#shard.streamCoverage(reader.id), ...(lost && { lost }) };
+      const item: StreamItem = { replayed, step: view && stepKeyOf(view) };
+      this.#port.push(watcher, encodeKept(item, "replay"));
     }
     reader.hasView = true;
     this.#due.add(watcher);

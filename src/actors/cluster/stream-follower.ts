@@ -1,9 +1,11 @@
 /** One reader's progress through the stream of an actor, with which it continues in a new session or on a new host. */
+import type { AnyEventObject } from "xstate";
 import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
 import { isUint } from "../../protocol/fields.js";
 import type { StreamChunk, StreamOptions, StreamPosition } from "../kind/chunks.js";
-import type { StreamItem } from "../shard/streams.js";
+import { REPLAY_MS, type StepKey, type StepMark } from "../shard/step-mark.js";
+import type { Coverage, StreamItem } from "../shard/streams.js";
 import type { StreamRequest } from "./messages.js";
 import type { Router } from "./router.js";
 
@@ -11,9 +13,18 @@ export interface ChunkListener {
   /** No chunk comes twice, and the offsets of a run rise. `bytes` is the size of the encoded chunk. */
   chunk(chunk: StreamChunk, bytes: number): void;
   /** A run emits no more. `count` is its number of chunks, or null if the actor's owner does not know the run. */
-  runEnded?(run: string, count: number | null): void;
+  runEnded?(run: string, count: number | null, step?: StepMark): void;
   /** The actor's owner runs a release without streams. Views still come, and chunks once a newer host has the actor. */
   unsupported?(error: Error): void;
+}
+
+/** Gets what an actor's owner has kept, at the start of each session. An owner of an older release calls none of this. */
+export interface ReplayListener {
+  /** Returns the step after which the replay begins; null for all that is kept. */
+  replayAfter(): StepKey | null;
+  emitted(events: readonly AnyEventObject[], step: StepMark): void;
+  /** The replay has ended. `step` is that of the current view, or null if the actor is missing. */
+  replayed(coverage: Coverage, step: StepKey | null): void;
 }
 
 /** The positions travel in one message. */
@@ -26,6 +37,7 @@ export class StreamFollower {
   readonly #router: Router;
   readonly #listener: ChunkListener;
   readonly #needsViews: boolean;
+  #replay: ReplayListener | undefined;
   /** The next offset of each run that has not ended. */
   readonly #next: Map<string, number>;
   /** Monotonic time of the start, or of the last item. */
@@ -42,21 +54,26 @@ export class StreamFollower {
     this.#receivedAtMs = router.clock.now();
   }
 
-  /** Asks for a run from its start. Call it before the first request. */
-  include(run: string): void {
-    this.#next.set(run, 0);
+  /** Call it before the first request. */
+  askForReplay(listener: ReplayListener): void {
+    this.#replay = listener;
+    // An owner of an older release then sends the ended runs that it has.
+    this.#receivedAtMs -= REPLAY_MS;
   }
 
   request(): StreamRequest {
     const missedMs = Math.max(0, this.#router.clock.now() - this.#receivedAtMs);
-    return { next: [...this.#next], missedMs, revision: this.startRevision, needsViews: this.#needsViews };
+    const request = { next: [...this.#next], missedMs, revision: this.startRevision, needsViews: this.#needsViews };
+    return this.#replay === undefined ? request : { ...request, replayAfter: this.#replay.replayAfter() };
   }
 
   receive(session: string, item: StreamItem, bytes: number): void {
     this.#session = session;
     this.startRevision = undefined;
     this.#receivedAtMs = this.#router.clock.now();
-    if ("ended" in item) return this.#end(item.ended, item.count);
+    if ("ended" in item) return this.#end(item.ended, item.count, item.step);
+    if ("emitted" in item) return this.#replay?.emitted(item.emitted, item.step);
+    if ("replayed" in item) return this.#replay?.replayed(item.replayed, item.step);
     if ("known" in item) {
       for (const run of this.#next.keys()) if (!item.known.includes(run)) this.#end(run, null);
       return;
@@ -75,9 +92,9 @@ export class StreamFollower {
     this.#listener.unsupported?.(new WrongStateError(`${text}; update the kind's hosts first`));
   }
 
-  #end(run: string, count: number | null): void {
+  #end(run: string, count: number | null, step?: StepMark): void {
     this.#next.delete(run);
-    this.#listener.runEnded?.(run, count);
+    this.#listener.runEnded?.(run, count, step);
   }
 }
 

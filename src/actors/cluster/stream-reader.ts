@@ -4,12 +4,15 @@ import type { StreamChunk, StreamOptions } from "../kind/chunks.js";
 import type { ActorChange, ActorView } from "../kind/views.js";
 import { FailableIterator } from "./failable-iterator.js";
 import { type Followed, notFound } from "./following.js";
-import { type ChunkListener, StreamFollower } from "./stream-follower.js";
+import { type ChunkListener, type ReplayListener, StreamFollower } from "./stream-follower.js";
 import { beginWait } from "./waits.js";
 
 /** Its methods must not throw. None is called after the subscription has ended. */
 export interface ActorListener extends ChunkListener {
-  /** The current state, and then each revision. Null (no such actor, or deleted) and the status `done` end the subscription. */
+  /**
+   * The current state, and then each revision; null if the actor is missing or deleted. Without `replay`, null and the
+   * status `done` end the subscription.
+   */
   changed(change: ActorChange | null, bytes?: number): void;
   /** Ends the subscription. */
   failed(error: unknown): void;
@@ -18,9 +21,9 @@ export interface ActorListener extends ChunkListener {
 /** How far the consumer of `stream` may fall behind before its oldest chunks are dropped. */
 const READER_LIMITS = { countMax: 16_000, bytesMax: 16_777_216 };
 
-export interface SubscribeOptions extends StreamOptions {
-  /** Runs that are read from offset 0 even if they have just ended. */
-  readonly runs?: readonly string[];
+interface SubscribeOptions extends StreamOptions {
+  /** Gets what was emitted before the subscription. The subscription then follows the id, whichever actor has it. */
+  readonly replay?: ReplayListener | undefined;
   /** If false, a change has only its status, revision and times. */
   readonly needsViews: boolean;
   /**
@@ -34,8 +37,9 @@ export interface SubscribeOptions extends StreamOptions {
 export function subscribe(
   { router, watches, id }: Followed,
   listener: ActorListener,
-  { after, signal, needsViews, read, runs = [] }: SubscribeOptions,
+  { after, signal, needsViews, read, replay }: SubscribeOptions,
 ): () => void {
+  const followsId = replay !== undefined;
   let isOpen = true;
   let remove: (() => void) | undefined;
   const stop = (): void => {
@@ -45,7 +49,7 @@ export function subscribe(
   };
   const changed = (change: ActorChange | null, bytes?: number): void => {
     if (!isOpen) return;
-    if (change === null || change.status === "done") stop();
+    if (!followsId && (change === null || change.status === "done")) stop();
     listener.changed(change, bytes);
   };
   const failed = (error: unknown): void => {
@@ -55,11 +59,11 @@ export function subscribe(
   };
   const whileOpen: ChunkListener = {
     chunk: (chunk, bytes) => listener.chunk(chunk, bytes),
-    runEnded: (run, count) => isOpen && listener.runEnded?.(run, count),
+    runEnded: (...end) => isOpen && listener.runEnded?.(...end),
     unsupported: (error) => isOpen && listener.unsupported?.(error),
   };
   const stream = new StreamFollower(router, whileOpen, after, needsViews);
-  for (const run of runs) stream.include(run);
+  if (followsId) stream.askForReplay(replay);
   const deadline = beginWait(router, signal === undefined ? {} : { signal }, {
     id,
     defaultMs: null,
@@ -67,7 +71,7 @@ export function subscribe(
   });
   const start = (revision?: number): void => {
     stream.startRevision = revision;
-    if (isOpen && !deadline.isOver) remove = watches.add({ id, changed, failed, stream });
+    if (isOpen && !deadline.isOver) remove = watches.add({ id, changed, failed, stream, followsId });
   };
   if (read === undefined) start();
   // The poll meets the same failure, if it lasts.

@@ -1,25 +1,27 @@
-/** One ordered subscription to an actor's views and chunks, for the layers above. It is not public. */
-import { InvalidOptionError } from "../../errors.js";
-import { checkId } from "../shard/checks.js";
-import { KindHandle } from "./actors-of.js";
-import type { ActorsOf } from "./api.js";
-import { type ActorListener, subscribe, type SubscribeOptions } from "./stream-reader.js";
-
-export type { ActorListener };
-
 /**
- * Calls the listener with the current view, the chunks of the running invocations, and then everything that follows.
- * The rest of a run that has just ended comes before the first view. Returns a function that ends the subscription.
- *
- * @throws InvalidOptionError
+ * What the gateway needs from a node's actors beyond their public API. A framework may bundle the gateway apart from the
+ * application, so it is reached through a registered symbol, which all copies of this package share.
  */
-export function subscribeToActor(
-  handle: Pick<ActorsOf, "kind">,
-  id: string,
-  listener: ActorListener,
-  options: Pick<SubscribeOptions, "after" | "runs"> = {},
-): () => void {
-  if (!(handle instanceof KindHandle)) throw new InvalidOptionError("actors", handle, "the result of actors(node).of");
-  checkId(id);
-  return subscribe({ ...KindHandle.clientOf(handle), id }, listener, { ...options, needsViews: true });
+import type { NodeCore } from "../../node/core/core.js";
+import type { Actors } from "./api.js";
+import type { ReplayListener } from "./stream-follower.js";
+import type { ActorListener } from "./stream-reader.js";
+
+export type { ActorListener, ReplayListener };
+
+export const INTERNALS: unique symbol = Symbol.for("fractal-tree.actors.internals");
+
+export interface ActorsInternals {
+  readonly core: NodeCore;
+  /**
+   * Calls the listener with the current view, the chunks of the running invocations, and then everything that follows.
+   * The rest of a run that has just ended comes before the first view. Returns a function that ends the subscription.
+   *
+   * @throws InvalidOptionError
+   */
+  subscribe(kind: string, id: string, listener: ActorListener, replay?: ReplayListener): () => void;
+}
+
+export function internalsOf(actors: Actors): ActorsInternals {
+  return (actors as Actors & { readonly [INTERNALS]: ActorsInternals })[INTERNALS];
 }

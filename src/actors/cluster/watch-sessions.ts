@@ -164,7 +164,7 @@ class Session {
 
   #pushChange(watcher: number, change: ActorChange | null): void {
     const isBrief = change !== null && this.#watchers.get(watcher)?.needsViews === false;
-    this.#streams.beforeView(watcher, change?.revision ?? Infinity);
+    this.#streams.beforeView(watcher, change);
     this.#push(watcher, isBrief ? encodeBrief(change) : encodeChange(change));
   }
 

@@ -26,6 +26,8 @@ export interface Watcher {
   readonly id: string;
   /** Present if the watcher also reads the actor's stream. */
   readonly stream?: StreamFollower;
+  /** Also gets the next actor with this id, and a revision again if its status has changed. */
+  readonly followsId?: boolean;
   /** Gets null if the actor does not exist, or has been deleted. `bytes` is the size of the encoded change. */
   changed(change: ActorChange | null, bytes?: number): void;
   failed(error: unknown): void;
@@ -193,9 +195,9 @@ class ShardPolls {
     const change = result.value as ActorChange | null;
     const { last, watcher } = following;
     // A deletion may have been missed, if another actor has the id by now.
-    if (change === null || (last !== null && change.createdAtMs !== last.createdAtMs)) return watcher.changed(null);
-    // A later step with a used revision shows that the storage has lost commits.
-    if (last !== null && change.revision <= last.revision && change.updatedAtMs <= last.updatedAtMs) return; // AW1
+    const isGone = change === null || (last !== null && change.createdAtMs !== last.createdAtMs);
+    if (isGone && watcher.followsId !== true) return watcher.changed(null);
+    if (!isGone && !isNews(change, following)) return; // AW1
     following.last = change;
     watcher.changed(change, data.length);
   }
@@ -206,6 +208,12 @@ class ShardPolls {
     this.#watcherBytes = 0;
     for (const { watcher } of failed) watcher.failed(error);
   }
+}
+
+function isNews(change: ActorChange, { last, watcher }: Following): boolean {
+  // A later step with a used revision shows that the storage has lost commits.
+  if (last === null || change.revision > last.revision || change.updatedAtMs > last.updatedAtMs) return true;
+  return watcher.followsId === true && change.revision === last.revision && change.status !== last.status;
 }
 
 function toPolled({ number, watcher: { id, stream } }: Following): PolledWatcher {

@@ -1,4 +1,4 @@
-/** Tells the subscribers of an actor of its committed revisions. */
+/** Tells the subscribers of an actor of its committed revisions, and of a pause or its end. */
 import type { AnyEventObject } from "xstate";
 import { callUser, surface, toError } from "../../mishaps.js";
 import { decodePayload, encodePayload } from "../../protocol/payload.js";
@@ -26,10 +26,21 @@ export class Feed {
   }
 
   publish(id: string, record: ActorRecord | null, emitted: readonly AnyEventObject[]): void {
+    if (record !== null && emitted.length > 0) this.#keep(record, emitted);
     const listeners = this.#listeners.get(id);
     if (listeners === undefined) return;
     const change = record && { ...viewOf(record), emitted: emitted.flatMap((event) => this.#copyOf(id, event)) };
     for (const listener of Array.from(listeners)) callUser(listener, change, surface);
+  }
+
+  /** A page may listen already, although its subscription has not arrived yet. */
+  #keep({ id, createdAtMs, revision, updatedAtMs: atMs }: ActorRecord, emitted: readonly AnyEventObject[]): void {
+    try {
+      this.#context.streams.keep(id, { createdAtMs, revision, atMs }, emitted);
+    } catch {
+      const sendable = emitted.filter(isSendable);
+      if (sendable.length > 0) this.#context.streams.keep(id, { createdAtMs, revision, atMs }, sendable);
+    }
   }
 
   /** Subscribers are in other processes, so an event that cannot be sent is left out. */
@@ -44,5 +55,15 @@ export class Feed {
       );
       return [];
     }
+  }
+}
+
+/** An item of a stream holds an event two levels deep. */
+function isSendable(event: AnyEventObject): boolean {
+  try {
+    encodePayload({ emitted: [event] }, "the event");
+    return true;
+  } catch {
+    return false;
   }
 }

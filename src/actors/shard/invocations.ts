@@ -15,6 +15,7 @@ import type { InvocationAttempt } from "../kind/attempt.js";
 import { Admission } from "./admission.js";
 import type { ShardContext } from "./context.js";
 import { type ActorRecord, invocationKey } from "./record.js";
+import type { StepKey } from "./step-mark.js";
 import type { Input } from "./steps.js";
 import type { StreamWriter } from "./streams.js";
 import { endInvocation } from "./tracing.js";
@@ -49,6 +50,8 @@ export class Invocations {
   readonly #port: InvocationsPort;
   readonly #known = new Map<number, Known>();
   readonly #runs = new Map<number, Run>();
+  /** The last committed step whose effects have run. Set before any invocation starts. */
+  #last: StepKey = { createdAtMs: 0, revision: 0 };
 
   constructor(context: ShardContext, port: InvocationsPort) {
     this.#context = context;
@@ -61,6 +64,7 @@ export class Invocations {
 
   /** Each restore announces the active invocations again; those that are known keep running. */
   add(spec: InvocationSpec, record: ActorRecord, meta: Meta | null): void {
+    if (this.#runs.size === 0) this.#last = record;
     const before = this.#known.get(spec.serial);
     const known = { spec, meta: before?.meta ?? meta };
     this.#known.set(spec.serial, known);
@@ -78,7 +82,7 @@ export class Invocations {
     const run = this.#runs.get(serial);
     this.#runs.delete(serial);
     run?.invocation?.stop(code);
-    run?.stream?.end();
+    run?.stream?.end(this.#last);
     run?.measured?.end({ status: "cancelled" });
     run?.admission.release();
   }
@@ -92,6 +96,7 @@ export class Invocations {
       } else if (!isInvoked(record, serial)) this.stop(serial, "ACTOR_MOVED");
       else if (!this.#runs.has(serial)) this.#request(known, record);
     }
+    if (record !== null) this.#last = record;
   }
 
   /** Stops the invocations that a later owner of this record would start again. */

@@ -11,6 +11,7 @@ import type { HandoffPort, WaitingScan } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
 import type { Answered, SentEvent } from "./steps.js";
 import type { StreamCursor, StreamStart } from "./stream-cursor.js";
+import type { Coverage } from "./streams.js";
 import type { Tracing } from "./tracing.js";
 
 /**
@@ -50,6 +51,7 @@ export interface Shard {
   subscribe(id: string, listener: (change: ActorChange | null) => void): () => void;
   /** Returns a cursor in what the actor's invocations emit. `notify` is called when there is more, until it is closed. */
   readStream(id: string, start: StreamStart, notify: () => void): StreamCursor;
+  streamCoverage(id: string): Coverage;
   /** Asks the storage whether the claim still holds. If it does not, the shard ends as `fenced`. */
   confirm(): void;
   stats(): ShardStats;

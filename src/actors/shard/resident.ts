@@ -206,6 +206,7 @@ export class Resident implements StepOwner, Callee {
     if (key !== undefined) this.keys.delete(key);
     if (record && record.handoffs.length > 0)
       for (const handoff of resumedHandoffs(this.#committed, record)) this.#port.handoffs.repeat(this.id, handoff);
+    const wasPaused = Boolean(this.#committed?.pause);
     if (record !== undefined) this.#committed = record;
     const current = this.#committed;
     this.stepper.timeline.committed(current);
@@ -230,7 +231,8 @@ export class Resident implements StepOwner, Callee {
     if (tracing === undefined || cause === undefined || current === null) this.#runAll(effects, emitted, null);
     else tracing.step(current, cause, clock.wallNow(), (meta) => this.#runAll(effects, emitted, meta));
     if (record !== undefined) this.#invocations?.follow(record);
-    if (cause !== undefined || record === null) this.#port.publish(this.id, current, emitted);
+    const isNews = cause !== undefined || record === null || wasPaused !== Boolean(current?.pause);
+    if (isNews) this.#port.publish(this.id, current, emitted);
     this.#count(-1, -bytesOfStep(step));
     if (record !== undefined && this.#uncommitted > 0) this.#schedule();
     if (this.#inbox.size > 0) this.drain();

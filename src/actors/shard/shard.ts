@@ -31,7 +31,7 @@ import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
 import type { StreamCursor, StreamStart } from "./stream-cursor.js";
-import { Streams } from "./streams.js";
+import { type Coverage, Streams } from "./streams.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 import { WindDown } from "./wind-down.js";
@@ -164,6 +164,10 @@ class OwnedShard implements Shard {
 
   readStream(id: string, start: StreamStart, notify: () => void): StreamCursor {
     return this.#context.streams.read(id, start, notify);
+  }
+
+  streamCoverage(id: string): Coverage {
+    return this.#context.streams.coverage(id);
   }
 
   confirm(): void {

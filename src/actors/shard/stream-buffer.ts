@@ -1,12 +1,14 @@
 /** The latest chunks of one actor, and the limit that the buffers of all actors on a node share. */
+import { isLaterStep, type StepMark } from "./step-mark.js";
 
-/** One execution of an invocation that has emitted something. */
+/** One execution of an invocation that has emitted something. The machine's events of one step form an ended run. */
 export interface StreamRun {
-  readonly id: string;
+  /** Null for the machine's events. */
+  readonly id: string | null;
   /** The actor's revision when the invocation started. */
   readonly revision: number;
   /** Null while it runs. `atMs` is monotonic time. */
-  end: { readonly sequence: number; readonly atMs: number } | null;
+  end: { readonly sequence: number; readonly atMs: number; readonly step: StepMark } | null;
 }
 
 /** A chunk, or the end of a run. */
@@ -28,6 +30,8 @@ const FREED_SHARE = 1 / 8;
 export class StreamBuffer {
   readonly running = new Set<StreamRun>();
   bytes = 0;
+  /** The latest end among the ended runs that have lost entries for lack of room. */
+  lost: StepMark | null = null;
   readonly #budget: StreamBudget;
   /** The places before `#first` are empty. */
   #entries: (StreamEntry | undefined)[] = [];
@@ -72,7 +76,10 @@ export class StreamBuffer {
   /** Drops the oldest entries until the rest fits. */
   trim(bytesMax: number): void {
     while (this.bytes > bytesMax) {
-      this.#count(-bytesOf(this.#entries[this.#first] as StreamEntry));
+      const entry = this.#entries[this.#first] as StreamEntry;
+      const { end } = entry.run;
+      if (end !== null && isLaterStep(end.step, this.lost)) this.lost = end.step;
+      this.#count(-bytesOf(entry));
       this.#entries[this.#first++] = undefined;
     }
     if (this.#first <= this.#entries.length / 2) return;

@@ -1,4 +1,5 @@
 /** Decides which entries of an actor's stream buffer a reader gets next. */
+import { isLaterStep, type StepKey } from "./step-mark.js";
 import type { StreamBuffer, StreamEntry } from "./stream-buffer.js";
 
 /** Where a reader starts. */
@@ -9,6 +10,8 @@ export interface StreamStart {
   readonly missedMs: number;
   /** So are runs that have started after this revision of the actor. */
   readonly revision?: number | undefined;
+  /** Asks for the machine's events and the ended runs that are kept and come after this step; null for all of them. */
+  readonly replayAfter?: StepKey | null | undefined;
 }
 
 interface CursorPort {
@@ -18,6 +21,7 @@ interface CursorPort {
   readonly sinceMs: number;
   /** Runs that started after this revision are never skipped. */
   readonly revision: number;
+  readonly replayAfter: StreamStart["replayAfter"];
   buffer(): StreamBuffer | undefined;
   close(): void;
 }
@@ -36,7 +40,8 @@ export class StreamCursor {
   /** Those of the reader's runs that it can read on. */
   knownRuns(): readonly string[] {
     if (this.#next.size === 0) return [];
-    return Array.from(this.#port.buffer()?.runs() ?? [], ({ id }) => id).filter((id) => this.#next.has(id));
+    const kept = new Set(Array.from(this.#port.buffer()?.runs() ?? [], ({ id }) => id));
+    return [...this.#next.keys()].filter((id) => kept.has(id));
   }
 
   /** Returns the next entry and moves past it, if there is one and `isDue` accepts it. */
@@ -62,9 +67,13 @@ export class StreamCursor {
   }
 
   #isWanted({ run: { id, end, revision }, offset, sequence }: StreamEntry): boolean {
+    const { replayAfter } = this.#port;
+    const isReplayed = replayAfter !== undefined && end !== null && isLaterStep(end.step, replayAfter);
+    // The machine's later events travel with their views.
+    if (id === null) return isReplayed && sequence <= this.#port.sequence;
     const next = this.#next.get(id);
     if (next !== undefined) return offset >= next || sequence === end?.sequence;
-    if (end === null || revision > this.#port.revision) return true;
-    return end.sequence > this.#port.sequence || end.atMs > this.#port.sinceMs;
+    if (isReplayed || end === null || revision > this.#port.revision) return true;
+    return end.sequence > this.#port.sequence || (replayAfter === undefined && end.atMs > this.#port.sinceMs);
   }
 }

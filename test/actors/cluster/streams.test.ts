@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type AnyEventObject, createMachine, emit, fromCallback, fromPromise, setup } from "xstate";
 import { type ActorHostOptions, actorKind, actors, type StreamChunk, type StreamOptions } from "../../../src/actors.js";
 import { SessionStreams } from "../../../src/actors/cluster/session-streams.js";
-import { subscribeToActor } from "../../../src/actors/cluster/subscription.js";
+import { internalsOf } from "../../../src/actors/cluster/subscription.js";
 import { attemptOf } from "../../../src/actors/kind/attempt.js";
 import { testActor } from "../../../src/testing/index.js";
 import { Cluster, type ClusterOptions, range } from "./kit.js";
@@ -98,7 +98,7 @@ describe("a stream", () => {
   it("puts a run between the views that start and end it", async () => {
     const { cluster, chats, pass } = await chat();
     const seen: unknown[] = [];
-    subscribeToActor(chats, "c", {
+    internalsOf(actors(cluster.client())).subscribe("chat", "c", {
       changed: (change) => seen.push(change?.value, ...(change?.emitted ?? [])),
       chunk: ({ offset }) => seen.push(offset),
       failed: (error) => seen.push(error),
@@ -117,7 +117,7 @@ describe("a stream", () => {
     speaker.finish();
     await pass();
     const [fresh, resumed] = [read(), read("c", { after: first.chunks[0] })];
-    await pass(16_000);
+    await pass(101_000);
     const tooLate = read("c", { after: first.chunks[0] });
     await pass();
     expect([fresh, resumed, tooLate].map(({ chunks }) => offsets(chunks))).toEqual([[], [1, 2], []]);
@@ -146,15 +146,15 @@ describe("a stream", () => {
   });
 
   it("goes on with a new run after the host is killed", async () => {
-    const { cluster, kind, chats, speakers, read, ask, pass } = await chat();
+    const { cluster, kind, speakers, read, ask, pass } = await chat();
     const { chunks } = read();
     const ends: unknown[] = [];
     const ignore = (): void => {};
-    subscribeToActor(chats, "c", {
+    internalsOf(actors(cluster.client())).subscribe("chat", "c", {
       changed: ignore,
       chunk: ignore,
       failed: ignore,
-      runEnded: (...end) => ends.push(end),
+      runEnded: (run, count) => ends.push([run, count]),
     });
     (await ask()).emit(token("old"));
     await pass();
