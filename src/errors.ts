@@ -10,6 +10,7 @@ import type { TaskEnd } from "../machines/tasks/requests.js";
 import type { GraphFault } from "../machines/workflows/graph.js";
 import type { StepError } from "../machines/workflows/retry.js";
 import type { WorkflowState } from "../machines/workflows/views.js";
+import { brandClasses } from "./browser/brand.js";
 import type { GroupStatus } from "../machines/workstreams/requests.js";
 import { propertyOf, textOf } from "./mishaps.js";
 import { redactSecrets } from "./text-input.js";
@@ -906,6 +907,56 @@ export class ActorTestError extends FractalTreeError {
     this.reason = reason;
   }
 }
+
+brandClasses({
+  FractalTreeError,
+  InvalidOptionError,
+  InvalidPathError,
+  UnsupportedPayloadError,
+  PayloadTooLargeError,
+  WrongStateError,
+  ChildNotFoundError,
+  ChildExistsError,
+  ChildRunningError,
+  ChildNotStartedError,
+  NodeNotStartedError,
+  DependencyDownError,
+  MachineError,
+  WaitTimeoutError,
+  NodeEndedError,
+  NodeFencedError,
+  DuplicatePathError,
+  TransportClosedError,
+  TransportUnavailableError,
+  TransportRejectedError,
+  PermissionDeniedError,
+  TermOverError,
+  RequestRefusedError,
+  LogBusyError,
+  LogUnavailableError,
+  LogTooNewError,
+  RaftMemberError,
+  LogDamagedError,
+  LeaseLostError,
+  StaleTokenError,
+  ConvergenceFailedError,
+  StreamAbortedError,
+  InvalidTemplateError,
+  NotHostedError,
+  DeadlockError,
+  TaskFailedError,
+  IdConflictError,
+  TaskRevokedError,
+  BarrierBrokenError,
+  CommandError,
+  OrchestrationError,
+  DependencyError,
+  ExecutionError,
+  StateManagerError,
+  HandoffValidationError,
+  ActorError,
+  ActorTestError,
+});
 
 function describe(value: unknown): string {
   if (typeof value === "string") {

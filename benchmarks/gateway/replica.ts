@@ -68,6 +68,8 @@ export async function openReplica({ isHost, ...settings }: ReplicaSettings) {
   const gateway = actorGateway(app, {
     authenticate: ({ headers }) => headers.get("authorization"),
     recheckMs: 15_000,
+    // The readers do not connect again.
+    streamAgeMaxMs: 3_600_000,
     kinds: [
       expose(chat, {
         allow: () => true,

@@ -1,23 +1,29 @@
 /**
- * The reference to one actor.
+ * The reference to one actor. It is watched while a subscriber, a listener or a pending `ready` holds it. One that is only
+ * read is watched too, but gives up its place to one that is held. Renders and sent events alone start no watch.
  *
  * BC3. A snapshot is replaced only by a later one, although answers and streams of several replicas overtake each other.
  * BC4. While there are listeners, only the stream changes the snapshot. So chunks come before the view that ends them.
  */
-import type { LoadedSnapshot, Observer, RemoteActor, RemoteSnapshot, Subscription } from "./api.js";
-import { encode } from "./codec.js";
+import type { ListenOptions, LoadedSnapshot, Observer, RemoteActor, RemoteSnapshot, Subscription } from "./api.js";
+import { digestOf, encode } from "./codec.js";
 import { ActorClientError, guarded, log } from "./error.js";
 import type { Endpoint } from "./http.js";
 import { type Listener, Listeners } from "./listeners.js";
+import { Position } from "./position.js";
 import { SendQueue } from "./send-queue.js";
 import { emptySnapshot, loadedSnapshot } from "./snapshot.js";
 import { Store } from "./store.js";
-import type { FrameBody, WatchTarget, WireEvent, WireView } from "./wire.js";
+import type { Frame, WatchTarget, WireEvent, WireView } from "./wire.js";
 
 export interface RefPort {
   readonly endpoint: Endpoint;
-  readonly closed: AbortSignal;
-  /** Makes sure that the stream includes the actor. */
+  /** Aborts when the client is closed or reset. */
+  readonly session: AbortSignal;
+  /** @throws ActorClientError on a server, where the gateway's path reaches nothing */
+  assertReachable(): void;
+  isWatched(ref: ActorRef): boolean;
+  /** Makes sure that the stream includes the actor, if there is room. */
   watch(ref: ActorRef): void;
   /** Gives the place of a released actor to one that has none. */
   release(): void;
@@ -28,56 +34,71 @@ export interface RefPort {
   activate(): void;
 }
 
-/** How long `request` waits for the stream to deliver its revision. */
+/** How long an event waits for the stream: before it is sent, for the first view, and afterwards, for its revision. */
 const CATCH_UP_MS = 1_000;
+/** A snapshot that is read so soon after `client.ref` is taken for a render, which may never mount. */
+const RENDER_MS = 100;
 
 export class ActorRef implements RemoteActor {
   readonly kind: string;
   readonly id: string;
+  readonly position = new Position();
+  /** Whether the program reads snapshots without a subscriber. */
+  isRead = false;
   readonly #port: RefPort;
   readonly #store = new Store<RemoteSnapshot>(emptySnapshot(0));
+  /** Whether the watch has brought a view or an error. */
+  readonly #answered = new Store(false);
   readonly #listeners = new Listeners();
   readonly #queue: SendQueue;
   #view: WireView | undefined;
   /** The `createdAtMs` of the actor that had this id before. */
   #formerAtMs: number | undefined;
-  #seen: WatchTarget["seen"] = null;
-  #create = false;
-  #isReleased = false;
+  #holds = 0;
+  #handedOutAtMs = 0;
+  /** Whether `client.ref` has been given `create` since the last view. */
+  #asksToCreate = false;
+  /** Whether requests create the actor. It ends with the next view, so that no reconnect brings back a deleted actor. */
+  #creates = false;
   #ready: Promise<LoadedSnapshot> | undefined;
 
   constructor(port: RefPort, kind: string, id: string) {
     this.kind = kind;
     this.id = id;
     this.#port = port;
-    this.#queue = new SendQueue(port.endpoint, port.closed);
+    this.#queue = new SendQueue(port.endpoint);
   }
 
   get ready(): Promise<LoadedSnapshot> {
-    this.use();
-    return (this.#ready ??= new Promise((resolve, reject) => {
-      const settle = (snapshot: RemoteSnapshot): void => {
-        if (snapshot.status === "loading") return;
-        unsubscribe();
-        if (snapshot.error === undefined) resolve(snapshot as LoadedSnapshot);
-        else reject(snapshot.error);
-      };
-      const { unsubscribe } = this.#store.subscribe(settle);
-      settle(this.#store.value);
-    }));
+    this.#ready ??= this.#load();
+    this.isRead = true;
+    return this.#ready;
   }
 
   readonly getSnapshot = (): RemoteSnapshot => {
-    this.use();
+    if (!this.isHeld && Date.now() - this.#handedOutAtMs > RENDER_MS) {
+      this.isRead = true;
+      this.#port.watch(this);
+    }
     return this.#store.value;
   };
 
-  readonly subscribe = (observer: Observer<RemoteSnapshot>): Subscription =>
-    this.#hold(this.#store.subscribe(observer).unsubscribe);
+  readonly subscribe = (observer: Observer<RemoteSnapshot>): Subscription => {
+    this.#hold();
+    return this.#subscription(this.#store.subscribe(observer).unsubscribe);
+  };
 
-  readonly on = (type: string, listener: (event: never, position: never) => void): Subscription => {
-    if (this.#listeners.isMidStream) this.#port.reconnect();
-    return this.#hold(this.#listeners.add(type, listener as Listener));
+  readonly on = (
+    type: string,
+    listener: (event: never, position: never) => void,
+    options?: ListenOptions,
+  ): Subscription => {
+    const isFirst = this.#listeners.isEmpty;
+    if (isFirst) this.position.listenedAtMs = Date.now();
+    const needsReplay = this.#listeners.isMidStream || (isFirst && !this.position.hasStep);
+    if (needsReplay && this.#port.isWatched(this)) this.#port.reconnect();
+    this.#hold();
+    return this.#subscription(this.#listeners.add(type, listener as Listener, options?.onGap));
   };
 
   readonly send = (event: WireEvent): void => {
@@ -91,58 +112,135 @@ export class ActorRef implements RemoteActor {
     // The user may send, but not watch.
     if (view === undefined) return this.#store.value as LoadedSnapshot;
     if (this.#listeners.isEmpty) this.#show(view);
-    else await this.#catchUp(view.revision); // BC4
+    else await this.#store.until(({ revision }) => revision >= view.revision, CATCH_UP_MS); // BC4
     return loadedSnapshot(view);
   };
 
   readonly release = (): void => {
-    this.#isReleased = true;
+    this.isRead = false;
     this.#port.release();
   };
 
-  /** Whether the next stream can leave the actor out. */
-  get isUnused(): boolean {
-    return this.#isReleased && !this.#store.isObserved && this.#listeners.isEmpty && this.#queue.size === 0;
+  get isHeld(): boolean {
+    return this.#holds > 0;
   }
 
   get isLoaded(): boolean {
     return this.#store.value.value !== undefined;
   }
 
-  /** `create` counts only until the first view, so that a reconnect does not bring back a deleted actor. */
-  use(create = false): void {
-    this.#isReleased = false;
-    if (create && !this.#create && this.#view === undefined) {
-      this.#create = true;
-      this.#port.reconnect();
-    }
-    this.#port.watch(this);
+  /** Call it whenever `client.ref` returns this reference. */
+  handOut(create: boolean): void {
+    this.#handedOutAtMs = Date.now();
+    this.#asksToCreate ||= create;
+    if (this.#view === undefined) this.#beginToCreate();
   }
 
   target(): WatchTarget {
-    return { kind: this.kind, id: this.id, create: this.#create, seen: this.#seen, runs: this.#listeners.positions() };
+    const { kind, id, isLoaded } = this;
+    // What was emitted during a denial is not for this user.
+    if (this.#store.value.error?.code === "FORBIDDEN") this.position.forget();
+    const digest = isLoaded ? digestOf(this.#view as WireView) : undefined;
+    const runs = this.#listeners.positions();
+    // A view that came with an answer has not moved the position.
+    const shown = this.position.hasStep ? { digest } : {};
+    return { kind, id, create: this.#creates, runs, ...shown, ...this.position.begin(isLoaded) };
   }
 
-  receive(frame: FrameBody): void {
+  receive(frame: Frame): void {
+    if (this.position.isBefore(frame)) return;
+    this.position.advance(frame);
     if ("chunk" in frame) this.#listeners.chunk(frame);
     else if ("ended" in frame) this.#listeners.ended(frame.ended);
+    else if ("emitted" in frame) this.#listeners.emitted(frame);
+    else if ("gap" in frame) this.#listeners.gap();
     else if ("error" in frame) this.fail(new ActorClientError(frame.error));
-    else if ("emitted" in frame) {
-      this.#seen = [frame.createdAtMs, frame.revision];
-      this.#listeners.emitted(frame);
-    } else if ("view" in frame) {
-      const { createdAtMs, revision } = frame.view;
-      if (this.#seen?.[0] !== createdAtMs || this.#seen[1] < revision) this.#seen = [createdAtMs, revision];
+    else if ("view" in frame) {
       this.#show(frame.view);
+      this.#answered.set(true);
     }
   }
 
   fail(error: ActorClientError): void {
     const { revision, status, error: previous } = this.#store.value;
-    this.#seen = null;
-    if (previous?.code === error.code) return;
-    if (status !== "loading") this.#ready = undefined;
-    this.#store.set(emptySnapshot(revision, error));
+    if (previous?.code !== error.code) {
+      if (status !== "loading" && this.#answered.value) this.#ready = undefined;
+      this.#store.set(emptySnapshot(revision, error));
+    }
+    this.#answered.set(true);
+  }
+
+  /** A loaded reference keeps its snapshot while the connection is down. */
+  failUnlessLoaded(error: ActorClientError): void {
+    if (this.isLoaded) this.#answered.set(true);
+    else this.fail(error);
+  }
+
+  /** Forgets what the gateway has sent. Subscribers and listeners stay. */
+  forget(): void {
+    this.isRead = false;
+    this.#view = this.#formerAtMs = undefined;
+    this.position.forget();
+    this.#listeners.forgetRuns();
+    this.#showLoading();
+  }
+
+  /** As `forget`, for another user, who has not asked for the actor. */
+  reset(): void {
+    this.#asksToCreate = this.#creates = false;
+    this.forget();
+  }
+
+  async #load(): Promise<LoadedSnapshot> {
+    this.#port.assertReachable();
+    this.#hold();
+    do await this.#answered.until(Boolean);
+    while (!this.#answered.value);
+    this.#holds--;
+    this.#port.release();
+    const snapshot = this.#store.value;
+    if (snapshot.error !== undefined) throw snapshot.error;
+    return snapshot as LoadedSnapshot;
+  }
+
+  #hold(): void {
+    if (!this.isHeld) this.#open();
+    this.#holds++;
+    this.#port.watch(this);
+  }
+
+  /** The page turns to the actor anew, so that an old failure no longer counts. */
+  #open(): void {
+    const isWatched = this.#port.isWatched(this);
+    if (isWatched && this.isLoaded) return;
+    const isCreating = this.#beginToCreate();
+    if (this.#store.value.status === "failed" && (isCreating || !isWatched)) this.#showLoading();
+  }
+
+  #beginToCreate(): boolean {
+    if (!this.#asksToCreate || this.#creates) return false;
+    this.#creates = true;
+    if (this.#port.isWatched(this)) this.#port.reconnect();
+    return true;
+  }
+
+  #subscription(remove: () => void): Subscription {
+    let isActive = true;
+    const unsubscribe = (): void => {
+      if (!isActive) return;
+      isActive = false;
+      remove();
+      this.#holds--;
+      if (this.#listeners.isEmpty) this.position.listenedAtMs = undefined;
+      this.release();
+    };
+    return { unsubscribe };
+  }
+
+  #showLoading(): void {
+    if (this.#answered.value) this.#ready = undefined;
+    this.#answered.set(false);
+    if (this.#store.value.status !== "loading") this.#store.set(emptySnapshot(0));
   }
 
   #show(view: WireView): void {
@@ -150,7 +248,7 @@ export class ActorRef implements RemoteActor {
     if (this.#view?.createdAtMs !== view.createdAtMs) this.#formerAtMs = this.#view?.createdAtMs;
     if (this.#store.value.status === "failed") this.#ready = undefined;
     this.#view = view;
-    this.#create = false;
+    this.#asksToCreate = this.#creates = false;
     this.#store.set(loadedSnapshot(view));
   }
 
@@ -164,36 +262,17 @@ export class ActorRef implements RemoteActor {
   }
 
   async #enqueue(event: WireEvent, view: boolean): Promise<WireView | undefined> {
-    this.use();
-    this.#port.activate();
-    const answer = await this.#queue.add({ kind: this.kind, id: this.id, create: this.#create, event, view });
-    this.#port.endBackoff();
-    // The actor exists now, and a new stream makes the gateway look for it at once.
-    if (this.#store.value.error?.code === "ACTOR_NOT_FOUND") this.#port.reconnect();
+    const port = this.#port;
+    port.assertReachable();
+    port.activate();
+    if (!this.isHeld && !this.isRead) this.#open();
+    // The listeners are to hear the reply, whatever the clocks of the page and the gateway say.
+    const turn = this.#listeners.isEmpty ? undefined : this.#answered.until(Boolean, CATCH_UP_MS);
+    const request = { kind: this.kind, id: this.id, create: this.#creates, event, view };
+    const answer = await this.#queue.add(request, port.session, turn);
+    port.endBackoff();
+    // The actor exists now, and a new stream makes a gateway of an older release look for it at once.
+    if (this.#store.value.error?.code === "ACTOR_NOT_FOUND") port.reconnect();
     return answer;
-  }
-
-  #catchUp(revision: number): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        clearTimeout(timer);
-        unsubscribe();
-        resolve();
-      };
-      const check = (snapshot: RemoteSnapshot): void => void (snapshot.revision >= revision && end());
-      const timer = setTimeout(end, CATCH_UP_MS);
-      const { unsubscribe } = this.#store.subscribe(check);
-      check(this.#store.value);
-    });
-  }
-
-  #hold(remove: () => void): Subscription {
-    this.use();
-    return {
-      unsubscribe: () => {
-        remove();
-        this.release();
-      },
-    };
   }
 }

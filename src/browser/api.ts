@@ -78,6 +78,11 @@ export interface ChunkPosition {
   readonly hasGap: boolean;
 }
 
+export interface ListenOptions {
+  /** Called when the listener may have missed events: after a move of the actor, a full buffer or a long absence. */
+  readonly onGap?: (() => void) | undefined;
+}
+
 /** A durable actor on the server. It works with `useSelector` of `@xstate/react`. */
 export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
   readonly kind: string;
@@ -87,7 +92,7 @@ export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
   getSnapshot(this: void): RemoteSnapshot<Kind>;
   /** Calls the observer with each new snapshot. Revisions may be skipped. */
   subscribe(this: void, observer: Observer<RemoteSnapshot<Kind>>): Subscription;
-  /** Calls the listener with the emitted events of a type, or of all types for `"*"`. It gets a running stream from its start. */
+  /** Calls the listener with the events of a type, or of all types for `"*"`, that are emitted from now on. It gets a running stream from its start. */
   on<Type extends Kind["emitted"]["type"] | "*">(
     this: void,
     type: Type,
@@ -95,6 +100,7 @@ export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
       event: Type extends "*" ? Kind["emitted"] : Kind["emitted"] & { type: Type },
       position: ChunkPosition,
     ) => void,
+    options?: ListenOptions,
   ): Subscription;
   /** Sends an event, which is applied once and after the earlier ones. It never throws: a failure goes to `onError`. */
   send(this: void, event: Kind["event"]): void;
@@ -105,7 +111,7 @@ export interface RemoteActor<Kind extends KindTypes = UntypedKind> {
 }
 
 export interface ConnectionSnapshot {
-  /** `connecting` until the first answer, `reconnecting` after a failure. */
+  /** `connecting` until the first answer, `reconnecting` while snapshots may be old. */
   readonly status: "connecting" | "connected" | "reconnecting" | "closed";
   /** Why the client reconnects, such as `NETWORK` or `UNAUTHENTICATED`. */
   readonly error?: ActorClientError;
@@ -114,7 +120,10 @@ export interface ConnectionSnapshot {
 /** A connection to a gateway. `useSelector(client, ({ status }) => status)` follows its status. */
 export interface ActorClient<Kinds = UntypedKinds> {
   readonly status: ConnectionSnapshot["status"];
-  /** Returns the reference to an actor, and starts to watch it. Calls for the same actor return the same reference. */
+  /**
+   * Returns the reference to an actor. Calls for the same actor return the same reference. The client watches the actor
+   * from the first `subscribe`, `on` or `ready`, or when `getSnapshot` is called after the render.
+   */
   ref<Name extends keyof Kinds & string>(
     this: void,
     kind: Name,
@@ -123,6 +132,11 @@ export interface ActorClient<Kinds = UntypedKinds> {
   ): RemoteActor<Extract<Kinds[Name], KindTypes>>;
   getSnapshot(this: void): ConnectionSnapshot;
   subscribe(this: void, observer: Observer<ConnectionSnapshot>): Subscription;
+  /**
+   * Prepares the client for another user: waiting events fail with `CLOSED`, all snapshots return to `loading`, and the
+   * stream connects again with the current credentials. Call it after a sign-out and after a sign-in.
+   */
+  reset(this: void): void;
   /** Ends the stream. Events that are still waiting fail with `CLOSED`. */
   close(this: void): void;
 }

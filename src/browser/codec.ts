@@ -8,6 +8,14 @@ export function encode(value: unknown): string {
   return JSON.stringify(tagged(value));
 }
 
+/** Tells a view from others, also from one of the same revision for another user. The hash is FNV-1a. */
+export function digestOf(view: { readonly revision: number }): string {
+  const text = encode(view);
+  let hash = 0x811c9dc5;
+  for (let place = 0; place < text.length; place++) hash = Math.imul(hash ^ text.charCodeAt(place), 0x01000193);
+  return `${view.revision}.${hash >>> 0}`;
+}
+
 function tagged(value: unknown): unknown {
   if (typeof value === "bigint") return { $bigint: String(value) };
   if (typeof value !== "object" || value === null) return value;

@@ -8,7 +8,7 @@ type KindsOf<Gateway extends GatewayTypes> = unknown extends Gateway["~kinds"]
   : NonNullable<Gateway["~kinds"]>;
 
 /**
- * Returns a client for the gateway at a URL. It connects when the first actor is referenced, and reconnects until it is
+ * Returns a client for the gateway at a URL. It connects when the first actor is used, and reconnects until it is
  * closed. Pass `typeof gateway` as the type argument to get the types of the exposed kinds.
  *
  * @throws ActorClientError if an option is invalid
@@ -27,6 +27,7 @@ export function connectActors<Gateway extends GatewayTypes = GatewayTypes>(
     ref: (kind, id, { create = false } = {}) => connection.ref(kind, id, create),
     getSnapshot: () => state.value,
     subscribe: (observer) => state.subscribe(observer),
+    reset: () => connection.reset(),
     close: () => connection.close(),
   };
   return client;

@@ -1,53 +1,77 @@
 /**
  * The one stream that carries all of a client's actors. Each request names all actors and their positions, so any
  * replica can serve it. A change to the list of actors opens a new stream.
+ *
+ * BC6. The status becomes `connected` only when the gateway has confirmed every snapshot that the page shows.
  */
 import { ActorRef, type RefPort } from "./actor-ref.js";
 import type { ConnectionSnapshot } from "./api.js";
 import { revive } from "./codec.js";
-import { type ActorClientError, failure, isTransient, toFailure } from "./error.js";
+import { ActorClientError, failure, isTransient, toFailure } from "./error.js";
 import { eventParser } from "./event-parser.js";
-import { backoffMs, type Endpoint, pause, post } from "./http.js";
+import { backoffMs, type Endpoint, isUnreachable, pause, post } from "./http.js";
 import { Store } from "./store.js";
 import { Tabs } from "./tabs.js";
-import type { Frame, WatchRequest } from "./wire.js";
+import { WatchList } from "./watch-list.js";
+import type { Frame, Heartbeat, WatchRequest } from "./wire.js";
+
+/** What one response has brought so far. */
+interface Reading {
+  readonly refs: readonly ActorRef[];
+  /** The loaded references whose snapshots may be old. */
+  readonly unconfirmed: Set<ActorRef>;
+  isBehind: boolean;
+  /** Whether the gateway has ended the stream only because of its age. */
+  isRenewed: boolean;
+}
 
 export class Connection implements RefPort {
   readonly endpoint: Endpoint;
-  readonly closed: AbortSignal;
   readonly state = new Store<ConnectionSnapshot>({ status: "connecting" });
   readonly #closing = new AbortController();
-  readonly #refs = new Set<ActorRef>();
+  readonly #list = new WatchList();
   readonly #tabs: Tabs;
+  #session = new AbortController();
   #current: AbortController | undefined;
   #failures = 0;
   #isBackingOff = false;
-  /** The gateway's limit, once the current stream has met it. */
-  #actorsMax = Infinity;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
-    this.closed = this.#closing.signal;
-    this.#tabs = new Tabs(endpoint.streamingTabsMax ?? 3, this.closed, () => this.reconnect());
+    this.#tabs = new Tabs(endpoint.streamingTabsMax ?? 3, this.#closing.signal, () => this.reconnect());
   }
 
+  get session(): AbortSignal {
+    return this.#session.signal;
+  }
+
+  /** A server keeps nothing between visitors. */
   ref(kind: string, id: string, create: boolean): ActorRef {
-    const ref =
-      Array.from(this.#refs).find((each) => each.id === id && each.kind === kind) ?? new ActorRef(this, kind, id);
-    ref.use(create);
+    const ref = isUnreachable(this.endpoint) ? new ActorRef(this, kind, id) : this.#list.refOf(this, kind, id);
+    ref.handOut(create);
     return ref;
   }
 
+  assertReachable(): void {
+    if (isUnreachable(this.endpoint)) throw failure("INVALID_OPTION", "outside a page, the URL must have a host");
+  }
+
+  isWatched(ref: ActorRef): boolean {
+    return this.#list.watched.has(ref);
+  }
+
   watch(ref: ActorRef): void {
-    if (this.#refs.has(ref)) return;
-    this.#refs.add(ref);
-    if (this.closed.aborted) return failPending([ref], failure("CLOSED", "the client is closed"));
+    const list = this.#list;
+    if (list.watched.has(ref) || isUnreachable(this.endpoint)) return;
+    if (this.#closing.signal.aborted) return ref.failUnlessLoaded(closedError());
+    if (!ref.isHeld && list.isFull) return ref.fail(list.limit as ActorClientError);
+    list.watched.add(ref);
     this.activate();
     this.reconnect();
   }
 
   release(): void {
-    if (this.#refs.size > this.#actorsMax) this.reconnect();
+    if (this.#list.watched.size > this.#list.placesMax) this.reconnect();
   }
 
   activate(): void {
@@ -57,67 +81,110 @@ export class Connection implements RefPort {
   /** An attempt in flight goes on, or frequent events would keep the stream from ever opening. */
   endBackoff(): void {
     this.#failures = 0;
-    if (this.#isBackingOff) this.reconnect();
+    if (this.#list.watched.size === 0 && !this.#closing.signal.aborted) this.#report("connected");
+    else if (this.#isBackingOff) this.reconnect();
   }
 
   /** No frame of the old stream is handled after this call. */
   reconnect(): void {
     this.#current?.abort();
-    if (this.closed.aborted) return;
+    if (this.#closing.signal.aborted) return;
     this.#current = new AbortController();
     void this.#run(this.#current.signal);
   }
 
+  reset(): void {
+    if (this.#closing.signal.aborted) return;
+    this.#session.abort();
+    this.#session = new AbortController();
+    this.#failures = 0;
+    if (this.#list.watched.size > 0) this.reconnect();
+    this.#report("connecting");
+    for (const ref of this.#list.all()) ref.reset();
+  }
+
   close(): void {
     this.#closing.abort();
+    this.#session.abort();
     this.#current?.abort();
     this.#report("closed");
-    failPending(this.#refs, failure("CLOSED", "the client is closed"));
+    for (const ref of this.#list.watched) ref.failUnlessLoaded(closedError());
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    this.#actorsMax = Infinity;
+    const list = this.#list;
     // The references of one render share a request.
     await pause(0, signal);
     while (!signal.aborted) {
-      for (const ref of this.#refs) if (ref.isUnused) this.#refs.delete(ref);
-      if (this.#refs.size === 0) return;
-      const refs = Array.from(this.#refs);
+      const refs = list.choose();
+      if (refs.length === 0) return;
       const { pollMs } = this.#tabs;
-      const error = await this.#read(refs.slice(0, this.#actorsMax), pollMs > 0, signal).catch(toFailure);
+      const end = await this.#read(refs, pollMs > 0, signal).catch(toFailure);
       if (signal.aborted) return;
-      if (error?.code === "TOO_MANY_ACTORS" && (error.limit ?? Infinity) < this.#actorsMax) {
-        this.#actorsMax = error.limit ?? Infinity;
-        for (const ref of refs.slice(this.#actorsMax)) ref.fail(error);
-      } else if (error === undefined && pollMs > 0) await pause(pollMs, signal);
-      else {
-        this.#report("reconnecting", error);
-        if (error !== undefined && !isTransient(error)) failPending(refs, error);
-        this.#isBackingOff = true;
-        await pause(backoffMs(this.#failures++), signal);
-        this.#isBackingOff = false;
-      }
+      if (!(end instanceof ActorClientError)) {
+        if (pollMs > 0) await pause(pollMs, signal);
+        else if (!end.isRenewed) await this.#backOff(signal);
+      } else if (end.code === "TOO_MANY_ACTORS" && (end.limit ?? Infinity) < list.placesMax) list.limit = end;
+      else await this.#backOff(signal, end);
     }
   }
 
-  #read(refs: readonly ActorRef[], once: boolean, signal: AbortSignal): Promise<undefined> {
-    const request: WatchRequest = { actors: refs.map((ref) => ref.target()), once };
+  async #backOff(signal: AbortSignal, error?: ActorClientError): Promise<void> {
+    const list = this.#list;
+    // The next gateway may have another limit.
+    list.limit = undefined;
+    this.#report("reconnecting", error);
+    if (error !== undefined && !isTransient(error)) {
+      for (const ref of list.watched) if (!signal.aborted) ref.failUnlessLoaded(error);
+    }
+    this.#isBackingOff = true;
+    await pause(backoffMs(this.#failures++), signal);
+    this.#isBackingOff = false;
+  }
+
+  #read(refs: readonly ActorRef[], once: boolean, signal: AbortSignal): Promise<Reading> {
+    const request: WatchRequest = { actors: refs.map((ref) => ref.target()), once, sentAtMs: Date.now() };
+    const unconfirmed = new Set(refs.filter(({ isLoaded }) => isLoaded));
+    const reading: Reading = { refs, unconfirmed, isBehind: false, isRenewed: false };
     return post(this.endpoint, "watch", JSON.stringify(request), signal, async ({ body }, heard) => {
       const parse = eventParser();
+      const confirm = (): void => {
+        if (!signal.aborted && unconfirmed.size === 0) this.#report("connected"); // BC6
+      };
       const write = (bytes: Uint8Array): void => {
         if (signal.aborted) return;
         heard();
         this.#failures = 0;
-        this.#report("connected");
+        confirm();
         for (const data of parse(bytes)) {
-          const frame = revive(JSON.parse(data)) as Frame;
-          if (!signal.aborted) refs[frame.actor]?.receive(frame);
+          if (!signal.aborted && data !== "") this.#receive(revive(JSON.parse(data)) as Frame | Heartbeat, reading);
         }
+        confirm();
       };
       // The pipe cancels the body when the signal aborts or `write` throws.
       await (body as ReadableStream<Uint8Array>).pipeTo(new WritableStream({ write }), { signal });
-      return undefined;
+      // A gateway of an older release answers a poll for unchanged actors with nothing.
+      if (once && !reading.isBehind) unconfirmed.clear();
+      confirm();
+      return reading;
     });
+  }
+
+  #receive(frame: Frame | Heartbeat, reading: Reading): void {
+    if (!("actor" in frame)) {
+      for (const { position } of reading.refs) position.heartbeat(frame.atMs);
+      reading.isRenewed = frame.isLast === true;
+      return;
+    }
+    const ref = reading.refs[frame.actor];
+    if (ref === undefined) return;
+    ref.receive(frame);
+    if ("view" in frame || "error" in frame || "current" in frame) reading.unconfirmed.delete(ref);
+    if ("behind" in frame && ref.isLoaded) {
+      reading.unconfirmed.add(ref);
+      reading.isBehind = true;
+      this.#report("reconnecting", failure("UNAVAILABLE", "the gateway cannot serve an actor now"));
+    }
   }
 
   #report(status: ConnectionSnapshot["status"], error?: ActorClientError): void {
@@ -126,7 +193,6 @@ export class Connection implements RefPort {
   }
 }
 
-/** A loaded reference keeps its snapshot while the connection is down. */
-function failPending(refs: Iterable<ActorRef>, error: ActorClientError): void {
-  for (const ref of refs) if (!ref.isLoaded) ref.fail(error);
+function closedError(): ActorClientError {
+  return failure("CLOSED", "the client is closed");
 }

@@ -1,3 +1,4 @@
+import { brandClasses } from "./brand.js";
 import type { GatewayErrorCode } from "./wire.js";
 
 /** The codes of the gateway, and those of failures in the client itself. */
@@ -25,6 +26,8 @@ export class ActorClientError extends Error {
     this.limit = details.limit;
   }
 }
+
+brandClasses({ ActorClientError });
 
 export function failure(code: ActorClientErrorCode, message: string): ActorClientError {
   return new ActorClientError({ code, message });

@@ -68,6 +68,12 @@ async function request(endpoint: Endpoint, route: string, body: string, signal: 
   throw failure(code, `the answer (${status}) is not from a gateway`);
 }
 
+/** True where a page is rendered on a server: there, a path without a host reaches nothing. */
+export function isUnreachable(endpoint: Endpoint): boolean {
+  const isPage = "document" in globalThis || "location" in globalThis;
+  return !isPage && endpoint.fetch === undefined && !/^[a-z][a-z\d+.-]*:/i.test(endpoint.url);
+}
+
 /** Doubles with each failure. The jitter spreads the clients that a deploy has cut off together. */
 export function backoffMs(failures: number): number {
   return Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** failures) * (0.25 + 0.75 * Math.random());

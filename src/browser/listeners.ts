@@ -21,6 +21,7 @@ interface Progress {
 interface Entry {
   readonly type: string;
   readonly listener: Listener;
+  readonly onGap: (() => void) | undefined;
   readonly runs: Map<string, Progress>;
 }
 
@@ -38,8 +39,8 @@ export class Listeners {
   }
 
   /** Returns a function that removes the listener. */
-  add(type: string, listener: Listener): () => void {
-    const entry: Entry = { type, listener, runs: new Map() };
+  add(type: string, listener: Listener, onGap?: () => void): () => void {
+    const entry: Entry = { type, listener, onGap, runs: new Map() };
     this.#entries.add(entry);
     return () => void this.#entries.delete(entry);
   }
@@ -60,6 +61,7 @@ export class Listeners {
       const missed = Math.max(0, from - next);
       const hasGap = hadGap || missed > 0;
       remember(entry.runs, run, { next: offset + 1, count: count + missed + 1, hasGap });
+      if (missed > 0) this.#tellOfGap(entry);
       this.#call(entry, chunk, { run, offset: count + missed, hasGap });
     }
   }
@@ -74,6 +76,20 @@ export class Listeners {
   /** The listeners keep their positions: a replica that lags may send the run again. */
   ended(run: string): void {
     this.#running.delete(run);
+  }
+
+  gap(): void {
+    for (const entry of Array.from(this.#entries)) this.#tellOfGap(entry);
+  }
+
+  /** Makes the listeners get the running streams from their start again. */
+  forgetRuns(): void {
+    this.#running.clear();
+    for (const { runs } of this.#entries) runs.clear();
+  }
+
+  #tellOfGap(entry: Entry): void {
+    if (this.#entries.has(entry)) guarded(() => entry.onGap?.());
   }
 
   #call(entry: Entry, event: WireEvent, position: ChunkPosition): void {

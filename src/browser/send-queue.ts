@@ -12,30 +12,36 @@ import type { SendRequest, WireView } from "./wire.js";
 const DOUBTFUL_ATTEMPTS_MAX = 3;
 
 export class SendQueue {
-  size = 0;
   readonly #endpoint: Endpoint;
-  readonly #closed: AbortSignal;
+  #size = 0;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(endpoint: Endpoint, closed: AbortSignal) {
+  constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    this.#closed = closed;
   }
 
-  /** Resolves after the commit, with the view if the gateway has sent one. @throws ActorClientError */
-  async add(request: Omit<SendRequest, "key">): Promise<WireView | undefined> {
+  /**
+   * Sends an event once `turn` has resolved, unless `closed` aborts. Resolves after the commit, with the view if the
+   * gateway has sent one.
+   *
+   * @throws ActorClientError
+   */
+  async add(
+    request: Omit<SendRequest, "key">,
+    closed: AbortSignal,
+    turn?: Promise<void>,
+  ): Promise<WireView | undefined> {
     const { queueMax = 1_000, deliveryTimeoutMs = 300_000 } = this.#endpoint;
-    if (this.size >= queueMax) throw failure("QUEUE_FULL", "queueMax events wait for this actor");
+    if (this.#size >= queueMax) throw failure("QUEUE_FULL", "queueMax events wait for this actor");
     const body = bodyOf(request);
     const untilMs = Date.now() + deliveryTimeoutMs;
-    const answer = this.#last.then(() => this.#deliver(body, untilMs)); // BC1
-    this.size++;
-    this.#last = answer.catch(() => {}).then(() => this.size--);
+    const answer = Promise.all([this.#last, turn]).then(() => this.#deliver(body, untilMs, closed)); // BC1
+    this.#size++;
+    this.#last = answer.catch(() => {}).then(() => this.#size--);
     return await answer;
   }
 
-  async #deliver(body: string, untilMs: number): Promise<WireView | undefined> {
-    const closed = this.#closed;
+  async #deliver(body: string, untilMs: number, closed: AbortSignal): Promise<WireView | undefined> {
     let outcome: "notStarted" | "unknown" = "notStarted";
     let doubtful = 0;
     for (let failures = 0; !closed.aborted && Date.now() < untilMs; failures++) {
@@ -52,7 +58,7 @@ export class SendQueue {
       await pause(Math.min(backoffMs(failures), untilMs - Date.now()), closed);
     }
     const error = closed.aborted
-      ? failure("CLOSED", "the client is closed")
+      ? failure("CLOSED", "the client has been closed or reset")
       : failure("TIMED_OUT", "no answer within deliveryTimeoutMs");
     throw Object.assign(error, { outcome });
   }

@@ -1,6 +1,6 @@
 /** The HTTP protocol between `fractal-tree/browser` and `fractal-tree/gateway`, and the types that travel with it. */
 
-/** How long a stream may be silent before the gateway sends a comment, in milliseconds. */
+/** How long a stream may be silent before the gateway sends a heartbeat, in milliseconds. */
 export const HEARTBEAT_MS = 15_000;
 
 /** How many runs of one actor a client may ask to resume. */
@@ -73,11 +73,25 @@ export interface SendRequest extends ActorTarget {
   readonly view: boolean;
 }
 
+export type WireStep = readonly [createdAtMs: number, revision: number];
+
+/** Which claim of the actor's shard had sent everything, and the gateway's wall time at which it had. */
+export type Checkpoint = readonly [owner: number, atMs: number];
+
+/** Gateways and clients of older releases know only `seen` and `runs`. */
 export interface WatchTarget extends ActorTarget {
-  /** The `createdAtMs` and the revision of the last view or emitted events that a stream has delivered. */
-  readonly seen: readonly [createdAtMs: number, revision: number] | null;
+  /** The last step whose view and emitted events a stream has delivered. */
+  readonly seen: WireStep | null;
+  /** Takes the place of `seen` while the client shows no view. */
+  readonly after?: WireStep | null | undefined;
   /** The runs to resume, each with the first offset that is wanted. */
   readonly runs: readonly (readonly [run: string, offset: number])[];
+  /** The `digestOf` the view that the client shows. That view is not sent again. */
+  readonly digest?: string | undefined;
+  /** The last `current` frame, moved on by later heartbeats. */
+  readonly current?: Checkpoint | undefined;
+  /** How long the client has listened without having seen a step. */
+  readonly listenedMs?: number | undefined;
 }
 
 /** The body of `POST /watch`. */
@@ -85,6 +99,8 @@ export interface WatchRequest {
   readonly actors: readonly WatchTarget[];
   /** Ends the response as soon as it is up to date. */
   readonly once: boolean;
+  /** The client's wall time. Only a client that sends it gets heartbeat frames, `current`, `behind` and `gap`. */
+  readonly sentAtMs?: number | undefined;
 }
 
 export interface ChunkFrame {
@@ -102,14 +118,24 @@ export interface EmittedFrame {
 }
 
 export type FrameBody =
-  | { readonly view: WireView }
+  /** With `emits`, the machine's events of this revision follow. */
+  | { readonly view: WireView; readonly emits?: true }
   | { readonly error: WireError }
   | { readonly ended: string }
+  | { readonly current: Checkpoint }
+  | { readonly behind: true }
+  | { readonly gap: true }
   | ChunkFrame
   | EmittedFrame;
 
-/** One server-sent event. `actor` is an index into the request's `actors`. */
-export type Frame = FrameBody & { readonly actor: number };
+/** One server-sent event. `actor` is an index into the request's `actors`. `ageMs` is set in a replay by `listenedMs`. */
+export type Frame = FrameBody & { readonly actor: number; readonly ageMs?: number };
+
+/** All actors that are current still are at this wall time. After the last one, the client connects again at once. */
+export interface Heartbeat {
+  readonly atMs: number;
+  readonly isLast?: true;
+}
 
 /** What a browser's types know of one exposed kind. */
 export interface KindTypes {

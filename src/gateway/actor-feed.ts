@@ -1,44 +1,31 @@
 /**
- * One subscription to an actor, shared by all its readers in this process. It keeps the latest view and a log of
- * emitted events. Readers take from them at their own pace.
+ * One subscription to an actor's id, shared by all its readers in this process. It keeps the latest view and a log of
+ * emitted events, which begins with what the actor's owner has kept. Readers take from them at their own pace.
  *
- * GW5. The log is bounded in bytes, alone and together with all others, and the feed waits for no reader.
+ * GW9. Where the feed may have missed events, its log has a gap.
  */
-import { type ActorListener, subscribeToActor } from "../actors/cluster/subscription.js";
+import type { AnyEventObject } from "xstate";
+import type { ActorListener, ActorsInternals, ReplayListener } from "../actors/cluster/subscription.js";
 import type { StreamChunk } from "../actors/kind/chunks.js";
 import type { ActorChange } from "../actors/kind/views.js";
-import type { StreamBudget } from "../actors/shard/stream-buffer.js";
-import { encode } from "../browser/codec.js";
-import type { FrameBody, WatchTarget } from "../browser/wire.js";
-import type { Clock } from "../time/clock.js";
-import type { GatewaySettings } from "./options.js";
+import {
+  isLaterStep,
+  isSameStep,
+  stepAfter,
+  type StepKey,
+  stepKeyOf,
+  type StepMark,
+} from "../actors/shard/step-mark.js";
+import type { Coverage } from "../actors/shard/streams.js";
+import { FeedLog, type LogContext, type Run } from "./feed-log.js";
 import { Rejection } from "./rejection.js";
 import type { Reporter } from "./reporter.js";
 import type { ServedKind } from "./served-kind.js";
 
-export interface FeedContext {
-  readonly clock: Clock;
+export interface FeedContext extends LogContext {
   readonly reporter: Reporter;
-  readonly settings: Pick<GatewaySettings, "bufferBytesMax" | "totalBufferBytesMax">;
-  readonly budget: StreamBudget;
+  readonly internals: ActorsInternals;
 }
-
-export interface Run {
-  readonly name: string;
-  /** The offset that is expected next. */
-  next: number;
-  /** Where the unlisted chunks before the next listed one begin. */
-  from: number;
-  /** The log's position and the time at which the run ended. Both are Infinity while it runs. */
-  endPosition: number;
-  endedAtMs: number;
-}
-
-/** Chunks and the ends of runs have a `run` and an `offset`. The machine's own events have a `revision`. */
-export type LogEntry = { readonly json: string; readonly atMs: number } & (
-  | { readonly run: Run; readonly offset: number }
-  | { readonly run: null; readonly createdAtMs: number; readonly revision: number }
-);
 
 export interface FeedState {
   readonly value: ActorChange | Rejection;
@@ -46,33 +33,34 @@ export interface FeedState {
   readonly position: number;
 }
 
-/** How long a feed without readers and the chunks of an ended run are kept, for readers that reconnect or poll. */
+/** How long a feed without readers is kept, for readers that reconnect or poll. */
 const KEEP_MS = 10_000;
-const ENTRY_BYTES = 128;
-/** Their names travel in the requests that all watchers of a shard share. */
-const RESUMED_RUNS_MAX = 8;
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 30_000;
 
 export class ActorFeed {
   readonly kind: ServedKind;
+  readonly log: FeedLog;
   /** Null while it is being looked up. */
   state: FeedState | null = null;
-  readonly log: LogEntry[] = [];
-  /** The position of the log's first entry. */
-  start = 0;
-  /** The size of the log. */
-  bytes = 0;
+  /** The token of the claim under which the actor runs; 0 for an owner of an older release. */
+  owner = 0;
+  /** The log and its gaps account for everything after this wall time. */
+  coveredSinceMs = Infinity;
   readonly #id: string;
   readonly #context: FeedContext;
   readonly #readers = new Set<() => void>();
   readonly #runs = new Map<string, Run>();
   #unsubscribe: (() => void) | null = null;
+  /** The step of the last view, or null if the actor was missing; undefined before the first answer. */
+  #viewed: StepKey | null | undefined;
+  /** The last step that the log accounts for. */
+  #accounted: StepKey | null = null;
+  /** A wall time up to which the feed is known to have heard everything. */
+  #heardUntilMs = 0;
   /** Whether the actor may have been created after the current lookup began. */
   #mayBeNew = false;
   #isNotifying = false;
-  /** The readers have been notified of the entries below this position. */
-  #offered = 0;
   #leftAtMs = 0;
   #retries = 0;
   #retryAtMs = Infinity;
@@ -81,21 +69,15 @@ export class ActorFeed {
     this.#context = context;
     this.kind = kind;
     this.#id = id;
-  }
-
-  get end(): number {
-    return this.start + this.log.length;
+    this.log = new FeedLog(context, () => this.#readers.forEach((notify) => notify()));
   }
 
   /** With `create`, the reader has just tried to create the actor. */
-  join(notify: () => void, { create, runs }: Pick<WatchTarget, "create" | "runs">): void {
+  join(notify: () => void, { create }: { readonly create: boolean }): void {
     this.#readers.add(notify);
-    // A missing or finished actor has no subscription, and may have been created again since it was looked up.
-    const isOutdated = this.state === null ? create : this.state.value instanceof Rejection;
-    if (this.#unsubscribe !== null && !isOutdated) return;
-    this.state = null;
-    if (this.#unsubscribe !== null) this.#mayBeNew = true;
-    else this.#subscribe(runs.slice(-RESUMED_RUNS_MAX).map(([run]) => run));
+    // The news that a missing actor has been created may still be on its way.
+    if (this.#unsubscribe === null || this.state?.value instanceof Rejection) this.#subscribe();
+    else if (create) this.#mayBeNew = true;
   }
 
   leave(notify: () => void): void {
@@ -107,122 +89,133 @@ export class ActorFeed {
   tick(nowMs: number): boolean {
     if (this.#readers.size === 0 && nowMs - this.#leftAtMs >= KEEP_MS) {
       this.close();
-      this.trim(0);
       return false;
     }
     if (nowMs >= this.#retryAtMs && this.#readers.size > 0) this.#subscribe();
-    while (isExpired(this.log[0], nowMs)) this.#dropOldest();
+    this.log.expire(nowMs);
     return true;
   }
 
   close(): void {
+    this.#stop();
+    this.log.trim(0);
+  }
+
+  #stop(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = null;
-    for (const name of this.#runs.keys()) this.#endRun(name);
+    for (const name of this.#runs.keys()) this.#endRun(name, null);
   }
 
-  /** The readers that keep up get an entry before it is dropped, also in a burst that exceeds the log. */
-  trim(bytesMax: number): void {
-    while (this.bytes > bytesMax) {
-      if (this.start >= this.#offered) this.#offer();
-      this.#dropOldest(); // GW5
-    }
-  }
-
-  /** `runs` may have ended while their reader came from another replica. */
-  #subscribe(runs: readonly string[] = []): void {
-    this.close();
+  #subscribe(): void {
+    const { reporter, internals, clock } = this.#context;
+    const { kind } = this.kind.actors;
+    if (this.#unsubscribe !== null) this.#heardUntilMs = clock.wallNow();
+    this.#stop();
+    this.state = null;
     this.#retryAtMs = Infinity;
     this.#mayBeNew = false;
     const listener: ActorListener = {
       changed: (change) => (change === null ? this.#miss() : this.#change(change)),
       chunk: (chunk) => this.#chunk(chunk),
-      runEnded: (name) => this.#endRun(name),
-      unsupported: (error) => this.#context.reporter.reject(error, this.kind.actors.kind),
-      failed: (error) => this.#fail(this.#context.reporter.reject(error, this.kind.actors.kind)),
+      runEnded: (name, count, step) => this.#endRun(name, count, step),
+      unsupported: (error) => reporter.reject(error, kind),
+      failed: (error) => this.#fail(reporter.reject(error, kind)),
     };
-    this.#unsubscribe = subscribeToActor(this.kind.actors, this.#id, listener, { runs });
+    const replay: ReplayListener = {
+      replayAfter: () => this.#accounted,
+      emitted: (events, step) => this.#emitted(events, step),
+      replayed: (coverage, step) => this.#replayed(coverage, step),
+    };
+    this.#unsubscribe = internals.subscribe(kind, this.#id, listener, replay);
+  }
+
+  #replayed({ owner, sinceMs, lost }: Coverage, step: StepKey | null): void {
+    const viewed = this.#viewed;
+    if (lost !== null && isLaterStep(lost, viewed ?? null)) this.#gap(lost);
+    const isContinued = owner === this.owner && sinceMs <= this.#heardUntilMs;
+    if (viewed === undefined) this.coveredSinceMs = sinceMs;
+    else if (!isContinued && !isSameStep(step, viewed)) this.#gapBefore(step); // GW9
+    this.owner = owner;
+    this.#viewed = step;
+    this.#accounted = step ?? this.#accounted;
+    this.#notify();
   }
 
   #change(change: ActorChange): void {
-    const { createdAtMs, revision } = change;
-    const emitted = change.emitted.filter(({ type }: { readonly type: string }) => this.kind.emits.has(type));
-    this.#retries = 0;
+    const step = { ...stepKeyOf(change), atMs: change.updatedAtMs };
+    const viewed = this.#viewed;
+    const nextRevision = viewed?.createdAtMs === step.createdAtMs ? viewed.revision + 1 : 1;
+    if (viewed !== undefined && step.revision > nextRevision) this.#gapBefore(step); // GW9
+    this.#viewed = this.#accounted = stepKeyOf(step);
+    this.#heardUntilMs = Math.max(this.#heardUntilMs, step.atMs);
     // If it is deleted, another actor may take its id at once.
     this.#mayBeNew = true;
-    if (change.status === "done") this.close();
     this.#setState(change);
-    if (emitted.length === 0) return;
-    this.#append({ ...this.#frame({ emitted, createdAtMs, revision }), run: null, createdAtMs, revision });
+    this.#emitted(change.emitted, step);
   }
 
   #miss(): void {
-    this.close();
-    while (this.log.length > 0) this.#dropOldest();
-    if (!this.#mayBeNew) return this.#fail(new Rejection("ACTOR_NOT_FOUND"));
-    this.state = null;
-    this.#subscribe();
+    this.#viewed = null;
+    if (this.#mayBeNew) this.#subscribe();
+    else this.#setState(new Rejection("ACTOR_NOT_FOUND"));
   }
 
   #fail(rejection: Rejection): void {
-    this.close();
+    this.#stop();
     this.#retryAtMs = this.#context.clock.now() + Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.#retries++);
-    if (rejection.code !== "UNAVAILABLE") this.#setState(rejection);
+    this.state = rejection.code === "UNAVAILABLE" ? null : { value: rejection, position: this.log.end };
+    this.#notify();
+  }
+
+  #emitted(events: readonly AnyEventObject[], step: StepMark): void {
+    this.#accounted = stepKeyOf(step);
+    const emitted = events.filter(({ type }) => this.kind.emits.has(type));
+    if (emitted.length === 0) return;
+    this.log.append({ emitted, ...stepKeyOf(step) }, { type: "emitted", step });
+    this.#notify();
+  }
+
+  /** Notes that events before a view, or before a deletion if `step` is null, may be missing. */
+  #gapBefore(step: StepKey | null): void {
+    const atMs = this.#context.clock.wallNow();
+    this.#gap(step === null ? stepAfter(this.#viewed as StepKey, atMs) : { ...step, atMs });
+  }
+
+  #gap(step: StepMark): void {
+    this.log.append({ gap: true }, { type: "gap", step });
+    this.#notify();
   }
 
   #chunk({ run: name, offset, event }: StreamChunk): void {
-    const run = this.#runs.get(name) ?? { name, next: 0, from: 0, endPosition: Infinity, endedAtMs: Infinity };
+    const run = this.#runs.get(name) ?? { name, next: 0, from: 0, end: null };
     this.#runs.set(name, run);
     if (offset !== run.next) run.from = offset;
     run.next = offset + 1;
     if (!this.kind.emits.has(event.type)) return;
-    this.#append({ ...this.#frame({ chunk: event, run: name, offset, from: run.from }), run, offset });
+    this.log.append({ chunk: event, run: name, offset, from: run.from }, { type: "run", run, offset });
     run.from = run.next;
+    this.#notify();
   }
 
-  #endRun(name: string): void {
+  #endRun(name: string, count: number | null, step: StepMark | null = null): void {
     const run = this.#runs.get(name);
     if (run === undefined) return;
     this.#runs.delete(name);
-    run.endPosition = this.end;
-    run.endedAtMs = this.#context.clock.now();
+    run.end = { atMs: this.#context.clock.now(), step };
+    // No later offset shows that the last chunks are missing.
+    if (step !== null && (count ?? 0) > run.next) this.#gap(step);
     // Browsers do not hear of a run without listed chunks.
-    if (this.log.some((entry) => entry.run === run)) {
-      this.#append({ ...this.#frame({ ended: name }), run, offset: Infinity });
-    }
-  }
-
-  #frame(body: FrameBody): { readonly json: string; readonly atMs: number } {
-    return { json: encode(body), atMs: this.#context.clock.now() };
+    if (!this.log.entries.some((entry) => entry.type === "run" && entry.run === run)) return;
+    this.log.append({ ended: name }, { type: "run", run, offset: Infinity });
+    this.#notify();
   }
 
   #setState(value: FeedState["value"]): void {
-    this.state = { value, position: this.end };
+    this.#retries = 0;
+    if (this.coveredSinceMs === Infinity) this.coveredSinceMs = this.#context.clock.wallNow();
+    this.state = { value, position: this.log.end };
     this.#notify();
-  }
-
-  #append(entry: LogEntry): void {
-    this.log.push(entry);
-    this.#count(bytesOf(entry));
-    const { settings, budget } = this.#context;
-    this.trim(settings.bufferBytesMax);
-    budget.enforce(settings.totalBufferBytesMax);
-    this.#notify();
-  }
-
-  #count(bytes: number): void {
-    this.bytes += bytes;
-    this.#context.budget.count(this, bytes);
-  }
-
-  #offer(): void {
-    this.#offered = this.end;
-    for (const notify of this.#readers) notify();
-  }
-
-  #dropOldest(): void {
-    this.#count(-bytesOf(this.log.shift() as LogEntry));
-    this.start++;
   }
 
   /** All that arrives in one iteration of the event loop reaches a reader in one write. */
@@ -231,15 +224,7 @@ export class ActorFeed {
     this.#isNotifying = true;
     this.#context.clock.defer(() => {
       this.#isNotifying = false;
-      this.#offer();
+      this.log.offer();
     });
   }
-}
-
-function bytesOf({ json }: LogEntry): number {
-  return ENTRY_BYTES + Buffer.byteLength(json);
-}
-
-function isExpired(entry: LogEntry | undefined, nowMs: number): boolean {
-  return entry !== undefined && nowMs - (entry.run?.endedAtMs ?? entry.atMs) >= KEEP_MS;
 }

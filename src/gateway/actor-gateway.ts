@@ -1,12 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { GatewayTypes } from "../browser/wire.js";
-import { propertyOf } from "../mishaps.js";
-import type { Endpoint } from "../node/node.js";
 import type { ExposedKind } from "./expose.js";
 import { serveFetch } from "./fetch-adapter.js";
 import { serveNode } from "./node-adapter.js";
 import { type ActorGatewayOptions, resolveGatewayOptions } from "./options.js";
-import { Routes } from "./routes.js";
+import { type GatewayApp, routesSource } from "./routes-source.js";
 
 /** Serves durable actors to browsers. Use the one handler that fits your server. */
 export interface ActorGateway<Kinds = unknown> extends GatewayTypes<Kinds>, Disposable {
@@ -29,16 +27,16 @@ type KindsByName<Kinds extends readonly ExposedKind[]> = {
 
 /**
  * Creates the HTTP handlers through which `fractal-tree/browser` uses the exposed kinds of actors. It takes an
- * application, a node or a client. Run it on every replica: any replica serves any browser.
+ * application, the function from `sharedApp`, a node or a client. Run it on every replica: any replica serves any browser.
  *
  * @throws InvalidOptionError
  */
 export function actorGateway<User = never, const Kinds extends readonly ExposedKind[] = readonly ExposedKind[]>(
-  app: { readonly node: Endpoint } | Endpoint,
+  app: GatewayApp,
   options: ActorGatewayOptions<User, Kinds>,
 ): ActorGateway<KindsByName<Kinds>> {
   const settings = resolveGatewayOptions(options as unknown as ActorGatewayOptions<unknown>);
-  const routes = new Routes((propertyOf(app, "node") ?? app) as Endpoint, settings);
+  const routes = routesSource(app, settings);
   const close = (): void => routes.close();
   return {
     fetch: (request) => serveFetch(routes, request),

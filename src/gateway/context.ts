@@ -10,6 +10,7 @@ import type { ServedKind, Visitor } from "./served-kind.js";
 export interface GatewayContext {
   readonly settings: GatewaySettings;
   readonly clock: Clock;
+  readonly random: () => number;
   readonly reporter: Reporter;
   readonly kinds: ReadonlyMap<string, ServedKind>;
   /** Returns the feed that all readers of an actor share. */

@@ -2,17 +2,21 @@
  * One browser's position in the feed of one actor.
  *
  * GW6. A reader gets the log's entries in order, and the latest view after the entries that came before that view.
+ * GW10. A reader that cannot get all entries after its start is told so.
  */
-import type { ActorView } from "../actors/kind/views.js";
-import type { WatchTarget } from "../browser/wire.js";
-import type { ActorFeed, FeedState, LogEntry } from "./actor-feed.js";
+import { isSameStep } from "../actors/shard/step-mark.js";
+import type { ActorFeed, FeedState } from "./actor-feed.js";
+import { type LogEntry, stepOf } from "./feed-log.js";
+import { hasGapAtStart, isAfterStart, type ReaderStart } from "./reader-start.js";
 import { Rejection } from "./rejection.js";
 
+/** Each method returns server-sent events. */
 export interface FrameWriter {
-  /** Returns the server-sent event for a frame's JSON. */
-  frame(json: string): string;
-  /** Returns the server-sent event that shows a view to the reader's user, or that reports an error. */
-  stateFrame(value: ActorView | Rejection): string;
+  /** `atMs` is the wall time of an event that is sent only because of when the browser began to listen. */
+  frame(json: string, atMs?: number): string;
+  /** Shows a view to the reader's user, or reports an error. With `emits`, the events of its step come next. */
+  stateFrame(value: FeedState["value"], emits: boolean): string;
+  gapFrame(): string;
 }
 
 /** A write ends with the frame that takes it beyond this length. */
@@ -20,51 +24,77 @@ const WRITE_LENGTH = 65_536;
 
 export class FeedReader {
   readonly feed: ActorFeed;
-  readonly #target: WatchTarget;
-  readonly #joinedAt: number;
-  #position: number;
+  readonly #start: ReaderStart;
+  #position = 0;
+  /** The entries below this position are a replay. Null until the feed has a state. */
+  #liveFrom: number | null = null;
   #shown: FeedState["value"] | null = null;
 
-  constructor(feed: ActorFeed, target: WatchTarget) {
+  constructor(feed: ActorFeed, start: ReaderStart) {
     this.feed = feed;
-    this.#target = target;
-    this.#joinedAt = feed.end;
-    this.#position = feed.start;
+    this.#start = start;
   }
 
-  get hasShownState(): boolean {
-    return this.#shown !== null;
+  get hasState(): boolean {
+    return this.#shown !== null && this.feed.state !== null;
   }
 
-  /** Returns the next frames, or an empty string if the reader is up to date. */
+  get isUpToDate(): boolean {
+    return this.#shown === this.feed.state?.value && this.#position === this.feed.log.end;
+  }
+
+  /** Makes `take` offer the state once more. */
+  repeatState(): void {
+    this.#shown = null;
+  }
+
+  /** Returns the next frames, or an empty string if there are none. */
   take(writer: FrameWriter): string {
-    const { log, start, end, state } = this.feed;
-    let text = "";
-    for (this.#position = Math.max(this.#position, start); text.length < WRITE_LENGTH; this.#position++) {
-      if (state !== null && state.position <= this.#position) text += this.#show(state.value, writer); // GW6
-      if (this.#position === end) break;
-      const entry = log[this.#position - start] as LogEntry;
-      if (this.#wants(entry)) text += writer.frame(entry.json);
+    const { log, state } = this.feed;
+    let hasGap = this.#position < log.start;
+    if (this.#liveFrom === null) {
+      if (state === null) return "";
+      this.#liveFrom = log.end;
+      hasGap = hasGapAtStart(this.#start, this.feed, state);
+    }
+    let text = hasGap ? writer.gapFrame() : ""; // GW10
+    for (this.#position = Math.max(this.#position, log.start); text.length < WRITE_LENGTH; this.#position++) {
+      const entry = log.entries[this.#position - log.start];
+      if (state !== null && state.position <= this.#position) text += this.#show(state.value, entry, writer); // GW6
+      if (entry === undefined) break;
+      if (this.#wants(entry)) text += this.#frameOf(entry, writer);
     }
     return text;
   }
 
-  #show(value: FeedState["value"], writer: FrameWriter): string {
-    const last = this.#shown;
-    if (value === last) return "";
+  get #isReplay(): boolean {
+    return this.#position < (this.#liveFrom ?? Infinity);
+  }
+
+  #show(value: FeedState["value"], next: LogEntry | undefined, writer: FrameWriter): string {
+    if (value === this.#shown) return "";
     this.#shown = value;
-    const isRepeated = last instanceof Rejection && value instanceof Rejection && last.code === value.code;
-    return isRepeated ? "" : writer.stateFrame(value);
+    const isOwn = next?.type === "emitted" && !(value instanceof Rejection) && isSameStep(next.step, value);
+    return writer.stateFrame(value, isOwn && this.#wants(next));
+  }
+
+  #frameOf(entry: LogEntry, writer: FrameWriter): string {
+    if (entry.type === "gap") return writer.gapFrame();
+    const isByTime = this.#start.step === null && this.#isReplay;
+    return writer.frame(entry.json, isByTime ? stepOf(entry)?.atMs : undefined);
   }
 
   #wants(entry: LogEntry): boolean {
-    const { seen, runs } = this.#target;
-    if (entry.run === null) {
-      return seen?.[0] === entry.createdAtMs ? entry.revision > seen[1] : this.#position >= this.#joinedAt;
+    const start = this.#start;
+    if (entry.type === "run") {
+      const resumed = start.runs.find(([run]) => run === entry.run.name);
+      if (resumed !== undefined) return entry.offset >= resumed[1];
+      if (entry.run.end === null || !this.#isReplay) return true;
     }
-    const { name, endPosition } = entry.run;
-    const resumed = runs.find(([run]) => run === name);
-    // A run that had ended before the reader came is sent only to a reader that has its beginning.
-    return resumed === undefined ? endPosition >= this.#joinedAt : entry.offset >= resumed[1];
+    const step = stepOf(entry);
+    if (step === null) return false;
+    // This gateway may lag behind the one from which the browser has come.
+    const mayBeKnown = this.#isReplay || (entry.type === "emitted" && step.createdAtMs === start.step?.createdAtMs);
+    return !mayBeKnown || isAfterStart(step, start);
   }
 }

@@ -1,18 +1,18 @@
 /** Serves a gateway as a function from `Request` to `Response`. */
 import { whenAborted } from "../async/abort.js";
 import { BodyBuffer } from "./body.js";
-import type { ResponseStream } from "./exchange.js";
+import type { Incoming, ResponseStream } from "./exchange.js";
 import { Rejection } from "./rejection.js";
-import type { Routes } from "./routes.js";
+import type { RoutesSource } from "./routes-source.js";
+import { unavailableAnswer } from "./routes.js";
 
 const QUEUE_BYTES = 65_536;
 const encoder = new TextEncoder();
 
-export async function serveFetch(routes: Routes, request: Request): Promise<Response> {
-  const { status, headers, body } = await routes.answer({
-    request,
-    readBody: (bytesMax, signal) => readBody(request, bytesMax, signal),
-  });
+export async function serveFetch(source: RoutesSource, request: Request): Promise<Response> {
+  const routes = await source.current();
+  const incoming: Incoming = { request, readBody: (bytesMax, signal) => readBody(request, bytesMax, signal) };
+  const { status, headers, body } = (await routes?.answer(incoming)) ?? unavailableAnswer();
   const isStream = typeof body === "object" && body !== null;
   return new Response(isStream ? toReadable(body, request.signal) : body, { status, headers });
 }
@@ -43,6 +43,7 @@ function toReadable(stream: ResponseStream, gone: AbortSignal): ReadableStream<U
     stream.open({
       mustEnd: false,
       write: (text) => {
+        if (isCancelled) return false;
         controller.enqueue(encoder.encode(text));
         return hasRoom();
       },

@@ -8,7 +8,8 @@ import { propertyOf } from "../mishaps.js";
 import { BodyBuffer } from "./body.js";
 import type { Answer, ResponseStream, Sink } from "./exchange.js";
 import { Rejection } from "./rejection.js";
-import { errorAnswer, type Routes } from "./routes.js";
+import type { RoutesSource } from "./routes-source.js";
+import { errorAnswer, routeOf, type Routes, unavailableAnswer } from "./routes.js";
 
 /** Express sets `originalUrl`. `body` is set if a framework has read the body. */
 type NodeRequest = IncomingMessage & { readonly originalUrl?: string; readonly body?: unknown };
@@ -16,20 +17,33 @@ type NodeRequest = IncomingMessage & { readonly originalUrl?: string; readonly b
 /** How long the last bytes of an ended stream may wait for a browser that does not read them. */
 const FLUSH_MS = 1_000;
 
-export function serveNode(routes: Routes, incoming: NodeRequest, response: ServerResponse, next?: () => void): void {
+export function serveNode(
+  source: RoutesSource,
+  incoming: NodeRequest,
+  response: ServerResponse,
+  next?: () => void,
+): void {
   const url = incoming.originalUrl ?? incoming.url ?? "";
-  if (typeof next === "function" && routes.routeOf(url.split("?", 1)[0] ?? "") === null) return next();
-  void Promise.all([answerTo(routes, incoming, url), serverOf(incoming)]).then(([answer, server]) => {
-    try {
-      respond(answer, response, server, routes.isClosed || server?.listening === false);
-    } catch (thrown) {
-      // Such as a middleware that has answered meanwhile.
-      routes.reporter.reject(thrown, "responding");
-      if (typeof answer.body === "object") answer.body?.close();
-      response.destroy();
-    }
-    return undefined;
-  });
+  if (typeof next === "function" && routeOf(source.settings, url.split("?", 1)[0] ?? "") === null) next();
+  else void serve(source, incoming, url, response);
+}
+
+async function serve(
+  source: RoutesSource,
+  incoming: NodeRequest,
+  url: string,
+  response: ServerResponse,
+): Promise<void> {
+  const [routes, server] = await Promise.all([source.current(), serverOf(incoming)]);
+  const answer = routes === null ? unavailableAnswer() : await answerTo(routes, incoming, url);
+  try {
+    respond(answer, response, server, routes?.isClosed !== false || server?.listening === false);
+  } catch (thrown) {
+    // Such as a middleware that has answered meanwhile.
+    routes?.reporter.reject(thrown, "responding");
+    if (typeof answer.body === "object") answer.body?.close();
+    response.destroy();
+  }
 }
 
 async function answerTo(routes: Routes, incoming: NodeRequest, url: string): Promise<Answer> {

@@ -22,11 +22,13 @@ export interface ActorGatewayOptions<User, Kinds extends readonly ExposedKind[] 
   readonly origins?: readonly string[];
   /** How often `authenticate` and `allow` run again for an open stream. @default 30_000 */
   readonly recheckMs?: number;
+  /** How long a stream lasts at most. The page then connects again without a gap, with its current credentials. @default 60_000 */
+  readonly streamAgeMaxMs?: number;
   /** The time for a request's body, your functions and the commit together. @default 10_000 */
   readonly timeoutMs?: number;
   /** How long a browser may leave a stream unread before it is disconnected. @default 60_000 */
   readonly stallTimeoutMs?: number;
-  /** The size of a request's body. @default 262_144, or twice eventBytesMax if that is more */
+  /** The size of a request's body. @default 262_144, or more if eventBytesMax or actorsMax needs it */
   readonly bodyBytesMax?: number;
   /** The size of one event as JSON. @default 65_536 */
   readonly eventBytesMax?: number;
@@ -49,7 +51,7 @@ export interface GatewaySettings extends Required<Omit<ActorGatewayOptions<unkno
   readonly userId: (user: unknown) => unknown;
 }
 
-const DELAYS = { recheckMs: 30_000, timeoutMs: 10_000, stallTimeoutMs: 60_000 };
+const DELAYS = { recheckMs: 30_000, streamAgeMaxMs: 60_000, timeoutMs: 10_000, stallTimeoutMs: 60_000 };
 const LIMITS = {
   eventBytesMax: 65_536,
   actorsMax: 100,
@@ -59,16 +61,19 @@ const LIMITS = {
   bufferBytesMax: 4_194_304,
   totalBufferBytesMax: 67_108_864,
 };
+/** Room for one actor in a request to watch. */
+const TARGET_BYTES = 512;
 const OTHERS = ["authenticate", "kinds", "basePath", "userId", "origins", "bodyBytesMax"];
 
 /** @throws InvalidOptionError */
 export function resolveGatewayOptions(options: ActorGatewayOptions<unknown>): GatewaySettings {
   known("options", record("options", options), [...OTHERS, ...Object.keys(DELAYS), ...Object.keys(LIMITS)]);
   const limits = resolveNumbers(LIMITS, options, positiveInteger);
+  const bodyBytesMax = Math.max(262_144, 2 * limits.eventBytesMax, TARGET_BYTES * limits.actorsMax);
   return {
     ...resolveNumbers(DELAYS, options, delay),
     ...limits,
-    bodyBytesMax: positiveInteger("bodyBytesMax", options.bodyBytesMax ?? Math.max(262_144, 2 * limits.eventBytesMax)),
+    bodyBytesMax: positiveInteger("bodyBytesMax", options.bodyBytesMax ?? bodyBytesMax),
     authenticate: callable("authenticate", options.authenticate),
     userId: callable("userId", options.userId ?? defaultUserId),
     kinds: checkKinds(options.kinds),

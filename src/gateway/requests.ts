@@ -26,15 +26,24 @@ export function parseWatch(text: string, actorsMax: number): WatchRequest {
   const { actors } = body;
   check(Array.isArray(actors) && actors.length > 0, "actors");
   if (actors.length > actorsMax) throw new Rejection("TOO_MANY_ACTORS", { limit: actorsMax });
-  return { actors: actors.map(watchTargetOf), once: flagOf(body, "once") };
+  return { actors: actors.map(watchTargetOf), once: flagOf(body, "once"), sentAtMs: timeOf(body, "sentAtMs") };
 }
 
 function watchTargetOf(actor: unknown): WatchTarget {
   check(isObject(actor), "actors");
-  const { seen = null, runs = [] } = actor;
-  check(seen === null || (isPair(seen) && Number.isFinite(seen[0])), "seen");
+  const { seen = null, after = null, runs = [], current, digest } = actor;
+  check(seen === null || isNumberPair(seen), "seen");
+  check(after === null || isNumberPair(after), "after");
   check(Array.isArray(runs) && runs.length <= RUNS_MAX && runs.every(isPosition), "runs");
-  return { ...targetOf(actor), seen: seen as WatchTarget["seen"], runs };
+  check(current === undefined || isNumberPair(current), "current");
+  check(digest === undefined || typeof digest === "string", "digest");
+  return { ...targetOf(actor), seen, after, runs, current, digest, listenedMs: timeOf(actor, "listenedMs") };
+}
+
+function timeOf(fields: Fields, name: string): number | undefined {
+  const { [name]: value } = fields;
+  check(value === undefined || (typeof value === "number" && Number.isFinite(value)), name);
+  return value;
 }
 
 /** A kind or id that is not a string names no actor. In a stream, only that actor is rejected. */
@@ -77,6 +86,10 @@ function isObject(value: unknown): value is Fields {
 
 function isPair(value: unknown): value is readonly [unknown, number] {
   return Array.isArray(value) && value.length === 2 && Number.isSafeInteger(value[1]) && value[1] >= 0;
+}
+
+function isNumberPair(value: unknown): value is readonly [number, number] {
+  return isPair(value) && Number.isFinite(value[0]);
 }
 
 function isPosition(value: unknown): value is readonly [string, number] {

@@ -1,12 +1,11 @@
 /** Answers the two routes of a gateway, and owns its streams, its feeds and the one timer that serves them all. */
-import { actors } from "../actors/cluster/actors.js";
-import { runtimeOf } from "../actors/cluster/directory-client.js";
+import type { Actors } from "../actors/cluster/api.js";
+import { type ActorsInternals, internalsOf } from "../actors/cluster/subscription.js";
 import type { ActorView } from "../actors/kind/views.js";
 import { StreamBudget } from "../actors/shard/stream-buffer.js";
 import { type Deadline, withDeadline } from "../async/deadline.js";
 import { encode } from "../browser/codec.js";
 import { propertyOf } from "../mishaps.js";
-import type { NodeCore } from "../node/core/core.js";
 import type { Endpoint } from "../node/node.js";
 import type { Clock, Timer } from "../time/clock.js";
 import { ActorFeed } from "./actor-feed.js";
@@ -18,7 +17,7 @@ import { Rejection } from "./rejection.js";
 import { Reporter } from "./reporter.js";
 import { parseSend, parseWatch } from "./requests.js";
 import { kindOf, ServedKind, type Visitor } from "./served-kind.js";
-import { StreamConnection } from "./stream-connection.js";
+import { StreamConnection, type StreamRequest } from "./stream-connection.js";
 import { UserLimits } from "./user-limits.js";
 
 type Route = "send" | "watch";
@@ -32,11 +31,12 @@ const STREAM_HEADERS = { ...COMMON_HEADERS, "content-type": "text/event-stream",
 export class Routes implements GatewayContext {
   readonly settings: GatewaySettings;
   readonly clock: Clock;
+  readonly random: () => number;
   readonly reporter: Reporter;
+  readonly internals: ActorsInternals;
   readonly kinds: ReadonlyMap<string, ServedKind>;
   readonly budget = new StreamBudget();
   readonly #node: Endpoint;
-  readonly #core: NodeCore;
   readonly #limits: UserLimits;
   readonly #feeds = new Map<string, ActorFeed>();
   readonly #connections = new Set<StreamConnection>();
@@ -45,32 +45,30 @@ export class Routes implements GatewayContext {
   #isClosed = false;
   #unreadySinceMs: number | null = null;
 
-  constructor(node: Endpoint, settings: GatewaySettings) {
+  constructor(node: Endpoint, actors: Actors, settings: GatewaySettings) {
     this.#node = node;
-    this.#core = runtimeOf(node).core;
+    this.internals = internalsOf(actors);
+    const { core } = this.internals;
     this.settings = settings;
     this.clock = node.clock;
-    this.reporter = new Reporter(this.#core.log, node.clock);
+    this.random = core.options.random;
+    this.reporter = new Reporter(core.log, node.clock);
     this.kinds = new Map(
-      settings.kinds.map(({ kind, exposure }) => [kind.name, new ServedKind(actors(node).of(kind), exposure)]),
+      settings.kinds.map(({ kind, exposure }) => [kind.name, new ServedKind(actors.of(kind), exposure)]),
     );
     this.#limits = new UserLimits(node.clock, settings);
     this.#stopListening = node.on("node.ended", () => this.close());
   }
 
   get isClosed(): boolean {
-    return this.#isClosed || this.#core.isLeaving || this.#core.isOver;
-  }
-
-  routeOf(path: string): Route | null {
-    const { basePath } = this.settings;
-    return path === `${basePath}/send` ? "send" : path === `${basePath}/watch` ? "watch" : null;
+    const { core } = this.internals;
+    return this.#isClosed || core.isLeaving || core.isOver;
   }
 
   /** Never rejects. */
   async answer(incoming: Incoming): Promise<Answer> {
     const { request } = incoming;
-    const route = this.routeOf(new URL(request.url).pathname);
+    const route = routeOf(this.settings, new URL(request.url).pathname);
     let cors = {};
     try {
       if (route === null) throw new Rejection("ROUTE_NOT_FOUND");
@@ -96,6 +94,10 @@ export class Routes implements GatewayContext {
     this.#stopListening();
     if (this.#timer !== null) this.clock.clearTimeout(this.#timer);
     this.#timer = null;
+    this.#endStreams();
+  }
+
+  #endStreams(): void {
     for (const connection of this.#connections) connection.close();
     for (const feed of this.#feeds.values()) feed.close();
     this.#feeds.clear();
@@ -106,6 +108,7 @@ export class Routes implements GatewayContext {
     if (request.method === "OPTIONS") return { status: 204, headers: preflightHeaders(request), body: null };
     if (request.method !== "POST") throw new Rejection("METHOD_NOT_ALLOWED");
     this.#checkOpen();
+    const arrivedAtMs = this.clock.wallNow();
     let isReading = false;
     const work = async (deadline: Deadline): Promise<Answer> => {
       const visitor = await identify(this.settings, request);
@@ -116,7 +119,8 @@ export class Routes implements GatewayContext {
       isReading = false;
       deadline.signal.throwIfAborted();
       this.#checkOpen();
-      return route === "send" ? await this.#send(visitor, body, deadline.signal) : this.#watch(visitor, body, request);
+      if (route === "send") return await this.#send(visitor, body, deadline.signal);
+      return this.#watch({ request, visitor, watch: parseWatch(body, this.settings.actorsMax), arrivedAtMs });
     };
     const wait = { clock: this.clock, what: `the answer to a browser's ${route}` };
     return await withDeadline({ timeoutMs: this.settings.timeoutMs }, wait, work).catch((thrown: unknown) => {
@@ -141,14 +145,14 @@ export class Routes implements GatewayContext {
     return "{}";
   }
 
-  #watch(visitor: Visitor, body: string, request: Request): Answer {
-    const { userId } = visitor;
+  #watch(request: StreamRequest): Answer {
+    const { watch } = request;
+    const { userId } = request.visitor;
     const limits = this.#limits;
-    const watch = parseWatch(body, this.settings.actorsMax);
     limits.watches.charge(userId, watch.actors.length - 1);
     limits.events.take(userId, watch.actors.filter(({ create }) => create).length);
     limits.connect(userId);
-    const connection = new StreamConnection(this, { request, visitor, watch }, (closed) => {
+    const connection = new StreamConnection(this, request, (closed) => {
       this.#connections.delete(closed);
       limits.disconnect(userId);
     });
@@ -163,16 +167,17 @@ export class Routes implements GatewayContext {
   #schedule(): void {
     const isIdle = this.#connections.size === 0 && this.#feeds.size === 0 && this.#limits.isEmpty;
     if (this.#timer !== null || this.#isClosed || isIdle) return;
-    this.#timer = this.clock.setTimeout(() => this.#tick(), Math.min(TICK_MS, this.settings.recheckMs));
+    const { recheckMs, streamAgeMaxMs } = this.settings;
+    this.#timer = this.clock.setTimeout(() => this.#tick(), Math.min(TICK_MS, recheckMs, streamAgeMaxMs));
   }
 
-  /** A replica that is cut off would go on sending heartbeats without views. Its browsers try the load balancer again. */
+  /** A replica that is cut off would go on sending heartbeats without views. Its browsers try the load balancer again, and get no old view here. */
   #checkReady(nowMs: number): void {
     const isReady = propertyOf(propertyOf(this.#node, "health"), "ready") !== false;
-    if (isReady || this.#connections.size === 0) this.#unreadySinceMs = null;
+    if (isReady || this.#connections.size + this.#feeds.size === 0) this.#unreadySinceMs = null;
     else if (nowMs - (this.#unreadySinceMs ??= nowMs) >= this.settings.timeoutMs) {
       this.#unreadySinceMs = null;
-      for (const connection of this.#connections) connection.close();
+      this.#endStreams();
     }
   }
 
@@ -188,15 +193,24 @@ export class Routes implements GatewayContext {
   }
 }
 
-export function errorAnswer(rejection: Rejection, cors: Readonly<Record<string, string>> = {}): Answer {
+export function routeOf({ basePath }: GatewaySettings, path: string): Route | null {
+  return path === `${basePath}/send` ? "send" : path === `${basePath}/watch` ? "watch" : null;
+}
+
+export function errorAnswer(rejection: Rejection, added: Readonly<Record<string, string>> = {}): Answer {
   const { status } = rejection;
   const headers = {
     ...JSON_HEADERS,
-    ...cors,
+    ...added,
     ...(status === 405 && { allow: "POST, OPTIONS" }),
     ...((status === 429 || status === 503) && { "retry-after": "1" }),
   };
   return { status, headers, body: JSON.stringify({ error: rejection.toWire() }) };
+}
+
+/** For a request that finds no replica. A connection that is kept alive would hold up a server that closes. */
+export function unavailableAnswer(): Answer {
+  return errorAnswer(new Rejection("UNAVAILABLE"), { connection: "close" });
 }
 
 /** A form on another site cannot send this type, and a script there needs a preflight for it. */

@@ -2,15 +2,24 @@
  * One browser's server-sent event stream, which carries all its actors.
  *
  * GW7. Nothing is queued for a browser that does not read. It continues from the feeds when it reads again.
- * GW8. A stream goes on only while `authenticate` keeps returning the same user, in time.
+ * GW8. A stream goes on only while `authenticate` keeps returning the same user, in time, and never beyond `streamAgeMaxMs`.
  */
 import { AsyncResource } from "node:async_hooks";
 import { withDeadline } from "../async/deadline.js";
-import { HEARTBEAT_MS, type WatchRequest } from "../browser/wire.js";
+import { type Heartbeat, HEARTBEAT_MS, type WatchRequest } from "../browser/wire.js";
 import { type GatewayContext, identify } from "./context.js";
 import type { ResponseStream, Sink } from "./exchange.js";
+import { readerStartOf } from "./reader-start.js";
 import type { Visitor } from "./served-kind.js";
 import { WatchedActor, type WatchPort } from "./watched-actor.js";
+
+export interface StreamRequest {
+  readonly request: Request;
+  readonly visitor: Visitor;
+  readonly watch: WatchRequest;
+  /** The wall time at which the gateway got the request. */
+  readonly arrivedAtMs: number;
+}
 
 const COMMENT = ":\n\n";
 /** A poll does not wait longer for an actor that is slow to load. The next poll finds it loaded. */
@@ -19,6 +28,7 @@ const POLL_WAIT_MS = 1_000;
 export class StreamConnection implements ResponseStream, WatchPort {
   readonly context: GatewayContext;
   readonly isPoll: boolean;
+  readonly takesNotices: boolean;
   visitor: Visitor;
   readonly #request: Request;
   readonly #scope = new AsyncResource("fractal-tree.GatewayStream");
@@ -31,13 +41,13 @@ export class StreamConnection implements ResponseStream, WatchPort {
   #sink: Sink | null = null;
   #isClosed = false;
   #blockedAtMs: number | null = null;
-  #hasWritten = false;
-  #activeAtMs: number;
+  #heartbeatAtMs: number;
   #recheckAtMs: number;
+  readonly #endAtMs: number;
 
   constructor(
     context: GatewayContext,
-    { request, visitor, watch }: { readonly request: Request; readonly visitor: Visitor; readonly watch: WatchRequest },
+    { request, visitor, watch, arrivedAtMs }: StreamRequest,
     onClose: (connection: StreamConnection) => void,
   ) {
     this.context = context;
@@ -45,9 +55,16 @@ export class StreamConnection implements ResponseStream, WatchPort {
     this.isPoll = watch.once;
     this.#request = request;
     this.#onClose = onClose;
-    this.#actors = watch.actors.map((target, index) => new WatchedActor(this, index, target));
-    this.#checkingAtMs = this.#activeAtMs = context.clock.now();
-    this.#recheckAtMs = this.#activeAtMs + context.settings.recheckMs;
+    this.takesNotices = watch.sentAtMs !== undefined;
+    this.#actors = watch.actors.map(
+      (target, index) => new WatchedActor(this, index, target, readerStartOf(target, arrivedAtMs, watch.sentAtMs)),
+    );
+    const nowMs = context.clock.now();
+    this.#checkingAtMs = nowMs;
+    this.#heartbeatAtMs = nowMs + HEARTBEAT_MS;
+    this.#recheckAtMs = nowMs + context.settings.recheckMs;
+    // The streams that began together after a deploy do not end together.
+    this.#endAtMs = nowMs + context.settings.streamAgeMaxMs * (1 - context.random() / 4);
   }
 
   open(sink: Sink): void {
@@ -81,21 +98,34 @@ export class StreamConnection implements ResponseStream, WatchPort {
   tick(nowMs: number): void {
     const isStalled = nowMs - (this.#blockedAtMs ?? nowMs) >= this.context.settings.stallTimeoutMs;
     if (isStalled || this.#isOverduePoll(nowMs) || this.#sink?.mustEnd === true) return this.close();
-    if (this.#hasWritten) this.#activeAtMs = nowMs;
-    this.#hasWritten = false;
-    if (nowMs - this.#activeAtMs >= HEARTBEAT_MS && this.#blockedAtMs === null) this.#write(COMMENT);
+    if (nowMs >= this.#endAtMs) return this.#renew(); // GW8
+    for (const actor of this.#actors) actor.tick(nowMs);
+    if (nowMs >= this.#heartbeatAtMs && this.#blockedAtMs === null) {
+      this.#heartbeatAtMs = nowMs + HEARTBEAT_MS;
+      this.#heartbeat();
+    }
     if (this.isPoll && this.#blockedAtMs === null) return;
     if (nowMs >= this.#recheckAtMs) void this.#recheck();
-    for (const actor of this.#actors) if (actor.needsRetry) void actor.check();
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    if (this.isPoll) for (const actor of this.#actors) actor.reportIfBehind();
     for (const actor of this.#actors) actor.close();
     this.#sink?.end();
     this.#sink = null;
     this.#onClose(this);
+  }
+
+  #renew(): void {
+    if (this.#blockedAtMs === null && !this.isPoll) this.#heartbeat({ isLast: true });
+    this.close();
+  }
+
+  #heartbeat(fields: Pick<Heartbeat, "isLast"> = {}): void {
+    const heartbeat: Heartbeat = { atMs: Math.floor(this.context.clock.wallNow()), ...fields };
+    this.#write(this.takesNotices ? `data: ${JSON.stringify(heartbeat)}\n\n` : COMMENT);
   }
 
   #send(actor: WatchedActor): void {
@@ -105,7 +135,6 @@ export class StreamConnection implements ResponseStream, WatchPort {
   }
 
   #write(text: string): boolean {
-    this.#hasWritten = true;
     if (this.#sink?.write(text) === true) return true;
     this.#blockedAtMs = this.context.clock.now();
     return false;

@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as actors from "../../src/actors.js";
 import type * as app from "../../src/app.js";
+import type * as browser from "../../src/browser.js";
+import type * as gateway from "../../src/gateway.js";
 import type * as core from "../../src/index.js";
 import type * as nats from "../../src/nats.js";
 import type * as postgres from "../../src/postgres.js";
@@ -18,11 +20,13 @@ export type Release = typeof core &
   typeof workflows &
   typeof actors &
   typeof postgres &
-  typeof app;
+  typeof app &
+  typeof gateway &
+  typeof browser;
 
 /** The module URLs of a built checkout. */
 export function entryPointsOf(checkout: string): readonly string[] {
-  const names = ["index", "nats", "raft", "services", "workflows", "actors", "postgres", "app"];
+  const names = ["index", "nats", "raft", "services", "workflows", "actors", "postgres", "app", "gateway", "browser"];
   const files = names.map((name) => join(checkout, `dist/src/${name}.js`));
   return files.filter((file) => existsSync(file)).map((file) => pathToFileURL(file).href);
 }

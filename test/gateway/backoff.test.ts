@@ -8,7 +8,7 @@ it("backs off, and gives up a connection that is silent", async () => {
   const failing = vi.fn(() => Promise.reject(new TypeError("fetch failed")));
   const silent = vi.fn(() => new Promise<Response>(() => {}));
   const clients = [failing, silent].map((fetch) => connectActors("/actors", { fetch }));
-  for (const client of clients) client.ref("chat", "ann/1");
+  for (const client of clients) client.ref("chat", "ann/1").subscribe(() => {});
   await vi.advanceTimersByTimeAsync(60_000);
   expect(failing.mock.calls.length).toBeGreaterThan(6);
   expect(failing.mock.calls.length).toBeLessThan(22);
@@ -26,6 +26,7 @@ it("ends the backoff when an event is accepted, and leaves an attempt in flight 
   const client = connectActors("/actors", { fetch });
   onTestFinished(client.close);
   const ref = client.ref("chat", "ann/1");
+  ref.subscribe(() => {});
   while (watch.mock.calls.length < 8) await vi.advanceTimersToNextTimerAsync();
   watch.mockClear().mockReturnValue(new Promise(() => {}));
   for (let count = 0; count < 2; count++) {

@@ -132,8 +132,9 @@ describe("snapshots", () => {
   it("rejects only the actors beyond the limit, and makes room by leaving out unused ones", async () => {
     const client = connect(chatGateway(app, { actorsMax: 1 }), "ann");
     const [first, second] = [client.ref("chat", "ann/1", CREATE), client.ref("chat", "ann/2", CREATE)];
+    const loaded = first.ready;
     await expect(second.ready).rejects.toMatchObject({ code: "TOO_MANY_ACTORS", limit: 1 });
-    await first.ready;
+    await loaded;
     first.subscribe(() => {}).unsubscribe();
     second.release();
     expect((await client.ref("chat", "ann/3", CREATE).ready).revision).toBe(1);

@@ -21,10 +21,10 @@ it("watches an actor once for all its readers", async () => {
 it("keeps a feed for ten seconds after its last reader", async () => {
   await using app = await startChats();
   const kinds = [expose(chat, { allow: () => true })];
-  const routes = new Routes(app.node, resolveGatewayOptions({ authenticate: () => null, kinds }));
+  const routes = new Routes(app.node, app.actors, resolveGatewayOptions({ authenticate: () => null, kinds }));
   const feed = routes.feedOf(routes.kinds.get("chat") as never, "all/1");
   const reader = (): void => {};
-  feed.join(reader, { create: false, runs: [] });
+  feed.join(reader, { create: false });
   expect(feed.tick(app.node.clock.now() + 60_000)).toBe(true);
   const nowMs = app.node.clock.now();
   feed.leave(reader);

@@ -32,7 +32,7 @@ it("decodes a stream to the values that were sent, wherever it is cut", () => {
   const property = fc.property(
     fc.array(value, { maxLength: 4 }),
     fc.integer({ min: 1, max: 40 }),
-    fc.constantFrom("\n", "\r\n"),
+    fc.constantFrom("\n", "\r\n", "\r"),
     (values, step, end) => {
       const bytes = Buffer.from(values.map((each) => `:${end}${end}data: ${encode(each)}${end}${end}`).join(""));
       const parse = eventParser();
@@ -42,6 +42,15 @@ it("decodes a stream to the values that were sent, wherever it is cut", () => {
     },
   );
   fc.assert(property, RUNS);
+});
+
+it.each([
+  ["data\ndata: a\n\n", ["\na"]],
+  ["event: ping\ndata: a\n\ndata: b\n\nevent:message\ndata:c\n\n", ["b", "c"]],
+  ["\ufeffdata:  a:b\nid: 1\ndatas: c\n\n", [" a:b"]],
+  ["event: ping\n\ndata: a\r\r", ["a"]],
+])("reads the stream %j as the standard says", (stream, messages) => {
+  expect(eventParser()(Buffer.from(stream))).toEqual(messages);
 });
 
 it("parses any request, or rejects it with a status below 500", () => {

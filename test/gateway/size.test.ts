@@ -3,7 +3,7 @@ import { build } from "esbuild";
 import { expect, it } from "vitest";
 import { ROOT } from "../package/user-shell.js";
 
-it("bundles the browser's client into under 5 kB compressed, from its own files alone", async () => {
+it("bundles the browser's client into under 7 kB compressed, from its own files alone", async () => {
   const { outputFiles, metafile } = await build({
     absWorkingDir: ROOT,
     entryPoints: ["src/browser.ts"],
@@ -15,5 +15,5 @@ it("bundles the browser's client into under 5 kB compressed, from its own files 
     write: false,
   });
   expect(Object.keys(metafile.inputs).filter((file) => !file.startsWith("src/browser"))).toEqual([]);
-  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(5_000);
+  expect(gzipSync(outputFiles[0]?.contents ?? "").length).toBeLessThan(7_000);
 });

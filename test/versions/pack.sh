@@ -9,7 +9,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git -C "$root" archive "$1" src machines examples package.json | tar -x -C "$work"
 cd "$work"
-for entry in index nats raft services workflows actors postgres app; do
+for entry in index nats raft services workflows actors postgres app gateway browser; do
   if [ -f "src/$entry.ts" ]; then echo "export * from \"./src/$entry.js\";"; fi
 done >index.ts
 "$root/node_modules/.bin/esbuild" index.ts --bundle --minify --keep-names --format=esm --platform=node --target=node20 --packages=external --outfile=index.js

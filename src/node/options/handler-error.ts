@@ -1,4 +1,5 @@
 /** How a handler says what went wrong so that callers can decide by it. */
+import { brandClasses } from "../../browser/brand.js";
 import { InvalidOptionError } from "../../errors.js";
 import { flag } from "../../option-checks.js";
 
@@ -47,6 +48,8 @@ export class HandlerError<const Code extends string = string, Details = unknown>
     if (options.retryable === false) this.isFinal = true;
   }
 }
+
+brandClasses({ HandlerError });
 
 /** @throws InvalidOptionError */
 export function assertCode<Code extends string>(code: Code): Code {
