@@ -4,6 +4,7 @@ export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";
 export { attemptOf } from "./actors/kind/attempt.js";
 export { sendToActor } from "./actors/kind/send-to-actor.js";
+export { sharedApp } from "./app/shared-app.js";
 export { stopOnSignals } from "./app/signals.js";
 export { startApp } from "./app/start-app.js";
 export { healthHandler } from "./node/health.js";

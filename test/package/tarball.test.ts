@@ -1,10 +1,10 @@
 /** What is published works for whoever installs it: packed, installed into an empty project, imported, typechecked, run. */
 import { existsSync } from "node:fs";
-import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { copyOfCheckout, ROOT, runAsUser } from "./user-shell.js";
+import { pack, ROOT, runAsUser } from "./user-shell.js";
 
 const PROGRAM = `
 import { createNode, memoryTransport } from "fractal-tree";
@@ -95,11 +95,6 @@ function linksIn(text: string): readonly string[] {
   return links.filter((link) => !/^[a-z]+:/.test(link));
 }
 
-interface Tarball {
-  readonly filename: string;
-  readonly files: readonly { readonly path: string }[];
-}
-
 let project = "";
 let packed: readonly string[] = [];
 
@@ -111,14 +106,6 @@ const tool = (name: string): string => join(ROOT, "node_modules/.bin", name);
 async function inPage(page: string, pattern: RegExp): Promise<string> {
   const [, found = ""] = pattern.exec(await readFile(join(ROOT, page), "utf8")) ?? [];
   return found;
-}
-
-/** Packs a copy: packing rebuilds dist, which other tests are using. */
-async function pack(destination: string): Promise<Tarball> {
-  await using source = await copyOfCheckout();
-  await symlink(join(ROOT, "node_modules"), join(source.folder, "node_modules"));
-  const { stdout } = await runAsUser(source.folder, "npm", "pack", "--json", "--pack-destination", destination);
-  return (JSON.parse(stdout) as [Tarball])[0];
 }
 
 beforeAll(async () => {

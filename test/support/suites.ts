@@ -8,6 +8,7 @@ export const SLOW = [
   "test/{cli/folder-backup,postgres/{long-snapshot,mixed-releases}}.test.ts",
   "test/chaos/app/short-run.test.ts",
   "test/cli/{actor-backup,actor-commands,compose,consensus,doctor*,runbook,serve,terminal,work-commands}.test.ts",
+  "test/gateway/current-pages.test.ts",
   "test/dashboard/{inspector,machines,nodes,services}.test.ts",
   "test/{log/simulation/simulation,machine-node/rejected-events}.test.ts",
   "test/machines/{coordination-paths,supervisor-properties,{conflicts,tasks}/properties}.test.ts",
@@ -36,7 +37,7 @@ export const FEW_SEEDS = { FUZZ_RUNS: "5", SCHEDULE_SEEDS: "1", SEEDS: "4" };
 
 /** Also in `npm run test:slow`: the public surface, stored data and rolling deploys of earlier releases. */
 export const COMPATIBILITY = [
-  "test/compat/{actor-history,backlog,older-actor-hosts,rolling-app,rolling-deploy,stored-data,surface}.test.ts",
+  "test/compat/{actor-history,backlog,older-actor-hosts,older-pages,rolling-app,rolling-deploy,stored-data,surface}.test.ts",
 ];
 
 /** `npm run test:release`: smoke runs of the benchmarks, mutation runs, demos, examples and installations. */
@@ -49,5 +50,5 @@ export const RELEASE = [
   "test/gateway/page.test.ts",
   "test/{nats,postgres}/app.test.ts",
   "test/postgres/{backlog,dead-replicas,orms}.test.ts",
-  "test/package/{docs-tutorial,git-url,tarball,xstate-types}.test.ts",
+  "test/package/{docs-tutorial,git-url,next,tarball,xstate-types}.test.ts",
 ];
