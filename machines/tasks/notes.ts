@@ -29,6 +29,7 @@ const LETTERS = {
   "task.debounced": "t",
   "type.paused": "u",
   "type.resumed": "v",
+  "task.deleted": "w",
 } as const;
 
 /** A root of version 2 does not know the letters from here on. It takes the name from the entry's details instead. */

@@ -13,11 +13,16 @@ import type { TaskRow } from "./rows.js";
 const STEP_TYPE = "step:";
 const STEP_ID = /\.[\w-]{12}$/;
 
+/** Whether a workflow step may have given a task this id. */
+export function isStepId(id: string): boolean {
+  return STEP_ID.test(id);
+}
+
 /** Returns undefined for a task without an owner. The task may be in the backlog. */
 export function ownerOf(board: Board, id: string, row: TaskRow): Pick<TaskSummary, "actor" | "isAwaited"> | undefined {
   const actor = row[1]?.actor;
   if (actor !== undefined) return { actor, isAwaited: holdOf(board, id) !== undefined };
-  if (!row[0].startsWith(STEP_TYPE) || !STEP_ID.test(id)) return undefined;
+  if (!row[0].startsWith(STEP_TYPE) || !isStepId(id)) return undefined;
   return { isAwaited: !board.has(id) || (board.end(id) === undefined && board.stand(id).round === 0) };
 }
 

@@ -24,6 +24,7 @@ export type TaskRefusalCode =
   | "ROOT_TOO_OLD"
   | "REPLACED"
   | "GIVEN_UP"
+  | "STILL_AWAITED"
   | "UNREADABLE_TASK"
   | "NOT_ENDED";
 
@@ -61,7 +62,7 @@ export function unknownWorker(worker: string): TaskRefusal {
 }
 
 export function unknownTask(id: string): TaskRefusal {
-  const message = `there is no task ${id}: it was never created, or it has ended and its retention is over`;
+  const message = `there is no task ${id}: it was never created, it was deleted, or it has ended and its retention is over`;
   return { code: "UNKNOWN_TASK", message, details: { id } };
 }
 
@@ -159,4 +160,14 @@ export function replaced(id: string, successor: string): TaskRefusal {
 export function notEnded(id: string, state: string): TaskRefusal {
   const message = `task ${id} is ${state}: only a task that is dead, cancelled or expired can be redriven`;
   return { code: "NOT_ENDED", message, details: { id, state } };
+}
+
+export function unfinished(id: string, state: string): TaskRefusal {
+  const message = `task ${id} cannot be deleted, because it is ${state}: cancel it first, or wait for its end`;
+  return { code: "NOT_ENDED", message, details: { id, state } };
+}
+
+export function stillAwaited(id: string, owner: string, remedy: string): TaskRefusal {
+  const message = `task ${id} cannot be deleted, because ${owner} still waits for its result: ${remedy}`;
+  return { code: "STILL_AWAITED", message, details: { id } };
 }

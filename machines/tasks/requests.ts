@@ -270,6 +270,8 @@ export type TaskRequest =
   /** It is done, without a worker or whatever that does. */
   | { readonly type: "task.resolve"; readonly id: string; readonly result?: unknown }
   | { readonly type: "task.redrive"; readonly id: string; readonly force?: true }
+  /** The empty `id` is for a root of an earlier release, which then answers `UNKNOWN_TASK` and changes nothing. */
+  | ({ readonly type: "task.delete"; readonly task: string; readonly id: "" } & Signed)
   /** Something stops whoever has the claim: this task is to remove it. */
   | ({ readonly type: "task.block"; readonly task: TaskWish; readonly message: string } & ClaimName)
   | { readonly type: "worker.block"; readonly worker: string; readonly task: TaskWish; readonly message: string }
@@ -414,6 +416,7 @@ export type TaskAnswer =
   | { readonly type: "task.cancelled"; readonly state: TaskState }
   | { readonly type: "task.resolved"; readonly state: TaskState }
   | { readonly type: "task.redriven" }
+  | { readonly type: "task.deleted"; readonly existed: boolean }
   /** The claims that belong to the new lease now. */
   | { readonly type: "task.resumed"; readonly tokens: readonly number[] }
   | { readonly type: "task.pinned" }

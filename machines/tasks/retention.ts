@@ -58,6 +58,21 @@ function evict(board: Board, id: string): void {
     forgetLatest(board, id, board.row(id));
     if (holdOf(board, id) !== undefined) keep(board, id, wholeRow(board, id, end));
   }
+  dropEnded(board, id, key);
+}
+
+/** Removes an ended task that no actor holds from all tables. */
+export function forgetTask(board: Board, id: string): void {
+  const row = board.row(id);
+  const isArchived = board.archived(id) !== undefined;
+  dropDead(board, id);
+  board.drop("kept", id);
+  if (isArchived) return;
+  forgetLatest(board, id, row);
+  dropEnded(board, id, row[1]?.idempotencyKey ?? null);
+}
+
+function dropEnded(board: Board, id: string, key: string | null): void {
   if (key !== null && board.get("keys", key) === id) board.delete("keys", key);
   board.tasks.delete(id);
   board.ends.delete(id);

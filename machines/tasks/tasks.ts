@@ -30,6 +30,7 @@ import { reportBlocker, reportWorkerBlocker } from "./blockers.js";
 import { Board, type TasksLimits } from "./board.js";
 import { sweep } from "./bulk.js";
 import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, resolveTask } from "./creation.js";
+import { deleteTask } from "./deletion.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
 import { endHeld, lookAtHeld, offerAgain, readHeld, startAhead, startHeld, watchHeld } from "./handoffs.js";
@@ -161,6 +162,8 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
       return board.has(request.task)
         ? pinTask(board, request.task, request.worker)
         : { refusal: unknownTask(request.task) };
+    case "task.delete":
+      return deleteTask(board, request);
     case "task.sweep":
       return sweep(board, request);
     case "type.pause":

@@ -32,6 +32,7 @@ import type { Endpoint } from "../node/node.js";
 import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
+import { protectStepTasks } from "../services/tasks/task-deleter.js";
 import type { Workflows } from "./api.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
@@ -43,6 +44,7 @@ import { checkWorkflow } from "./definition/definition-checks.js";
 import { boundedJson, checkName } from "./definition/json.js";
 import { readStepError } from "./definition/step-error.js";
 import type { Executors } from "./execution/agents.js";
+import { runAwaiting } from "./execution/awaited-task.js";
 import type { Executor } from "./execution/executor.js";
 import { headersIn, runActivity } from "./execution/measured-steps.js";
 import { wallMs } from "./execution/waiting.js";
@@ -120,6 +122,7 @@ class WorkflowsOfNode implements Workflows {
     this.#node = node;
     this.#orchestrator = new Orchestrator(`${node.path}@${node.boot}${number}`, node, resolveOptions(node, options));
     this.#state = this.#orchestrator.state;
+    protectStepTasks(node, (id, input) => runAwaiting(this.#state, id, input));
     this.held = new HeldRuns(this.#orchestrator, (workflow) => this.#defined.get(workflow) ?? workflow.definition);
   }
 

@@ -3,7 +3,7 @@ import type { Board } from "../board.js";
 import { countTargets, sweep } from "../bulk.js";
 import { cancelTask, idOfKey, otherTypeIn } from "../creation.js";
 import { holdOf } from "../holds.js";
-import { notEnded, refuseValue } from "../refusals.js";
+import { notEnded, refuseValue, unfinished } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
@@ -92,7 +92,7 @@ function addListNeeds(board: Board, request: TaskRequest, lookup: Lookup): void 
 }
 
 function namedId(request: TaskRequest): string | null {
-  if (request.type === "task.pin") return request.task;
+  if (request.type === "task.pin" || request.type === "task.delete") return request.task;
   return "id" in request && typeof request.id === "string" && request.id !== "" ? request.id : null;
 }
 
@@ -128,6 +128,8 @@ function answerOfRow(board: Board, request: TaskRequest, stored: StoredRow): Tas
       return followRow(board, request, stored);
     case "task.redrive":
       return { refusal: notEnded(id, state) };
+    case "task.delete":
+      return { refusal: unfinished(id, state) };
     case "task.cancel": {
       const { ifState = state, ...cancellation } = request;
       if (ifState !== state) return { type: "task.cancelled", state };

@@ -47,6 +47,14 @@ export class FollowedTasks {
     return follower;
   }
 
+  /** As `add`, before a creation. The end of a deleted task with this id may still be on its way to another follower. */
+  addCreator(id: string): Follower {
+    const isFollowed = this.#followers.get(id) !== undefined;
+    const follower = this.add(id);
+    follower.mayGetFormerEnd = isFollowed;
+    return follower;
+  }
+
   /** Returns the follower's result for a user who may never await it (TF2). */
   handOut(follower: Follower): Promise<unknown> {
     const { id, result } = follower;
@@ -104,6 +112,11 @@ export class FollowedTasks {
 
   ended(end: TaskEnd): void {
     for (const follower of this.#followers.get(end.id) ?? []) {
+      if (follower.mayGetFormerEnd) {
+        follower.mayGetFormerEnd = false;
+        void this.follow(follower);
+        continue;
+      }
       follower.end = end;
       this.#settle(follower);
     }

@@ -138,6 +138,13 @@ export interface Tasks {
    * differs from `cancelled` if it had ended before. A string stands for `{ reason }`.
    */
   cancel(id: string, options?: CancelTaskOptions | string, wait?: HostWaitOptions): Promise<TaskState>;
+  /**
+   * Deletes an ended task with its input, result and failures, and frees its id and idempotency key. Resolves with
+   * whether the task existed. The audit log keeps its entries about the task until `trailMs` has passed.
+   *
+   * @throws RequestRefusedError (`NOT_ENDED`; `STILL_AWAITED` if an actor or a workflow step still waits for its result; `ROOT_TOO_OLD`)
+   */
+  delete(id: string, options?: TaskActionOptions): Promise<boolean>;
   /** Cancels all unfinished tasks that match, and counts them. The selection must not be empty. Not atomic. */
   cancelMany(
     selection: TaskSelection,

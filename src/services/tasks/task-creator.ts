@@ -38,7 +38,7 @@ export class TaskCreator {
     for (let task = wish; ;) {
       const line = await this.#board.line();
       if (task.id === "") task = { ...wish, id: line.newId() };
-      const follower = this.#followed.add(task.id);
+      const follower = this.#followed.addCreator(task.id);
       let answer: AnswerTo<"task.created" | "task.known">;
       try {
         answer = await line.propose<"task.created" | "task.known">(requestFor(task, line.hasMade(wish.id)), until);

@@ -48,6 +48,8 @@ export class Follower {
   round: number | null = null;
   /** The latest end that was told. */
   end: TaskEnd | null = null;
+  /** The next end that is told may be that of a deleted task with the same id. */
+  mayGetFormerEnd = false;
   #result: TaskResult | WeakRef<TaskResult> = new TaskResult(this);
   #isAwaited = false;
 

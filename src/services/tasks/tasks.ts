@@ -36,6 +36,7 @@ import { reasonOf, RemoteBoard } from "./task-board.js";
 import { TaskCreator } from "./task-creator.js";
 import { Crew } from "./task-crew.js";
 import { checkInput, type DeclaredTask, isDeclared, mergeOptions, typeOf } from "./task-definition.js";
+import { deleteTask } from "./task-deleter.js";
 import {
   type BulkOptions,
   collect,
@@ -159,6 +160,14 @@ class TasksOfNode implements Tasks {
     const request = { type: "task.cancel", id: taskName("id", id), ...signed(options), ...guard } as const;
     // A cancellation is still sent after its caller has stopped waiting.
     return (await this.#board.within(within, () => this.#board.insist<"task.cancelled">(request))).state;
+  }
+
+  async delete(id: string, given?: TaskActionOptions): Promise<boolean> {
+    // `ids.map(delete)` passes an index.
+    const options = typeof given === "object" && given !== null ? given : {};
+    const wait = waitIn(options, ["reason", "by"], undefined);
+    taskName("id", id);
+    return await this.#board.within(wait, (until) => deleteTask(this.#board, id, signed(options), until));
   }
 
   async cancelMany(

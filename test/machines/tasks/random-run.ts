@@ -65,6 +65,7 @@ export const happening = fc.oneof(
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("doubt" as const, "doubted" as const), worker }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("cancel" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constantFrom("redrive" as const, "resolve" as const), which }) },
+  { weight: 1, arbitrary: fc.record({ what: fc.constant("delete" as const), which }) },
   { weight: 2, arbitrary: fc.record({ what: fc.constant("block" as const), which, needs }) },
   { weight: 3, arbitrary: fc.record({ what: fc.constantFrom("started" as const, "share" as const), which }) },
   { weight: 1, arbitrary: fc.record({ what: fc.constant("pause" as const), type }) },
@@ -128,6 +129,8 @@ export class RandomRun {
       case "redrive":
       case "resolve":
         return this.#ofTask(happened.what, happened.which);
+      case "delete":
+        return this.#delete(happened.which);
       case "block":
         return this.#block(happened.which, happened.needs);
       case "overdue":
@@ -188,6 +191,18 @@ export class RandomRun {
     const id = this.#pick(this.board.stands, place)?.[0];
     if (id === undefined) return;
     this.board.ask("boss", { type: `task.${what}`, id, reason: "" } as never);
+  }
+
+  #delete(place: number): void {
+    const { board } = this;
+    const id = this.#pick(board.stands, place)?.[0];
+    if (id === undefined) return;
+    const hasEnded = board.view.end(id) !== undefined;
+    const answer = board.ask("boss", { type: "task.delete", task: id, id: "", reason: "" });
+    same(
+      [answer, board.view.has(id)],
+      hasEnded ? [{ type: "task.deleted", existed: true }, false] : ["NOT_ENDED", true],
+    );
   }
 
   #block(place: number, needed: Needs): void {
