@@ -1,5 +1,6 @@
 /** The public subpath `fractal-tree/actors`: users' XState machines as durable actors, addressed by id. */
 export { actors } from "./actors/cluster/actors.js";
+export { enqueueTask } from "./actors/handoffs/enqueue-task.js";
 export { fromTask } from "./actors/handoffs/from-task.js";
 export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";

@@ -1,4 +1,5 @@
 /** The public subpath `fractal-tree/app`: one call that starts a replica, and all that an application declares with. */
+export { enqueueTask } from "./actors/handoffs/enqueue-task.js";
 export { fromTask } from "./actors/handoffs/from-task.js";
 export { fromWorkflow } from "./actors/handoffs/from-workflow.js";
 export { actorKind } from "./actors/kind/actor-kind.js";

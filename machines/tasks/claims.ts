@@ -99,6 +99,8 @@ export function assign(board: Board, task: Task, owner: Worker, answered: number
     isRated: rates !== null || undefined,
     aloneMs,
     firstToken: stand.token === null ? undefined : firstTokenOf(board, id),
+    attemptsMax: owner.isDetailed === true ? task.attemptsMax : undefined,
+    createdMs: owner.isDetailed === true ? task.createdMs : undefined,
   };
 }
 

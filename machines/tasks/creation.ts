@@ -36,7 +36,7 @@ type Origin = Pick<Task, "by" | "creator" | "createdMs">;
 /** A worker that is not to run it, if there is another one, is told by `avoids`. */
 export function createTask(board: Board, wish: TaskWish, avoids: string | null = null, origin?: Origin): TaskOutcome {
   const { by = board.asker.caller, creator = board.asker.lease, createdMs = board.nowMs } = origin ?? {};
-  const terms = withPosition(board, termsOf(withPushTimeout(board, withDelay(board, wish))), createdMs);
+  const terms = withPosition(board, termsOf(withPushTimeout(board, withDelay(wish, createdMs))), createdMs);
   const task = toTask(wish.id, [wish.type, terms, by, creator, createdMs, null, wish.input]);
   const { id, idempotencyKey } = task;
   const known = board.has(id) ? id : idempotencyKey === null ? undefined : idOfKey(board, idempotencyKey);
@@ -117,11 +117,11 @@ function replacePredecessor(board: Board, task: Task): void {
 }
 
 /** Stores `runAtMs` and the first delay of a debounce as `delayMs`. */
-function withDelay({ nowMs }: Board, wish: TaskWish): TaskWish & { readonly hasDate?: true } {
+function withDelay(wish: TaskWish, createdMs: number): TaskWish & { readonly hasDate?: true } {
   if (wish.debounce !== undefined && wish.debounce !== null) return { ...wish, delayMs: wish.debounce.delayMs };
   if (wish.runAtMs === undefined) return wish;
   const { runAtMs, ...rest } = wish;
-  return runAtMs > nowMs ? { ...rest, delayMs: runAtMs - nowMs, hasDate: true } : { ...rest, delayMs: 0 };
+  return runAtMs > createdMs ? { ...rest, delayMs: runAtMs - createdMs, hasDate: true } : { ...rest, delayMs: 0 };
 }
 
 /** Returns the task's type if it differs from the requested one. `mail`, `mail@1` and `mail@2` count as the same. */

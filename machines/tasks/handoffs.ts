@@ -13,8 +13,10 @@ import { rowById } from "./backlog/outbox.js";
 import { type Board, weigh } from "./board.js";
 import { cancelTask, createTask } from "./creation.js";
 import { shortEnd } from "./ends.js";
+import { enqueueOne } from "./enqueues.js";
 import { holdOf, type HoldRow, offerResult, setWatching, withdrawResult } from "./holds.js";
 import {
+  type EnqueuedTask,
   type HeldTaskEnd,
   type HeldTaskResult,
   type HeldTaskStart,
@@ -26,37 +28,76 @@ import type { TaskRefusal } from "./refusals.js";
 
 type SourceRow = readonly [started: number, ended: number];
 
+interface Starter<Start> {
+  readonly source: string;
+  /** No other start has this id. */
+  idOf(start: Start): string;
+  /** Returns the refusal if the start has to wait. */
+  start(start: Start): TaskRefusal | null;
+}
+
 const SOURCES = "handoff sources";
 const CANCELS = "handoff cancels";
 /** What a result takes in a page besides its value, roughly. */
 const RESULT_BYTES = 150;
 
-export function startHeld(board: Board, { source, starts, confirmed = 0 }: RequestOf<"handoff.start">): TaskOutcome {
-  const [started, ended] = sourceOf(board, source);
+export function startHeld(board: Board, request: RequestOf<"handoff.start">): TaskOutcome {
+  const { source, starts, ahead } = request;
+  const starter: Starter<HeldTaskStart> = {
+    source,
+    idOf: ({ task }) => task.id,
+    start: (start) => startOne(board, source, start),
+  };
+  return ahead === undefined ? takeInTurn(board, starter, starts, request.confirmed) : takeAhead(board, starter, ahead);
+}
+
+/** A shard's enqueued tasks have their own order, so they count as another source. */
+export function takeEnqueued(board: Board, request: RequestOf<"handoff.enqueue">): TaskOutcome {
+  const { source, tasks, isAhead, confirmed } = request;
+  const starter: Starter<EnqueuedTask> = {
+    source: `${source} enqueues`,
+    idOf: ({ id }) => id,
+    start: (task) => enqueueOne(board, task),
+  };
+  return isAhead === true ? takeAhead(board, starter, tasks) : takeInTurn(board, starter, tasks, confirmed);
+}
+
+function takeInTurn<Start extends HeldTaskStart | EnqueuedTask>(
+  board: Board,
+  starter: Starter<Start>,
+  starts: readonly Start[],
+  confirmed: number = 0,
+): TaskOutcome {
+  const [started, ended] = sourceOf(board, starter.source);
   if (started < confirmed) return { type: "handoff.taken", through: started }; // HTK4
   let through = started;
   for (const start of starts) {
     if (start.sequence <= through) continue; // HTK1
-    const refusal = board.drop(CANCELS, start.task.id) ? null : startOne(board, source, start); // HTK3
+    const refusal = board.drop(CANCELS, starter.idOf(start)) ? null : starter.start(start); // HTK3
     if (refusal !== null && through === started) return { refusal };
     if (refusal !== null) break;
     through = start.sequence;
     if (board.isFull) break;
   }
-  if (through > started) setSource(board, source, [through, ended]);
+  if (through > started) setSource(board, starter.source, [through, ended]);
   return { type: "handoff.taken", through };
 }
 
 /** Takes starts before their turn. Once a type has no room, its later starts stay behind too. */
-export function startAhead(board: Board, source: string, starts: readonly HeldTaskStart[]): TaskOutcome {
-  const [started] = sourceOf(board, source);
+function takeAhead<Start extends HeldTaskStart | EnqueuedTask>(
+  board: Board,
+  starter: Starter<Start>,
+  starts: readonly Start[],
+): TaskOutcome {
+  const [started] = sourceOf(board, starter.source);
   const rejected = new Map<string, number>();
   let through = 0;
   for (const start of starts) {
-    const { id, type } = start.task;
+    const id = starter.idOf(start);
+    const { type } = start.task;
     through = start.sequence;
     if (through <= started || rejected.has(type) || board.get(CANCELS, id) !== undefined) continue; // HTK1
-    if (startOne(board, source, start) === null) board.set(CANCELS, id, true); // HTK3
+    if (starter.start(start) === null) board.set(CANCELS, id, true); // HTK3
     else rejected.set(type, through);
     board.usesHandoffs = true;
     if (board.isFull) break;

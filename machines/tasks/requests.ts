@@ -109,6 +109,17 @@ export interface HeldTaskStart {
   readonly refusal?: Refusal;
 }
 
+/** A task that an actor does not wait for. With `refusal`, it is kept as a dead task. */
+export interface EnqueuedTask {
+  readonly sequence: number;
+  /** No other enqueued task has it. It is the task's id if `task.id` is empty. */
+  readonly id: string;
+  /** The time of the actor's step. */
+  readonly atMs: number;
+  readonly task: TaskWish;
+  readonly refusal?: Refusal;
+}
+
 /** Releases a held task, and with `isCancel` also cancels it. */
 export interface HeldTaskEnd {
   readonly sequence: number;
@@ -175,6 +186,8 @@ export interface WorkerWish {
   readonly isMeasured?: true;
   /** It understands `task.recalled`. */
   readonly isRecallable?: true;
+  /** Its assignments have `attemptsMax` and `createdMs`. */
+  readonly isDetailed?: true;
 }
 
 export interface ClaimName {
@@ -284,6 +297,12 @@ export type TaskRequest =
       /** In place of `starts`: those that overtake a type without room. Older roots ignore it. */
       readonly ahead?: readonly HeldTaskStart[];
     } & HeldSender)
+  /** With `isAhead`, the tasks overtake a type without room. */
+  | ({
+      readonly type: "handoff.enqueue";
+      readonly tasks: readonly EnqueuedTask[];
+      readonly isAhead?: true;
+    } & HeldSender)
   | ({ readonly type: "handoff.end"; readonly ends: readonly HeldTaskEnd[] } & HeldSender)
   | { readonly type: "handoff.watch"; readonly source: string; readonly isWatching: boolean }
   /** Lists those of the tasks that have ended again, as the latest results. */
@@ -295,7 +314,8 @@ export type TaskRequest =
       readonly after: number;
       readonly tasks?: readonly string[];
     }
-  | { readonly type: "task.stats" }
+  /** Older roots ignore `taskType`. */
+  | { readonly type: "task.stats"; readonly taskType?: string }
   | { readonly type: "task.health" }
   | { readonly type: "trail.confirm"; readonly name: string; readonly last: number }
   | {
@@ -341,6 +361,9 @@ export interface Assignment {
   readonly aloneMs?: number | undefined;
   /** The task was interrupted: the worker adopts an attempt at it that has at least this token, instead of starting one. */
   readonly firstToken?: number | undefined;
+  /** Both are left out by older roots, and for workers without `isDetailed`. */
+  readonly attemptsMax?: number | undefined;
+  readonly createdMs?: number | undefined;
 }
 
 export interface TaskEnd {
@@ -451,7 +474,8 @@ export type TaskAnswer =
   | { readonly type: "type.switched"; readonly isChanged: boolean }
   | ({ readonly type: "type.listed" } & Page<PausedType>)
   | { readonly type: "task.limits"; readonly valueBytesMax: number }
-  | { readonly type: "task.counted"; readonly stats: TasksStats }
+  /** `taskType`: the type that was counted, if one was asked for. */
+  | { readonly type: "task.counted"; readonly stats: TasksStats; readonly taskType?: string }
   | { readonly type: "task.health"; readonly health: TasksHealth }
   | { readonly type: "trail.confirmed"; readonly last: number }
   | ({ readonly type: "trail.entries" } & TrailPage);
@@ -467,7 +491,18 @@ export interface Short {
     | [complete: 0, token: number, result?: unknown]
     | [create: 1, id: string, type: string, input?: unknown];
   readonly outcome: TaskOutcome | 0 | 1;
-  readonly assignment: Assignment | [worker: string, token: number, id: string, type: string, input?: unknown];
+  readonly assignment:
+    | Assignment
+    | [worker: string, token: number, id: string, type: string, input?: unknown]
+    | [
+        createdMs: number,
+        attemptsMax: number,
+        worker: string,
+        token: number,
+        id: string,
+        type: string,
+        input?: unknown,
+      ];
   readonly notice: TaskNotice | [completed: string, by: string | null, result?: unknown];
 }
 

@@ -4,10 +4,16 @@ import { countersOf } from "./counters.js";
 import type { Demand } from "./crew.js";
 import type { TasksStats } from "./descriptions.js";
 import { findObstacle } from "./obstacles.js";
-import { type EndRow, type LoadRow, type Stand, type StandRow, toLoad, toStand } from "./rows.js";
+import type { TaskAnswer } from "./requests.js";
+import { type EndRow, type LoadRow, type Stand, type StandRow, type TaskRow, toLoad, toStand } from "./rows.js";
 import { TASK_STATES, type TaskState } from "./task.js";
 
-export function statsOf(board: Board): TasksStats {
+export function counted(stats: TasksStats, taskType: string | undefined): TaskAnswer {
+  return taskType === undefined ? { type: "task.counted", stats } : { type: "task.counted", stats, taskType };
+}
+
+export function statsOf(board: Board, taskType?: string): TasksStats {
+  if (taskType !== undefined) return statsOfType(board, taskType);
   const workers = { workers: board.size("workers"), ...slotsOf(board) };
   return {
     tasks: countStates(board),
@@ -18,9 +24,46 @@ export function statsOf(board: Board): TasksStats {
   };
 }
 
+/** The queue keeps no counts by type, so this looks at each task in memory. */
+function statsOfType(board: Board, type: string): TasksStats {
+  const tasks = noTasks();
+  let oldestMs = board.nowMs;
+  for (const [id, row] of board.tasks.entries()) {
+    if ((row as TaskRow)[0] !== type) continue;
+    const { state, dueMs } = board.stand(id);
+    tasks[state] += 1;
+    if (state === "waiting") oldestMs = Math.min(oldestMs, dueMs);
+  }
+  for (const [id] of board.dead.entries()) tasks.dead += Number(board.archived(id)?.[0][0] === type);
+  const unrunnable = countUnrunnable(board, type);
+  return {
+    tasks,
+    unrunnable,
+    longestWaitMs: board.nowMs - oldestMs,
+    ...workersOfType(board, type),
+    ...countersOf(board),
+  };
+}
+
+function workersOfType(board: Board, type: string): Pick<TasksStats, "workers" | "slots" | "used"> {
+  const sums = { workers: 0, slots: 0, used: 0 };
+  for (const [id, value] of board.entries("workers")) {
+    const { types, slots } = value as Worker;
+    if (!types.includes(type)) continue;
+    sums.workers += 1;
+    sums.slots += slots;
+    sums.used += board.load(id).used;
+  }
+  return sums;
+}
+
+function noTasks(): Record<TaskState, number> {
+  return Object.fromEntries(TASK_STATES.map((state) => [state, 0])) as Record<TaskState, number>;
+}
+
 /** Tasks to which nothing has happened yet may be a hundred thousand, and are not looked at: they are in a queue, or else delayed. */
 function countStates(board: Board): TasksStats["tasks"] {
-  const tasks = Object.fromEntries(TASK_STATES.map((state) => [state, 0])) as Record<TaskState, number>;
+  const tasks = noTasks();
   for (const [, row] of board.entries("stands")) tasks[toStand(row as StandRow).state] += 1;
   for (const [, row] of board.entries("ends")) tasks[toStand((row as EndRow)[0]).state] += 1;
   tasks.waiting = 0;
@@ -49,9 +92,10 @@ function slotsOf(board: Board): Pick<TasksStats, "slots" | "used"> {
 }
 
 /** They wait for a worker that is not there. */
-function countUnrunnable(board: Board): number {
+function countUnrunnable(board: Board, type?: string): number {
   let count = 0;
   for (const [id, value] of board.entries("queues")) {
+    if (type !== undefined && (value as Demand).type !== type) continue;
     if (findObstacle(board, value as Demand) !== null) count += board.size(`queue ${id}`);
   }
   return count;

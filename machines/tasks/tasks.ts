@@ -33,7 +33,7 @@ import { cancelTask, createTask, followTask, idOfKey, pinTask, redriveTask, reso
 import { deleteTask } from "./deletion.js";
 import { doubt, trust } from "./doubts.js";
 import { describeTask, describeWorker } from "./explaining.js";
-import { endHeld, lookAtHeld, offerAgain, readHeld, startAhead, startHeld, watchHeld } from "./handoffs.js";
+import { endHeld, lookAtHeld, offerAgain, readHeld, startHeld, takeEnqueued, watchHeld } from "./handoffs.js";
 import { healthOf } from "./health.js";
 import { resume } from "./interruptions.js";
 import { listBlockers, listPaused, listQueues, listTasks, listWorkers } from "./lists.js";
@@ -41,7 +41,7 @@ import { pauseType, resumeType } from "./pauses.js";
 import { refuseWorker, ROOT_TOO_OLD, unknownTask, unknownWorker } from "./refusals.js";
 import type { RequestOf, Short, TaskAnswer, TaskNotice, TaskOutcome, TaskRequest, TasksOptions } from "./requests.js";
 import { fullRequest, shortAssignment, shortNotice, shortOutcome } from "./short-forms.js";
-import { statsOf } from "./stats.js";
+import { counted, statsOf } from "./stats.js";
 import { confirmTrail, keepTrail, readTrail } from "./trail.js";
 import { ask, endLease, register, unregister, updateWorker } from "./workers.js";
 
@@ -186,7 +186,7 @@ function answerAtRoot(board: Board, request: TaskRequest): TaskOutcome {
     case "blocker.list":
       return listBlockers(board, request);
     case "task.stats":
-      return { type: "task.counted", stats: statsOf(board) };
+      return counted(statsOf(board, request.taskType), request.taskType);
     case "task.health":
       return { type: "task.health", health: healthOf(board) };
     case "trail.read":
@@ -218,7 +218,9 @@ function ofWorkerOrHolder(board: Board, request: OfWorkerOrHolder | OfTask): Tas
     case "worker.describe":
       return { type: "worker.described", worker: describeWorker(board, request.worker) };
     case "handoff.start":
-      return request.ahead === undefined ? startHeld(board, request) : startAhead(board, request.source, request.ahead);
+      return startHeld(board, request);
+    case "handoff.enqueue":
+      return takeEnqueued(board, request);
     case "handoff.end":
       return endHeld(board, request);
     case "handoff.watch":

@@ -1,13 +1,15 @@
 /** A root of release 9c5d8c58 knows no end times and takes no start ahead of its turn. Actors must go on without both. */
 import { expect, it, onTestFinished, vi } from "vitest";
-import { setup } from "xstate";
-import { actorKind, actors, fromTask } from "../../src/actors.js";
+import { createMachine, setup } from "xstate";
+import { actorKind, actors, enqueueTask, fromTask } from "../../src/actors.js";
 import { type createNode, type memoryLog, operation } from "../../src/index.js";
 import { type hosting, task, tasks } from "../../src/services.js";
 import { Cluster, range } from "../actors/cluster/kit.js";
 import { loadPackedRelease } from "../simulation/packed-release.js";
 
 interface Release {
+  readonly actorKind: typeof actorKind;
+  readonly actors: typeof actors;
   readonly createNode: typeof createNode;
   readonly hosting: typeof hosting;
   readonly memoryLog: typeof memoryLog;
@@ -58,4 +60,33 @@ it("lets a worker that has lost its lease go on without an error under a root of
   await cluster.world.run(1_000);
   expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([]);
   expect(charge).toHaveBeenCalledOnce();
+});
+
+it("keeps enqueued tasks through a root and a host of release 9c5d8c58, and creates them once afterwards", async () => {
+  const old = await loadPackedRelease<Release>("9c5d8c58");
+  const cluster = await startOldRoot();
+  const entry = enqueueTask(task("mail", operation<string, void>()), "ann");
+  const kind = actorKind("order", createMachine({ entry }));
+  const orders = actors(await cluster.host("a", [kind])).of(kind);
+  await cluster.settle(orders.create("o"));
+  await cluster.world.run(1_000);
+  const { undelivered } = await cluster.settle(orders.explain("o"));
+  expect(undelivered).toMatchObject([{ count: 1, reason: expect.stringContaining("the root runs an older release") }]);
+  await cluster.settle(cluster.world.node("a").stop());
+
+  const oldHost = cluster.world.process("b", (here) => old.createNode({ path: "shop.b", ...here }));
+  await cluster.settle(oldHost.until("SYNCHRONIZED"));
+  const oldKind = old.actorKind("order", createMachine({}), { deliveryTimeoutMs: 1_000 });
+  await cluster.settle(old.actors(oldHost).host([oldKind], { state: cluster.state }));
+  const oldOrders = old.actors(oldHost).of(oldKind);
+  await cluster.world.run(60_000);
+  expect((await cluster.settle(oldOrders.explain("o"))).undelivered).toMatchObject([{ count: 1 }]);
+  await cluster.settle(oldOrders.delete("o"));
+  expect(await cluster.settle(oldOrders.deadLetters())).toEqual([]);
+  await cluster.settle(oldHost.stop());
+
+  const upgraded = new Cluster({ seed: 2, state: () => cluster.state });
+  const host = await upgraded.host("c", [kind]);
+  await upgraded.world.run(10_000);
+  expect(await upgraded.settle(tasks(host).list())).toMatchObject([{ type: "mail", state: "waiting" }]);
 });

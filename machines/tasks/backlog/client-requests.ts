@@ -7,7 +7,7 @@ import { notEnded, refuseValue, unfinished } from "../refusals.js";
 import type { RequestOf, TaskOutcome, TaskRequest, TaskWish } from "../requests.js";
 import { serialLimitOf } from "../sequences.js";
 import { fullRequest } from "../short-forms.js";
-import { statsOf } from "../stats.js";
+import { counted, statsOf } from "../stats.js";
 import type { Lookup, StoredRow } from "./contract.js";
 import { pullToEnd, pullToStart } from "./intake.js";
 import { countIn, matchingLanes } from "./lanes.js";
@@ -47,7 +47,13 @@ export function lookupOf(board: Board, request: TaskRequest, lease: string): Loo
 }
 
 function isCreation({ type }: TaskRequest): boolean {
-  return type === "task.create" || type === "task.add" || type === "task.submit" || type === "handoff.start";
+  return (
+    type === "task.create" ||
+    type === "task.add" ||
+    type === "task.submit" ||
+    type === "handoff.start" ||
+    type === "handoff.enqueue"
+  );
 }
 
 function joinsSequence(request: TaskRequest): boolean {
@@ -58,6 +64,8 @@ function joinsSequence(request: TaskRequest): boolean {
       return serialLimitOf(request.task) !== undefined;
     case "handoff.start":
       return request.starts.some(({ task }) => serialLimitOf(task) !== undefined);
+    case "handoff.enqueue":
+      return request.tasks.some(({ task }) => serialLimitOf(task) !== undefined);
     default:
       return false;
   }
@@ -72,6 +80,11 @@ function addNeeds(board: Board, request: TaskRequest, ownIds: string, lookup: Lo
   else if (request.type === "task.find") needKey(request.key);
   else if (request.type === "handoff.end") {
     for (const { task, isCancel } of request.ends) if (isCancel && holdOf(board, task) !== undefined) needId(task);
+  } else if (request.type === "handoff.enqueue") {
+    for (const { task } of request.tasks) {
+      if (task.id !== "") needId(task.id); // BKL1
+      needKey(task.idempotencyKey);
+    }
   } else if (request.type === "task.create" || request.type === "task.add" || request.type === "task.submit") {
     // No task has an id that the client's lease has just made up.
     if (request.isNamed === true || !request.task.id.startsWith(ownIds)) needId(request.task.id); // BKL1
@@ -105,7 +118,7 @@ export function answerWithBacklog(board: Board, request: TaskRequest): TaskOutco
     case "queue.list":
       return queuesWithBacklog(board, request);
     case "task.stats":
-      return { type: "task.counted", stats: statsWithBacklog(board, statsOf(board)) };
+      return counted(statsWithBacklog(board, statsOf(board, request.taskType), request.taskType), request.taskType);
     case "task.sweep":
       return isInBacklog(request) ? cancelRows(board, request) : null;
     default: {

@@ -152,7 +152,8 @@ function buryUnreadable(board: Board, stored: StoredRow): void {
   bury(board, stored.id, [type, null, null, NO_CREATOR, board.nowMs, null], UNREADABLE);
 }
 
-function bury(board: Board, id: string, row: TaskRow, reason: string): void {
+/** Keeps a task that was not admitted as a dead one, unless its id is taken. */
+export function bury(board: Board, id: string, row: TaskRow, reason: string): void {
   if (board.has(id) || rowById(board, id) !== undefined) return;
   addTask(board, toTask(id, row), row[1], null);
   // Only a running task can die.

@@ -87,10 +87,10 @@ export function listWithBacklog(board: Board, request: ListRequest): TaskAnswer 
   return { type: "task.listed", items, hasMore: count > 0 && items.length > 0 };
 }
 
-export function statsWithBacklog(board: Board, own: TasksStats): TasksStats {
+export function statsWithBacklog(board: Board, own: TasksStats, taskType?: string): TasksStats {
   const tasks = { ...own.tasks };
   let { unrunnable, longestWaitMs } = own;
-  const lanes = allLanes(board);
+  const lanes = allLanes(board).filter(({ type }) => taskType === undefined || type === taskType);
   for (const lane of lanes) {
     const state = stateOf(board, lane);
     tasks[state] += lane.count;

@@ -4,6 +4,7 @@ import type { Endpoint } from "../../node/node.js";
 import { heldTasksOf } from "../../services/tasks/tasks.js";
 import { heldRunsOf } from "../../workflows/workflows.js";
 import type { ActorKind } from "../kind/actor-kind.js";
+import { enqueuesTasks } from "../kind/enqueue-action.js";
 import { handoffSpecsOf } from "../kind/handoff-logic.js";
 import type { HandoffPort } from "../shard/handoff-port.js";
 import { TaskChannel } from "./task-channel.js";
@@ -37,5 +38,5 @@ export async function checkHandoffServices(
   }
   if (!isStarted) return;
   await runs?.check(signal);
-  if (specs.some(({ type }) => type === "task")) await heldTasksOf(node).check(signal);
+  if (specs.some(({ type }) => type === "task") || kinds.some(enqueuesTasks)) await heldTasksOf(node).check(signal);
 }

@@ -1,5 +1,11 @@
 /** Connects a shard to the root's task queue, which holds the tasks of the shard's actors. */
-import type { HeldSender, HeldTaskResult, HeldTaskStart, TaskWish } from "../../../machines/tasks/requests.js";
+import type {
+  EnqueuedTask,
+  HeldSender,
+  HeldTaskResult,
+  HeldTaskStart,
+  TaskWish,
+} from "../../../machines/tasks/requests.js";
 import { RequestRefusedError, TaskFailedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import { instrumentsOf, type Measured } from "../../node/options/instruments.js";
@@ -16,6 +22,7 @@ import type {
   HandoffResult,
   HandoffStart,
   StartsAhead,
+  TaskEnqueue,
 } from "../shard/handoff-port.js";
 
 export class TaskChannel implements HandoffChannel {
@@ -26,7 +33,7 @@ export class TaskChannel implements HandoffChannel {
   /** The spans of the starts that the root has not confirmed, so that a start which is sent again has only one. */
   readonly #spans = new Map<string, Measured>();
   /** The last sequence numbers that a root has confirmed. */
-  readonly #confirmed = { starts: 0, ends: 0 };
+  readonly #confirmed = { starts: 0, ends: 0, enqueues: 0 };
 
   constructor(node: Endpoint, kind: string, holder: HandoffHolder) {
     this.#node = node;
@@ -38,17 +45,25 @@ export class TaskChannel implements HandoffChannel {
   async start(starts: readonly HandoffStart[], signal: AbortSignal): Promise<number> {
     const requests = starts.map((start) => this.#requestOf(start, this.#spanOf(start)));
     const through = await this.#send("starts", (sender) => this.#tasks.start(sender, requests, signal));
-    for (const { sequence, id } of starts) {
-      if (sequence > through) break;
-      this.#spans.get(id)?.end({ status: "completed" });
-      this.#spans.delete(id);
-    }
+    this.#endSpans(starts, through);
     return through;
   }
 
   startAhead(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null> {
     const requests = starts.map((start) => this.#requestOf(start, undefined));
     return this.#tasks.startAhead(this.#holder.source, requests, signal);
+  }
+
+  async enqueue(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number> {
+    const requests = tasks.map((task) => enqueuedOf(task, this.#spanOf(task)));
+    const through = await this.#send("enqueues", (sender) => this.#tasks.enqueue(sender, requests, signal));
+    this.#endSpans(tasks, through);
+    return through;
+  }
+
+  enqueueAhead(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead | null> {
+    const requests = tasks.map((task) => enqueuedOf(task, undefined));
+    return this.#tasks.enqueueAhead(this.#holder.source, requests, signal);
   }
 
   end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {
@@ -96,7 +111,7 @@ export class TaskChannel implements HandoffChannel {
     return { state, attempts, attemptsMax, isBlocked, explanation: explanation + lastError };
   }
 
-  async #send(queue: "starts" | "ends", send: (sender: HeldSender) => Promise<number>): Promise<number> {
+  async #send(queue: "starts" | "ends" | "enqueues", send: (sender: HeldSender) => Promise<number>): Promise<number> {
     const confirmed = this.#confirmed[queue];
     const through = await send({ source: this.#holder.source, confirmed });
     if (through < confirmed) this.#holder.lost();
@@ -106,11 +121,15 @@ export class TaskChannel implements HandoffChannel {
 
   #requestOf(start: HandoffStart, span: Measured | undefined): HeldTaskStart {
     const { sequence, id, actor } = start;
-    const wish = start.prepared as TaskWish;
-    const task = { ...wish, id, actor: { kind: this.#kind, id: actor } };
-    const trace = span?.meta ?? start.meta;
-    const meta = trace && { ...trace, ...wish.meta };
-    return { sequence, task: meta !== undefined && fitsTask(meta) ? { ...task, meta } : task };
+    return { sequence, task: { ...tracedWish(start, span), id, actor: { kind: this.#kind, id: actor } } };
+  }
+
+  #endSpans(starts: readonly HandoffStart[], through: number): void {
+    for (const { sequence, id } of starts) {
+      if (sequence > through) break;
+      this.#spans.get(id)?.end({ status: "completed" });
+      this.#spans.delete(id);
+    }
   }
 
   #spanOf({ id, meta, prepared }: HandoffStart): Measured | undefined {
@@ -125,6 +144,18 @@ export class TaskChannel implements HandoffChannel {
     if (span !== undefined) this.#spans.set(id, span);
     return span;
   }
+}
+
+function enqueuedOf(enqueue: TaskEnqueue, span: Measured | undefined): EnqueuedTask {
+  const { sequence, id, atMs } = enqueue;
+  return { sequence, id, atMs, task: tracedWish(enqueue, span) };
+}
+
+function tracedWish(start: HandoffStart, span: Measured | undefined): TaskWish {
+  const wish = start.prepared as TaskWish;
+  const trace = span?.meta ?? start.meta;
+  const meta = trace && { ...trace, ...wish.meta };
+  return meta !== undefined && fitsTask(meta) ? { ...wish, meta } : wish;
 }
 
 function toResult({ task, actor, meta, outcome, endedMs: endedAtMs }: HeldTaskResult): HandoffResult {

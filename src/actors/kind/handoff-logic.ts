@@ -34,7 +34,12 @@ export function handoffSpecOf(logic: AnyActorLogic): HandoffSpec | undefined {
 }
 
 /** The hand-offs that a kind's machine and its child machines name. */
-export function handoffSpecsOf({ machine, settings }: ActorKind): readonly HandoffSpec[] {
+export function handoffSpecsOf(kind: ActorKind): readonly HandoffSpec[] {
+  return logicsOf(kind).flatMap((logic) => handoffSpecOf(logic) ?? []);
+}
+
+/** A kind's machine, and all logic that it and its child machines name. */
+export function logicsOf({ machine, settings }: ActorKind): readonly AnyActorLogic[] {
   const all = new Set<AnyActorLogic>([machine, ...Object.values(settings.actors ?? {})]);
   for (const logic of all) {
     if (!isMachine(logic)) continue;
@@ -43,7 +48,7 @@ export function handoffSpecsOf({ machine, settings }: ActorKind): readonly Hando
       if (typeof each === "object" && each !== null) all.add(each as AnyActorLogic);
     }
   }
-  return [...all].flatMap((logic) => handoffSpecOf(logic) ?? []);
+  return [...all];
 }
 
 function inlineSourcesOf({ config, states }: AnyStateNode): readonly unknown[] {

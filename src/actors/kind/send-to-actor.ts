@@ -19,7 +19,7 @@ export interface OutgoingMessage {
   readonly event: unknown;
 }
 
-type Computed<Value, Args, Params> = Value | ((args: Args, params: Params) => Value);
+export type Computed<Value, Args, Params> = Value | ((args: Args, params: Params) => Value);
 
 type EventFor<Kind> =
   Kind extends ActorKind<infer Machine extends AnyStateMachine> ? ActorEvent<Machine> : AnyEventObject;
@@ -54,6 +54,6 @@ export function sendToActor<
   }));
 }
 
-function compute(value: unknown, args: unknown, params: unknown): unknown {
+export function compute(value: unknown, args: unknown, params: unknown): unknown {
   return typeof value === "function" ? (value as (args: unknown, params: unknown) => unknown)(args, params) : value;
 }

@@ -1,21 +1,24 @@
 /**
  * The starts, cancels and releases of hand-offs, as messages in the outbox. Each service has a queue for starts and one
- * for ends, so that a start which has to wait delays no end. No kind can have such a name.
+ * for ends, so that a start which has to wait delays no end. The tasks of `enqueueTask` have a queue of their own. No
+ * kind can have such a name.
  *
  * An earlier release takes these queues for kinds without a host. It keeps their messages, because their delivery
  * timeout begins at `sentAtMs`, which never comes.
  */
 import type { AnyEventObject } from "xstate";
 import type { Meta } from "../../protocol/messages.js";
+import { randomId } from "../../time/clock.js";
+import type { OutgoingTask } from "../kind/enqueue-action.js";
 import type { HandoffType } from "../kind/handoff-logic.js";
 import type { ActorAddress } from "../kind/views.js";
-import type { HandoffEnd, HandoffStart } from "./handoff-port.js";
+import type { HandoffEnd, HandoffStart, TaskEnqueue } from "./handoff-port.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, type Message } from "./messages.js";
 import type { MessageBatch } from "./ports.js";
 
 export interface HandoffQueue {
   readonly type: HandoffType;
-  readonly isEnds: boolean;
+  readonly holds: "starts" | "ends" | "enqueues";
 }
 
 interface Target {
@@ -23,11 +26,14 @@ interface Target {
   readonly id: string;
 }
 
+export const ENQUEUES = "@task-enqueues";
+
 const QUEUES: ReadonlyMap<string, HandoffQueue> = new Map([
-  ["@task-starts", { type: "task", isEnds: false }],
-  ["@task-ends", { type: "task", isEnds: true }],
-  ["@workflow-starts", { type: "workflow", isEnds: false }],
-  ["@workflow-ends", { type: "workflow", isEnds: true }],
+  ["@task-starts", { type: "task", holds: "starts" }],
+  ["@task-ends", { type: "task", holds: "ends" }],
+  [ENQUEUES, { type: "task", holds: "enqueues" }],
+  ["@workflow-starts", { type: "workflow", holds: "starts" }],
+  ["@workflow-ends", { type: "workflow", holds: "ends" }],
 ]);
 const NEVER_MS = 8_640_000_000_000_000;
 
@@ -54,6 +60,18 @@ export function restartCommand(from: ActorAddress, to: Target, prepared: unknown
   return { ...encode(from, startsQueueOf(to.type), to.id, { type: "start", prepared, isRestart: true }), opens: 0 };
 }
 
+/** The id is random, as that of a hand-off is. @throws StepFailure, what `prepare` throws */
+export function enqueueCommand(
+  from: ActorAddress,
+  task: OutgoingTask,
+  atMs: number,
+  random: () => number,
+  meta?: Meta,
+): EncodedMessage {
+  const id = `${from.kind}-${randomId(random, 16)}`;
+  return encode(from, ENQUEUES, id, { type: "enqueue", prepared: task.prepare(), atMs }, meta);
+}
+
 export function endCommand(from: ActorAddress, to: Target, type: "cancel" | "release"): EncodedMessage {
   return { ...encode(from, endsQueueOf(to.type), to.id, { type }), opens: -1 };
 }
@@ -74,6 +92,14 @@ export function startsIn({ messages }: Pick<MessageBatch, "messages">): readonly
       meta,
       isRestart: event["isRestart"] === true,
     };
+  });
+}
+
+export function enqueuesIn({ messages }: Pick<MessageBatch, "messages">): readonly TaskEnqueue[] {
+  return messages.map(({ sequence, id, data }) => {
+    const { from, event, meta } = decodeMessage(data) as Message;
+    const prepared = event["prepared"] as unknown;
+    return { sequence, id, actor: from.id, prepared, meta, isRestart: false, atMs: event["atMs"] as number };
   });
 }
 

@@ -21,6 +21,12 @@ export interface HandoffStart extends HandoffRef {
   readonly isRestart: boolean;
 }
 
+/** A task that an actor does not wait for. `id` is the task's unless `prepared` has one. */
+export interface TaskEnqueue extends HandoffStart {
+  /** The time of the step. */
+  readonly atMs: number;
+}
+
 /** The answer to starts that were sent ahead of their turn. */
 export interface StartsAhead {
   /** The last sequence number that was looked at. */
@@ -81,6 +87,10 @@ export interface HandoffChannel {
   retry?(id: string, signal: AbortSignal): Promise<void>;
   /** Takes starts before their turn, which `start` will then skip. Returns null if the root is too old. */
   startAhead?(starts: readonly HandoffStart[], signal: AbortSignal): Promise<StartsAhead | null>;
+  /** As `start`, with sequence numbers of their own. */
+  enqueue?(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number>;
+  /** As `startAhead`, for `enqueue`. */
+  enqueueAhead?(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<StartsAhead | null>;
   /** Returns null if the service has no such task or run. */
   describe(id: string, signal: AbortSignal): Promise<HandoffStatus | null>;
 }

@@ -3,13 +3,13 @@
  * their actors. It keeps nothing for an actor that only waits: a counter of the shard says whether any does.
  *
  * HSH1. A service is watched whenever the shard has open hand-offs there, and otherwise only briefly.
- * HSH2. No start is delivered while `heldResultsMax` results are unreleased. Ends are delivered in any case.
+ * HSH2. No start is delivered while `heldResultsMax` results are unreleased. Ends and enqueued tasks still are.
  * HSH3. The start of a run is delivered after the ends that were committed before it, so that it finds its predecessor.
  */
 import { unlessAborted } from "../../async/abort.js";
 import { withDeadline } from "../../async/deadline.js";
 import { sleep } from "../../async/sleep.js";
-import { propertyOf, textOf, toError } from "../../mishaps.js";
+import { textOf, toError } from "../../mishaps.js";
 import type { Meta } from "../../protocol/messages.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
@@ -17,7 +17,16 @@ import type { HandoffType } from "../kind/handoff-logic.js";
 import type { ActorHandoff, HandoffStatus } from "../kind/views.js";
 import { shortened } from "./checks.js";
 import type { ShardContext } from "./context.js";
-import { endsIn, endsQueueOf, type HandoffQueue, handoffQueueOf, startsIn, startsQueueOf } from "./handoff-commands.js";
+import {
+  endsIn,
+  ENQUEUES,
+  enqueuesIn,
+  endsQueueOf,
+  type HandoffQueue,
+  handoffQueueOf,
+  startsIn,
+  startsQueueOf,
+} from "./handoff-commands.js";
 import type {
   HandoffChannel,
   HandoffEnd,
@@ -26,6 +35,7 @@ import type {
   HandoffRef,
   HandoffResult,
   HandoffStart,
+  TaskEnqueue,
   WaitingScan,
 } from "./handoff-port.js";
 import { HandoffRecovery } from "./handoff-recovery.js";
@@ -103,12 +113,13 @@ export class Handoffs {
   }
 
   /** Returns the last sequence number that the service has taken. */
-  deliver({ type, isEnds }: HandoffQueue, batch: MessageBatch): Promise<number> {
+  deliver({ type, holds }: HandoffQueue, batch: MessageBatch): Promise<number> {
     const { clock, signal: ended } = this.#context;
     const service = this.#serviceOf(type);
     const wait = { clock, signal: ended, what: `an answer of the ${type} service` };
     return withDeadline({ timeoutMs: DELIVERY_MS }, wait, async ({ signal }) => {
-      if (isEnds) return await service.end(endsIn(batch), signal);
+      if (holds === "ends") return await service.end(endsIn(batch), signal);
+      if (holds === "enqueues") return await service.enqueue(enqueuesIn(batch), signal);
       const last = batch.messages.at(-1)?.sequence ?? 0;
       if (type === "workflow") await this.#port.outbox().delivered(endsQueueOf(type), signal, last); // HSH3
       return await service.start(startsIn(batch), signal);
@@ -166,7 +177,8 @@ class Service implements HandoffHolder {
   readonly #port: HandoffsPort;
   readonly #type: HandoffType;
   readonly #channel: HandoffChannel | undefined;
-  readonly #overtaker: Overtaker;
+  readonly #overtaker: Overtaker<HandoffStart>;
+  readonly #enqueueOvertaker: Overtaker<TaskEnqueue>;
   /** The results that were offered, and whose release is not confirmed. */
   readonly #held = new Set<string>();
   /** Why the results that earlier owners left have not all been counted yet. */
@@ -186,6 +198,10 @@ class Service implements HandoffHolder {
     this.#overtaker = new Overtaker({
       read: async (after) => startsIn({ messages: await port.outbox().read(startsQueueOf(type), after) }),
       send: async (starts, signal) => (await this.#channel?.startAhead?.(starts, signal)) ?? null,
+    });
+    this.#enqueueOvertaker = new Overtaker({
+      read: async (after) => enqueuesIn({ messages: await port.outbox().read(ENQUEUES, after) }),
+      send: async (tasks, signal) => (await this.#channel?.enqueueAhead?.(tasks, signal)) ?? null,
     });
     onAbort(context.signal, () => this.#unwatch());
   }
@@ -207,15 +223,14 @@ class Service implements HandoffHolder {
       throw new Error(`${held}, and the limit is ${heldResultsMax} (heldResultsMax); resume or delete them`); // HSH2
     }
     const traced = starts.map((start) => ({ ...start, meta: this.traces.get(start.id) ?? start.meta }));
-    const through = await this.#requireChannel()
-      .start(traced, signal)
-      .catch(async (error: unknown) => {
-        const isFull = propertyOf(error, "reason") === "TOO_MANY_TASKS";
-        if (isFull) await this.#overtaker.send(starts[0] as HandoffStart, signal);
-        throw error;
-      });
+    const through = await this.#overtaker.ifFull(this.#requireChannel().start(traced, signal), starts, signal);
     for (const { sequence, id } of starts) if (sequence <= through) this.traces.delete(id);
     return through;
+  }
+
+  async enqueue(tasks: readonly TaskEnqueue[], signal: AbortSignal): Promise<number> {
+    const sent = this.#requireChannel().enqueue?.(tasks, signal) as Promise<number>;
+    return await this.#enqueueOvertaker.ifFull(sent, tasks, signal);
   }
 
   async end(ends: readonly HandoffEnd[], signal: AbortSignal): Promise<number> {

@@ -16,6 +16,7 @@ import { Committer } from "./committer.js";
 import { readStorage, type ShardContext } from "./context.js";
 import { Feed } from "./feed.js";
 import { withHandoffStatus } from "./handoff-status.js";
+import { ENQUEUES } from "./handoff-commands.js";
 import { Handoffs } from "./handoffs.js";
 import { readHistory } from "./history-reader.js";
 import { HistoryRecorder } from "./history-recorder.js";
@@ -243,7 +244,7 @@ class OwnedShard implements Shard {
       isClosing: () => this.#closed !== null,
       addStep: (step) => this.#committer.add(step),
       hasOutboxCapacity: (kind) => this.#outbox.sizeOf(kind) < maxOutbox,
-      messageBytesMax: (kind) => messages.bytesMax?.(kind) ?? Infinity,
+      messageBytesMax: (kind) => (kind === ENQUEUES ? Infinity : (messages.bytesMax?.(kind) ?? Infinity)),
       post: (id, input) => this.#post(id, input),
       countInputs: (change) => (this.#inputs += change),
       setWake: (id, atMs) => this.#waker.set(id, atMs),

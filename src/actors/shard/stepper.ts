@@ -15,11 +15,13 @@ import { PrunedChildFailure } from "../../statechart/pruned-children.js";
 import { Publisher } from "../../statechart/publisher.js";
 import { StepFailure } from "../../statechart/step-failure.js";
 import { randomId } from "../../time/clock.js";
+import type { OutgoingTask } from "../kind/enqueue-action.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import { activate, newActor, type Stepped, steppedBy } from "./activation.js";
 import { shortened } from "./checks.js";
 import { type ShardContext, wholeNowMs } from "./context.js";
 import { restoreImport } from "./import.js";
+import { enqueueCommand, ENQUEUES } from "./handoff-commands.js";
 import type { HandoffResult } from "./handoff-port.js";
 import { cancelsOf, reportOf, withHandoffs, withResumption } from "./handoff-steps.js";
 import { decodeMessage, type EncodedMessage, encodeOutgoing, sizeProblem, type Undeliverable } from "./messages.js";
@@ -31,6 +33,8 @@ import { afterFailure, type Failing, reportFailure, reportPause, traceFailure } 
 import { type Gap, Timeline } from "./timeline.js";
 import { warnOfUnstarted } from "./unstarted-handoffs.js";
 import { contentOf, copyContent } from "./views.js";
+
+type Outgoing = OutgoingMessage | OutgoingTask;
 
 export interface StepperPort {
   add(change: Change): void;
@@ -358,7 +362,7 @@ export class Stepper {
 
   #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
     const { value, effects, messages: outgoing } = result;
-    const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly OutgoingMessage[], cause);
+    const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly Outgoing[], cause);
     const content = cause.source === "caller" ? copyContent(result) : undefined;
     if (!stepped.isDone)
       return { record: this.#revise(base, cause, stepped, value), cause, effects, messages, content };
@@ -372,10 +376,13 @@ export class Stepper {
     };
   }
 
-  #encode(outgoing: readonly OutgoingMessage[], { source, meta }: Cause): readonly EncodedMessage[] {
-    const { kind, bytesMax } = this.#context;
+  #encode(outgoing: readonly Outgoing[], { source, meta }: Cause): readonly EncodedMessage[] {
+    const { kind, bytesMax, random } = this.#context;
     const from = { kind: kind.name, id: this.#id };
-    const messages = outgoing.map((message) => encodeOutgoing(from, message, wholeNowMs(this.#context), meta));
+    const atMs = wholeNowMs(this.#context);
+    const messages = outgoing.map((each) =>
+      "prepare" in each ? enqueueCommand(from, each, atMs, random, meta) : encodeOutgoing(from, each, atMs, meta),
+    );
     const bytes = messages.reduce((sum, { data }) => sum + data.length, 0);
     if (bytes > bytesMax)
       throw new StepFailure(
@@ -393,6 +400,11 @@ export class Stepper {
     // Only a caller can be turned away. Any other step may be the one that empties another outbox.
     if (source !== "caller" && source !== "create") return messages;
     const full = messages.find((message) => !this.#port.hasOutboxCapacity(message.kind));
+    if (full?.kind === ENQUEUES)
+      throw new StepFailure(
+        "overloaded",
+        "too many tasks of enqueueTask wait for the queue (maxOutbox); try again later",
+      );
     if (full !== undefined)
       throw new StepFailure(
         "overloaded",

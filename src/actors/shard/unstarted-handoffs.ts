@@ -16,7 +16,8 @@ export function warnOfUnstarted(kind: ActorKind, children: readonly AnyActorLogi
     if (spec === undefined || specs.has(spec)) continue;
     specs.add(spec);
     const cause = "its machine has reached a final state in the same step, which stops all children";
-    const remedy = "invoke it in a state before the final one, and leave that state with onDone and onError";
+    const waiting = "invoke it in a state before the final one, and leave that state with onDone and onError";
+    const remedy = spec.type === "task" ? `create it with the action enqueueTask, or ${waiting}` : waiting;
     surface(new WrongStateError(`${cause}; ${remedy}`), `the ${spec.type} ${spec.name} of ${kind.name} never starts`);
   }
 }

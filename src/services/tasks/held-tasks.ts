@@ -2,9 +2,16 @@
  * The client for tasks that the root holds for durable actors (`machines/tasks/handoffs.ts`). It keeps nothing for a
  * single task: the root notifies it that a source has results, and it reads them a page at a time.
  */
+import { UNSENDABLE } from "../../../machines/tasks/backlog/dead-letters.js";
 import { weigh } from "../../../machines/tasks/board.js";
 import type { TaskDescription } from "../../../machines/tasks/descriptions.js";
-import type { HeldSender, HeldTaskEnd, HeldTaskResult, HeldTaskStart } from "../../../machines/tasks/requests.js";
+import type {
+  EnqueuedTask,
+  HeldSender,
+  HeldTaskEnd,
+  HeldTaskResult,
+  HeldTaskStart,
+} from "../../../machines/tasks/requests.js";
 import { unlessAborted } from "../../async/abort.js";
 import { sleep } from "../../async/sleep.js";
 import { RequestRefusedError } from "../../errors.js";
@@ -93,6 +100,26 @@ export class HeldTasks {
       this.#board.insist({ type: "handoff.start", source, starts: [], ahead }, signal);
     const answer = await sendFirst(all, send);
     return answer.type === "handoff.overtaken" ? answer : null;
+  }
+
+  /** As `start`, for tasks that are not held. @throws RequestRefusedError if the root is too old */
+  async enqueue(sender: HeldSender, all: readonly EnqueuedTask[], signal: AbortSignal): Promise<number> {
+    const send = (tasks: readonly EnqueuedTask[]) =>
+      this.#board.insist<"handoff.taken">({ type: "handoff.enqueue", ...sender, tasks }, signal);
+    try {
+      return (await sendFirst(all, send)).through;
+    } catch (error) {
+      if (reasonOf(error) !== "ROOT_TOO_OLD") throw error;
+      const message = "the root runs an older release, so the tasks of enqueueTask wait until it is upgraded";
+      throw new RequestRefusedError({ code: "ROOT_TOO_OLD", message });
+    }
+  }
+
+  /** As `startAhead`, for tasks that are not held. */
+  enqueueAhead(source: string, all: readonly EnqueuedTask[], signal: AbortSignal): Promise<Overtaken> {
+    const send = (tasks: readonly EnqueuedTask[]) =>
+      this.#board.insist<"handoff.overtaken">({ type: "handoff.enqueue", source, tasks, isAhead: true }, signal);
+    return sendFirst(all, send);
   }
 
   /** Reads the results of these tasks, and which of them are not held. A root that is too old finds nothing. */
@@ -190,9 +217,9 @@ export class HeldTasks {
 }
 
 /** Sends as many of the starts as fit into a request. A start that is too large by itself becomes a refusal. */
-async function sendFirst<Answer>(
-  all: readonly HeldTaskStart[],
-  send: (starts: readonly HeldTaskStart[]) => Promise<Answer>,
+async function sendFirst<Start extends HeldTaskStart | EnqueuedTask, Answer>(
+  all: readonly Start[],
+  send: (starts: readonly Start[]) => Promise<Answer>,
 ): Promise<Answer> {
   let bytes = 0;
   const starts = all.filter(({ task }, place) => (bytes += weigh(task)) <= REQUEST_BYTES || place === 0);
@@ -221,7 +248,8 @@ function isTooLarge(error: unknown): boolean {
   return [codeOf(error), reasonOf(error)].some((code) => code.includes("TOO_LARGE"));
 }
 
-function refused({ sequence, task: { id, type, actor } }: HeldTaskStart, error: unknown): HeldTaskStart {
-  const message = shortText(`the task is too large to reach the root: ${textOf(error)}`);
-  return { sequence, task: { id, type, actor }, refusal: { code: "TOO_LARGE", message } };
+function refused<Start extends HeldTaskStart | EnqueuedTask>(start: Start, error: unknown): Start {
+  const { id, type } = start.task;
+  const task = "actor" in start.task ? { id, type, actor: start.task.actor } : { id, type };
+  return { ...start, task, refusal: { code: "TOO_LARGE", message: shortText(`${UNSENDABLE}: ${textOf(error)}`) } };
 }

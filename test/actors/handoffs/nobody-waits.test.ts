@@ -146,5 +146,7 @@ it("warns that a task which a final state spawns never starts", async () => {
   const warning = new Promise<Error>((resolve) => process.once("warning", resolve));
   await cluster.settle(subscriptions.create("s"));
   await cluster.settle(subscriptions.send("s", { type: "cancel" }));
-  expect((await warning).message).toMatch(/the task email of subscription never starts.*before the final one/);
+  expect((await warning).message).toMatch(
+    /the task email of subscription never starts.*enqueueTask.*before the final one/,
+  );
 });

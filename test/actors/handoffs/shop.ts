@@ -1,7 +1,15 @@
 /** Orders that wait for a task, a run or a post, on a host that a test can stop, freeze or restore from a backup. */
 import { vi } from "vitest";
 import { type AnyEventObject, assign, createMachine, spawnChild } from "xstate";
-import { type ActorKindOptions, actorKind, actors, fromTask, fromWorkflow } from "../../../src/actors.js";
+import {
+  type ActorHostOptions,
+  type ActorKindOptions,
+  actorKind,
+  actors,
+  enqueueTask,
+  fromTask,
+  fromWorkflow,
+} from "../../../src/actors.js";
 import { memoryActors } from "../../../src/actors/state/memory.js";
 import type { ActorState, Commit, ShardStore } from "../../../src/actors/state/state.js";
 import { sleep } from "../../../src/async/sleep.js";
@@ -56,6 +64,14 @@ function orderKind(options: ActorKindOptions, isBroken: () => boolean) {
         guard: ({ event }: never) => event["src"] === src,
         actions: spawnChild(src, { id: src, input }),
       })),
+      enqueue: Object.entries({ task: charge, mail: newsletter }).map(([src, declared]) => ({
+        guard: ({ event }: never) => event["src"] === src,
+        actions: enqueueTask(
+          declared,
+          ({ event }) => ({ ms: event["ms"] }),
+          ({ event }) => event["options"],
+        ),
+      })),
       paid: leave("paid"),
       note: { actions: [check, note()] },
       "xstate.done.actor.*": { actions: note() },
@@ -67,10 +83,11 @@ function orderKind(options: ActorKindOptions, isBroken: () => boolean) {
 
 export interface ShopOptions {
   readonly kind?: ActorKindOptions;
+  readonly host?: ActorHostOptions;
   readonly tasks?: NonNullable<Parameters<typeof hosting>[1]>["tasks"];
 }
 
-export async function startShop({ kind: kindOptions = {}, tasks: limits = {} }: ShopOptions = {}) {
+export async function startShop({ kind: kindOptions = {}, host, tasks: limits = {} }: ShopOptions = {}) {
   const cluster = new Cluster();
   const { world } = cluster;
   world.kill("shop");
@@ -120,7 +137,7 @@ export async function startShop({ kind: kindOptions = {}, tasks: limits = {} }: 
     const node = cluster.node(hostName(), { logger });
     await cluster.settle(node.until("SYNCHRONIZED"));
     workflows(node, { runsMax: 0, onError: () => {} });
-    await cluster.settle(actors(node).host([kind], { state: connect(hostName()) }));
+    await cluster.settle(actors(node).host([kind], { ...host, state: connect(hostName()) }));
   };
   await startHost();
 
