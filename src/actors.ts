@@ -10,6 +10,7 @@ export { logActors } from "./actors/state/log/log-actors.js";
 export { actorLogNames } from "./actors/state/log/names.js";
 export { postgresActors } from "./actors/state/postgres/postgres-actors.js";
 export { ActorError, StateManagerError } from "./errors.js";
+export { stepTimeMs } from "./user-context.js";
 export type {
   ActorCallOptions,
   ActorCheck,

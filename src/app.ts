@@ -12,6 +12,7 @@ export { healthHandler } from "./node/health.js";
 export { operation } from "./node/options/contract.js";
 export { HandlerError } from "./node/options/handler-error.js";
 export { task, taskFailureOf } from "./services/tasks/task-definition.js";
+export { stepTimeMs } from "./user-context.js";
 export { payload, workflow } from "./workflows/declarations/builder.js";
 export { stepType } from "./workflows/declarations/step-type.js";
 export type { App } from "./app/api.js";

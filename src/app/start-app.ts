@@ -23,8 +23,12 @@ const ABANDON_MS = 2_000;
  * await app.store.put("greeting", "hello");
  * ```
  */
-export async function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App> {
-  const resolved = resolveAppOptions(options as AppOptions);
+export function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App> {
+  return startReplica(options as AppOptions, openStorage);
+}
+
+export async function startReplica(options: AppOptions, open: typeof openStorage): Promise<App> {
+  const resolved = resolveAppOptions(options);
   await checkParts(resolved);
   const { name, logger, clock, startTimeoutMs: timeoutMs, signal } = resolved;
   signal?.throwIfAborted();
@@ -35,7 +39,7 @@ export async function startApp<Inputs>(options: AppOptions<Inputs>): Promise<App
   const why = (): string => whyNotStarted(resolved, replica);
   using deadline = deadlineOf({ timeoutMs, ...(signal && { signal }) }, { clock, what: `the start of ${name}`, why });
   try {
-    replica = new Replica(resolved, await openStorage(resolved, closers, deadline.signal), closers);
+    replica = new Replica(resolved, await open(resolved, closers, deadline.signal), closers);
     await replica.start(deadline.signal);
     return replica;
   } catch (error) {

@@ -1,8 +1,23 @@
 import { onAbort } from "../shared-listeners.js";
 import type { Clock } from "../time/clock.js";
+import { isManual } from "../time/manual-clock.js";
 
 /** Resolves after `delayMs` on the given clock, or early when the signal aborts. Never rejects. */
 export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+  return pause(clock, delayMs, signal, "setSleep");
+}
+
+/** Sleeps between two polls. A manual clock ends that early for what `pollAt` has announced. */
+export function pollPause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  return pause(clock, delayMs, signal, "setPause");
+}
+
+function pause(
+  clock: Clock,
+  delayMs: number,
+  signal: AbortSignal | undefined,
+  sort: "setSleep" | "setPause",
+): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {
@@ -10,7 +25,7 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
       clock.clearTimeout(timer);
       resolve();
     };
-    const timer = clock.setTimeout(end, delayMs);
+    const timer = isManual(clock) ? clock[sort](end, delayMs) : clock.setTimeout(end, delayMs);
     const unsubscribe = signal && onAbort(signal, end);
   });
 }

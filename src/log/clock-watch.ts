@@ -1,6 +1,7 @@
 /** Notices when the wall clock jumps, by comparing it with the monotonic clock, and when it catches up with the log. */
 import { CLOCK_TOLERANCE_MS } from "../../machines/state/wall-clock.js";
 import type { Clock, Timer } from "../time/clock.js";
+import { isManual } from "../time/manual-clock.js";
 
 export interface ClockWatchPort {
   readonly clock: Clock;
@@ -42,6 +43,8 @@ export class ClockWatch {
 
   check(): void {
     const { clock } = this.#port;
+    // Its alarms ring by the date, so a jump needs no correction.
+    if (isManual(clock)) return;
     const nowMs = clock.now();
     const byMs = clock.wallNow() - nowMs - this.#offsetMs;
     if (Math.abs(byMs) > CLOCK_TOLERANCE_MS) {

@@ -7,6 +7,7 @@ import type { AlarmChange } from "../../machines/state/log-machine.js";
 import { lagOf } from "../../machines/state/wall-clock.js";
 import { codeOf, surface } from "../mishaps.js";
 import type { Clock, Timer } from "../time/clock.js";
+import { isManual } from "../time/manual-clock.js";
 import { ClockWatch } from "./clock-watch.js";
 import type { Decide } from "./decisions.js";
 import type { ClockChange } from "./machine-steps.js";
@@ -28,6 +29,8 @@ export interface MachineAlarmsPort<Change> {
   /** Decides which timers a change of the clock sets again. */
   review(change: ClockChange): Decide<readonly Change[]>;
   readonly reports?: ClockReports;
+  /** Whether the alarm limits a caller's wait, and so takes real time under a manual clock. */
+  isCallTimeout?(alarm: Change): boolean;
 }
 
 /** Until what a busy log refused is tried again, milliseconds. */
@@ -143,7 +146,9 @@ export class MachineAlarms<Change extends AlarmChange> {
     if (present !== undefined) clock.clearTimeout(present);
     this.#timers.delete(name);
     if (afterMs === null || !this.#isOpen) return;
-    const timer = clock.setTimeout(() => this.#ring(name, alarm), afterMs);
+    const ring = (): void => this.#ring(name, alarm);
+    const followsDate = isManual(clock) && this.#port.isCallTimeout?.(alarm) !== true;
+    const timer = followsDate ? clock.setAt(ring, clock.wallNow() + afterMs) : clock.setTimeout(ring, afterMs);
     this.#timers.set(name, timer);
   }
 

@@ -22,6 +22,7 @@ import {
   type Subscription,
 } from "xstate";
 import { textOf } from "../mishaps.js";
+import { atStepTime } from "../user-context.js";
 import { type Effect, type Member, members, newMember, type Tree, updateEvent, wrapLogic } from "./durable-logic.js";
 import { Outline } from "./durable-outline.js";
 import { findMember, isInvoked, isRunning, optionsOf, type Pending, statusOf } from "./durable-persist.js";
@@ -273,7 +274,8 @@ export class DurableActor implements Tree {
     this.#microsteps = 0;
     this.#timers.nowMs = nowMs;
     try {
-      work();
+      if (mode === "stepping") atStepTime(nowMs, work);
+      else work();
     } catch (thrown) {
       this.fail(thrown);
     }

@@ -5,12 +5,13 @@
 import { surface } from "../mishaps.js";
 import { DELAY_MAX_MS } from "../option-checks.js";
 import type { Clock, Timer } from "./clock.js";
+import { isManual } from "./manual-clock.js";
 import { realClock } from "./real-clock.js";
 
 const steady = new WeakMap<Clock, SteadyClock>();
 
 export function steadyClock(clock: Clock): Clock {
-  if (clock === realClock || clock instanceof SteadyClock) return clock;
+  if (clock === realClock || clock instanceof SteadyClock || isManual(clock)) return clock;
   let found = steady.get(clock);
   if (found === undefined) steady.set(clock, (found = new SteadyClock(clock)));
   return found;

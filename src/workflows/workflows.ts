@@ -33,6 +33,8 @@ import { instrumentsOf } from "../node/options/instruments.js";
 import { callable, positiveInteger, withMethods } from "../option-checks.js";
 import type { Meta } from "../protocol/messages.js";
 import { protectStepTasks } from "../services/tasks/task-deleter.js";
+import { isManual } from "../time/manual-clock.js";
+import { asLongWait } from "../user-context.js";
 import type { Workflows } from "./api.js";
 import type { ChangeOptions, RerunOptions, RestartOptions, SendSignalOptions } from "./change-options.js";
 import { CHECKS, checkStepId } from "./argument-checks.js";
@@ -245,10 +247,10 @@ class WorkflowsOfNode implements Workflows {
     checkName("name", name);
     const copied = boundedJson("value", value, this.#orchestrator.valueBytesMax);
     const { transaction, expectedVersion, step, reason, by = this.#node.path, writes = [] } = options;
-    if (transaction === undefined)
-      return this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
-    if (expectedVersion !== undefined)
+    if (transaction !== undefined && expectedVersion !== undefined)
       throw new InvalidOptionError("expectedVersion", expectedVersion, "left out when transaction is set");
+    if (transaction === undefined || isManual(this.#node.clock))
+      return this.#change("signal", id, options, (run, signed) => signal(run, name, copied, signed));
     const sent = { id: checkName("id", id), name, value: copied, by, ...(step && { step }), ...(reason && { reason }) };
     await this.#writing(options, "the signal", () => queueSignal(this.#orchestrator, transaction, sent, writes));
   }
@@ -394,7 +396,7 @@ class WorkflowsOfNode implements Workflows {
   }
 
   async #result(id: string, options: WaitOptions, start?: () => Promise<unknown>): Promise<WorkflowState> {
-    const state = await this.#orchestrator.ended(id, options, start);
+    const state = await asLongWait(this.#orchestrator.ended(id, options, start));
     if (state.status !== "completed") throw new ExecutionError(state);
     return state;
   }

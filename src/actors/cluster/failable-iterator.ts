@@ -1,4 +1,5 @@
 import type { EventStream } from "../../event-stream.js";
+import { asLongWait } from "../../user-context.js";
 
 /** Iterates over a stream, and throws a failure once, after the values that came before it. */
 export abstract class FailableIterator<Value> implements AsyncIterableIterator<Value> {
@@ -6,7 +7,7 @@ export abstract class FailableIterator<Value> implements AsyncIterableIterator<V
   #failure: { readonly error: unknown } | null = null;
 
   async next(): Promise<IteratorResult<Value, undefined>> {
-    const result = await this.stream.next();
+    const result = await asLongWait(this.stream.next());
     const failure = result.done === true ? this.#failure : null;
     if (failure === null) return result;
     this.#failure = null;

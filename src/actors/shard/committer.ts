@@ -45,13 +45,13 @@ export class Committer {
     this.#bytesMax = bytesMax;
     let deadLetters = context.store.counters.get(DEAD_LETTERS) ?? 0;
     this.#port = { outbox, nextDeadLetter: () => ++deadLetters };
-    this.#trimming = new WallAlarm(context.clock, () => this.flushTrims());
+    this.#trimming = new WallAlarm(context.clock, () => this.flushTrims(), { isChore: true });
     const expire = (): void => {
       this.#isExpiryDue = true;
       this.#isHistoryExpiryDue = context.recorder !== undefined;
       this.#schedule();
     };
-    this.#expiry = new WallAlarm(context.clock, expire, EXPIRE_INTERVAL_MS);
+    this.#expiry = new WallAlarm(context.clock, expire, { checkMs: EXPIRE_INTERVAL_MS, isChore: true });
     this.#expiry.setBy(context.clock.wallNow() + EXPIRE_INTERVAL_MS);
   }
 

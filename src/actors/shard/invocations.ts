@@ -11,6 +11,7 @@ import {
   type InvocationSpec,
   type RunningInvocation,
 } from "../../statechart/invocation.js";
+import { isManual, type UserWork } from "../../time/manual-clock.js";
 import type { InvocationAttempt } from "../kind/attempt.js";
 import { Admission } from "./admission.js";
 import type { ShardContext } from "./context.js";
@@ -40,6 +41,8 @@ interface Run {
   measured?: Measured | undefined;
   /** Absent until the invocation emits. */
   stream?: StreamWriter;
+  /** Only for a promise under a manual clock. */
+  work?: UserWork;
 }
 
 /** How many events are kept for a callback that waits for admission. They are delivered at most once in any case. */
@@ -84,6 +87,7 @@ export class Invocations {
     run?.invocation?.stop(code);
     run?.stream?.end(this.#last);
     run?.measured?.end({ status: "cancelled" });
+    run?.work?.end();
     run?.admission.release();
   }
 
@@ -121,7 +125,7 @@ export class Invocations {
   }
 
   #start(run: Run, { spec, meta }: Known, record: ActorRecord): void {
-    const { kind, store, node, tracing } = this.#context;
+    const { kind, store, node, tracing, clock } = this.#context;
     const details: InvocationAttempt = {
       kind: kind.name,
       id: record.id,
@@ -151,8 +155,13 @@ export class Invocations {
     });
     run.invocation = invocation;
     run.measured = measured;
-    if (measured === undefined) invocation.start();
-    else measured.run(() => invocation.start());
+    if (isManual(clock) && isPromiseLogic(spec.logic))
+      run.work = clock.beginWork(
+        `the promise ${nameOf(spec, record)} of actor ${kind.name} ${JSON.stringify(record.id)}`,
+      );
+    const start = (): void => (measured === undefined ? invocation.start() : measured.run(() => invocation.start()));
+    if (run.work === undefined) start();
+    else run.work.run(start);
     for (const event of run.events.splice(0)) invocation.send(event);
   }
 

@@ -15,6 +15,7 @@ import { answerOf } from "../client/answers.js";
 import { type HostWaitOptions, type ServiceClient, WAIT_OPTIONS, waitOf } from "../client/client.js";
 import { perHost, type ServiceOptions } from "../client/per-host.js";
 import { type Deadline, deadlineOf } from "../../async/deadline.js";
+import { asLongWait } from "../../user-context.js";
 import { barrierOptions, text } from "../client/request-checks.js";
 import type { ProposeOptions } from "../client/proposals.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -225,7 +226,7 @@ class OpenBarrier implements Barrier {
     try {
       wait.signal?.throwIfAborted();
       const request = { type: "barrier.arrive", name: this.name, participant, ...(gate !== null && { gate }) } as const;
-      const notice = await deadline.race(this.#listenFor(request, deadline));
+      const notice = await asLongWait(deadline.race(this.#listenFor(request, deadline)));
       if (notice.type === "barrier.broken") throw new BarrierBrokenError(notice);
       const { generation, arrived, expected, late } = notice;
       return { generation, arrived, expected, late };

@@ -132,6 +132,7 @@ export class Host {
       ring: (alarm) => this.#decide(this.#decisions.ring(alarm)),
       review: (change) => this.#decisions.review(change),
       reports: clockReports(node),
+      isCallTimeout: ({ service }) => service === "locks" || service === "barriers",
     });
     this.#look = new Alarm({ clock: node.clock, wake: (nowMs) => this.#endSilent(nowMs) });
     this.#feeder = port.backlog === undefined ? null : this.#feederOf(port.backlog);

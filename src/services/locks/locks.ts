@@ -21,6 +21,7 @@ import { LOCKS, LockWait } from "./lock-wait.js";
 import { Deadline } from "../../async/deadline.js";
 import { prefixOf, text, wantedLocks } from "../client/request-checks.js";
 import { Registry } from "../../calls/registry.js";
+import { asLongWait } from "../../user-context.js";
 
 export interface AcquireOptions {
   /** Any number of readers have a lock together, or one writer. @default "write" */
@@ -158,7 +159,7 @@ class LocksOfNode implements Locks {
       if (former !== undefined) await deadline.race(former);
       const lease = await deadline.race(this.#client.lease());
       wait = new LockWait({ lease, id, owner: flow, locks: wanted, isTry, waits: this.#waits });
-      const grant = await deadline.race(wait.outcome);
+      const grant = await asLongWait(deadline.race(wait.outcome));
       const held =
         grant === null ? null : new GrantedLock({ client: this.#client, lease, grant, first: wanted[0]?.name ?? "" });
       wait.close();

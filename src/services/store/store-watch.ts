@@ -11,6 +11,7 @@ import { onAbort } from "../../shared-listeners.js";
 import { answerOf } from "../client/answers.js";
 import type { ServiceClient } from "../client/client.js";
 import { Deadline } from "../../async/deadline.js";
+import { asLongWait } from "../../user-context.js";
 import { BoundedQueue } from "../host/bounded-queue.js";
 import { bytesOfPush, STORE } from "../host/store-pushes.js";
 import type { UsedLease } from "../client/used-lease.js";
@@ -58,7 +59,7 @@ export class StoreWatch implements AsyncIterableIterator<StoreVersion> {
   }
 
   next(): Promise<IteratorResult<StoreVersion, undefined>> {
-    return this.#changes.next();
+    return asLongWait(this.#changes.next());
   }
 
   return(): Promise<IteratorResult<StoreVersion, undefined>> {

@@ -10,6 +10,7 @@ import { duration, flag } from "../../option-checks.js";
 import type { Meta } from "../../protocol/messages.js";
 import { retryHintsOf, toStoredError } from "../../protocol/stored-error.js";
 import type { Timer } from "../../time/clock.js";
+import { isManual, runAsWork } from "../../time/manual-clock.js";
 import type { HostWaitOptions } from "../client/client.js";
 import { logFailure } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
@@ -283,6 +284,12 @@ export class Claim implements ClaimedTask {
     this.#isHandled = true;
     this.#port.crew.attempts.add(this);
     const task = runningTaskOf(this);
+    const { clock } = this.#port.crew.board;
+    if (!isManual(clock)) return this.#call(handler, task);
+    return runAsWork(clock, `the handler of task ${this.id} (${this.type})`, () => this.#call(handler, task));
+  }
+
+  #call(handler: (task: RunningTask) => unknown, task: RunningTask): unknown {
     return this.#measured === undefined ? handler(task) : this.#measured.run(() => handler(task));
   }
 

@@ -130,6 +130,7 @@ export class FollowedTasks {
   forget(follower: Follower): void {
     const same = this.#followers.get(follower.id);
     same?.delete(follower);
+    follower.forgotten();
     if (same?.size === 0) this.#followers.delete(follower.id);
     if (this.#followers.size === 0) this.#letGo();
   }

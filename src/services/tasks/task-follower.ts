@@ -1,5 +1,6 @@
 /** The promise of a task's result, and what settles it. */
 import type { TaskEnd } from "../../../machines/tasks/requests.js";
+import { beginLongWait } from "../../user-context.js";
 
 const nothing = (): void => {};
 
@@ -52,6 +53,8 @@ export class Follower {
   mayGetFormerEnd = false;
   #result: TaskResult | WeakRef<TaskResult> = new TaskResult(this);
   #isAwaited = false;
+  /** Ends the waits of handlers under `testApp`. Null once the task is no longer followed. */
+  #endWaits: (() => void) | null = nothing;
 
   constructor(id: string) {
     this.id = id;
@@ -70,6 +73,18 @@ export class Follower {
   awaited(result: TaskResult): void {
     this.#isAwaited = true;
     this.#result = result;
+    const endOthers = this.#endWaits;
+    const end = endOthers === null ? undefined : beginLongWait();
+    if (end === undefined) return;
+    this.#endWaits = () => {
+      endOthers?.();
+      end();
+    };
+  }
+
+  forgotten(): void {
+    this.#endWaits?.();
+    this.#endWaits = null;
   }
 
   resolve(value: unknown): void {

@@ -10,6 +10,7 @@ import { codeOf } from "../../mishaps.js";
 import { abortSignal, delay, flag, known, record } from "../../option-checks.js";
 import { onAbort } from "../../shared-listeners.js";
 import { Deadline } from "../../async/deadline.js";
+import { asLongWait } from "../../user-context.js";
 import type { HostWaitOptions } from "../client/client.js";
 import type { BoardLine } from "./board-line.js";
 import type { RemoteBoard } from "./task-board.js";
@@ -111,7 +112,7 @@ export class TaskTrail {
     try {
       const page = await line.propose<"trail.entries">(request);
       if (page.entries.length > 0 || signals.some(({ aborted }) => aborted)) return page;
-      const growth = await news;
+      const growth = await asLongWait(news);
       return growth !== null && isNext(growth, page.last) ? growth : page;
     } finally {
       for (const forget of forgets) forget();

@@ -15,6 +15,7 @@ import { onAbort } from "../../shared-listeners.js";
 import type { Timer } from "../../time/clock.js";
 import { whenAborted } from "../../async/abort.js";
 import { type Deadline, deadlineOf, withDeadline } from "../../async/deadline.js";
+import { asLongWait } from "../../user-context.js";
 import type { HostWaitOptions } from "../client/client.js";
 import { logInterruption } from "./attempt-log.js";
 import type { BoardLine } from "./board-line.js";
@@ -148,7 +149,7 @@ export class WorkerOfNode implements TaskWorker, CrewMember {
     );
     this.#ask(1);
     try {
-      return await within(deadline, claimed);
+      return await asLongWait(within(deadline, claimed));
     } finally {
       if (this.#waiters.delete(waiter)) this.#ask(-1);
     }

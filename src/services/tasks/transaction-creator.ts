@@ -11,6 +11,15 @@ import type { RemoteBoard } from "./task-board.js";
 const POLL_MIN_MS = 20;
 const POLL_MAX_MS = 500;
 
+/** @throws InvalidOptionError if the task cannot be created in a transaction */
+export function checkForTransaction({ worker, debounce, replace }: TaskWish, transaction: unknown): void {
+  for (const [name, value] of Object.entries({ push: worker, debounce, replace })) {
+    if (value === undefined) continue;
+    const rule = `left out with ${name}, which the root must decide at once`;
+    throw new InvalidOptionError("transaction", typeof transaction, rule);
+  }
+}
+
 export class TransactionCreator {
   /** Null until the node is given a backlog. */
   inbox: BacklogInbox | null = null;
@@ -26,12 +35,10 @@ export class TransactionCreator {
 
   /** @throws InvalidOptionError before anything is written */
   async create(given: TaskWish, transaction: unknown): Promise<Task> {
-    const invalid = (rule: string): Error => new InvalidOptionError("transaction", typeof transaction, rule);
-    const decided = { push: given.worker, debounce: given.debounce, replace: given.replace };
-    for (const [name, value] of Object.entries(decided))
-      if (value !== undefined) throw invalid(`left out with ${name}, which the root must decide at once`);
     if (this.inbox === null)
-      throw invalid(
+      throw new InvalidOptionError(
+        "transaction",
+        typeof transaction,
         "left out without a backlog in PostgreSQL: use startApp on PostgreSQL, or tasks(node, { backlog })",
       );
     const wish = given.id === "" ? { ...given, id: randomUUID() } : given;

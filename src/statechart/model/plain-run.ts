@@ -13,6 +13,7 @@ import {
   type Snapshot,
 } from "xstate";
 import { callUser } from "../../mishaps.js";
+import { atStepTime } from "../../user-context.js";
 import { isMachine } from "../describe.js";
 import { optionsOf } from "../durable-persist.js";
 import { TimerTable } from "../durable-timers.js";
@@ -24,6 +25,8 @@ export interface PlainRunOptions {
   readonly id: string;
   readonly input: unknown;
   readonly maxMicrosteps: number;
+  /** The time of the first step, in milliseconds since 1970. */
+  readonly startMs: number;
   readonly systemId?: string | undefined;
   readonly actors?: ListedActors | undefined;
 }
@@ -47,12 +50,14 @@ export class PlainRun {
   #serial = 0;
   #microsteps = 0;
 
-  constructor(machine: AnyStateMachine, { id, input, maxMicrosteps, systemId, actors }: PlainRunOptions) {
+  constructor(machine: AnyStateMachine, { id, input, maxMicrosteps, startMs, systemId, actors }: PlainRunOptions) {
+    this.#timers.nowMs = startMs;
     this.#maxMicrosteps = maxMicrosteps;
     const inspect = (event: InspectionEvent): void => this.#inspect(event);
     const replaced = this.#standIns.replaceIn(machine);
     this.#listed = { ...actorsOf(replaced), ...this.#standIns.replaceAll(actors) };
-    this.#actor = createActor(replaced, { id, input, inspect, ...(systemId !== undefined && { systemId }) });
+    const options = { id, input, inspect, ...(systemId !== undefined && { systemId }) };
+    this.#actor = atStepTime(startMs, () => createActor(replaced, options));
     this.#actor.subscribe({ error: (thrown) => (this.failure ??= { thrown }) });
     this.step(() => this.#actor.start());
   }
@@ -95,8 +100,8 @@ export class PlainRun {
   step(change: () => unknown): void {
     this.#microsteps = 0;
     try {
-      change();
-      while (this.failure === null && this.#fireTimer()) this.#countMicrostep();
+      atStepTime(this.#timers.nowMs, change);
+      while (this.failure === null && atStepTime(this.#timers.nowMs, () => this.#fireTimer())) this.#countMicrostep();
     } catch (thrown) {
       this.failure ??= { thrown };
     }

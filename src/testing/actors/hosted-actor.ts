@@ -15,7 +15,7 @@ import { hosting } from "../../services/host/hosting.js";
 import { StandIns } from "../../statechart/model/stand-ins.js";
 import { type Here, SimulatedWorld } from "../world/simulated-world.js";
 import { copyOf } from "./canonical.js";
-import { ACTOR_ID, exactRetryPolicy, type Retry } from "./model-run.js";
+import { ACTOR_ID, exactRetryPolicy, type Retry, START_MS } from "./model-run.js";
 import type { ActorFault, TestSettings } from "./options.js";
 import { type InvocationStep, standInFor, type Step } from "./steps.js";
 
@@ -36,7 +36,7 @@ export class HostedActor {
   #host = "a";
   /** The stand-ins of the current host. */
   #standIns = new StandIns();
-  #dateMs: number;
+  #dateMs = START_MS;
   /** The first unexpected error of an action, timer or invocation. */
   #failure: Error | null = null;
   /** The last step was an unhandled error, so the host is right to retry or to pause. */
@@ -45,7 +45,6 @@ export class HostedActor {
   constructor(settings: TestSettings) {
     this.#settings = settings;
     this.world = new SimulatedWorld({ seed: settings.seed });
-    this.#dateMs = this.world.clock.wallNow();
     const root = this.world.process(ROOT, (here) =>
       createNode({ path: ROOT, ...this.#optionsOf(here), ...hosting(memoryLog({ clock: here.clock })) }),
     );

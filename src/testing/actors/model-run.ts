@@ -12,6 +12,8 @@ import { copyOf } from "./canonical.js";
 import { identityOf, type InvocationStep, standInFor, type Step } from "./steps.js";
 
 export const ACTOR_ID = "test";
+/** The date at which the model and the hosted actor are created. */
+export const START_MS = 1_700_000_000_000;
 
 export interface Retry {
   readonly failures: number;
@@ -42,7 +44,14 @@ export class ModelRun {
 
   constructor(kind: ActorKind, input: unknown) {
     const { maxMicrosteps, systemId, actors } = kind.settings;
-    this.plain = new PlainRun(kind.machine, { id: ACTOR_ID, input, maxMicrosteps, systemId, actors });
+    this.plain = new PlainRun(kind.machine, {
+      id: ACTOR_ID,
+      input,
+      maxMicrosteps,
+      startMs: START_MS,
+      systemId,
+      actors,
+    });
     this.#policy = exactRetryPolicy(kind);
   }
 

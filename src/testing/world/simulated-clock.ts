@@ -5,14 +5,7 @@
  */
 import { duration } from "../../option-checks.js";
 import type { Clock, Timer } from "../../time/clock.js";
-
-interface Entry {
-  readonly atMs: number;
-  /** Order of arming, which breaks ties. */
-  readonly order: number;
-  /** Null once fired or cleared. */
-  callback: (() => void) | null;
-}
+import { type Entry, TimerHeap } from "./timer-heap.js";
 
 export interface SimulatedClockOptions {
   /** Wall-clock time at virtual time 0, milliseconds since 1970. @default 1_700_000_000_000 */
@@ -28,10 +21,9 @@ export interface RunOptions {
 const REAL_TURN_EVERY = 64;
 
 export class SimulatedClock implements Clock {
+  readonly #timers = new TimerHeap();
   #wallStartMs: number;
-  #heap: Entry[] = [];
   #nowMs = 0;
-  #order = 0;
   #pending = 0;
   #steps = 0;
   #instants = 0;
@@ -59,11 +51,8 @@ export class SimulatedClock implements Clock {
   }
 
   setTimeout(callback: () => void, delayMs: number): Timer {
-    const entry: Entry = { atMs: this.#nowMs + Math.max(0, delayMs), order: this.#order++, callback };
     this.#pending++;
-    this.#heap.push(entry);
-    siftUp(this.#heap, this.#heap.length - 1);
-    return entry;
+    return this.#timers.add(this.#nowMs + Math.max(0, delayMs), callback);
   }
 
   clearTimeout(timer: Timer): void {
@@ -105,12 +94,12 @@ export class SimulatedClock implements Clock {
 
   /** Runs everything due at the next instant; returns false when nothing is due by `untilMs`. */
   async #step(untilMs: number): Promise<boolean> {
-    const next = this.#peek();
+    const next = this.#timers.peek();
     if (next === undefined || next.atMs > untilMs) return false;
     this.#nowMs = Math.max(this.#nowMs, next.atMs);
     // What is armed while these run, even for this very instant, comes after the promise reactions of these.
-    const lastOrder = this.#order;
-    for (let due = this.#peek(); due !== undefined && due.atMs <= this.#nowMs; due = this.#peek()) {
+    const lastOrder = this.#timers.nextOrder;
+    for (let due = this.#timers.peek(); due !== undefined && due.atMs <= this.#nowMs; due = this.#timers.peek()) {
       if (due.order >= lastOrder) break;
       this.#fire(due);
     }
@@ -119,24 +108,12 @@ export class SimulatedClock implements Clock {
   }
 
   #fire(entry: Entry): void {
-    this.#pop();
+    this.#timers.pop();
     const { callback } = entry;
     entry.callback = null;
     this.#pending--;
     this.#steps++;
     callback?.();
-  }
-
-  #peek(): Entry | undefined {
-    while (this.#heap[0]?.callback === null) this.#pop();
-    return this.#heap[0];
-  }
-
-  #pop(): void {
-    const last = this.#heap.pop();
-    if (last === undefined || this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    siftDown(this.#heap);
   }
 }
 
@@ -144,35 +121,4 @@ export class SimulatedClock implements Clock {
 function settle(instant: number): Promise<void> {
   if (instant % REAL_TURN_EVERY === 0) return new Promise((resolve) => setImmediate(resolve));
   return new Promise((resolve) => process.nextTick(resolve));
-}
-
-function isBefore(a: Entry, b: Entry): boolean {
-  return a.atMs === b.atMs ? a.order < b.order : a.atMs < b.atMs;
-}
-
-function siftUp(heap: Entry[], start: number): void {
-  let index = start;
-  while (index > 0) {
-    const parent = (index - 1) >> 1;
-    if (!isBefore(heap[index] as Entry, heap[parent] as Entry)) return;
-    swap(heap, index, parent);
-    index = parent;
-  }
-}
-
-function siftDown(heap: Entry[]): void {
-  let index = 0;
-  while (true) {
-    let least = index;
-    for (const child of [2 * index + 1, 2 * index + 2]) {
-      if (child < heap.length && isBefore(heap[child] as Entry, heap[least] as Entry)) least = child;
-    }
-    if (least === index) return;
-    swap(heap, index, least);
-    index = least;
-  }
-}
-
-function swap(heap: Entry[], a: number, b: number): void {
-  [heap[a], heap[b]] = [heap[b] as Entry, heap[a] as Entry];
 }

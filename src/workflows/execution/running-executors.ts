@@ -5,6 +5,7 @@
 import { coreOf } from "../../node/core/endpoint-core.js";
 import type { Endpoint } from "../../node/node.js";
 import { hungAfterMs } from "../../services/tasks/local-attempts.js";
+import { isManual, runAsWork } from "../../time/manual-clock.js";
 import type { Assignment } from "./executor.js";
 
 export type AttemptName = Pick<Assignment, "runId" | "stepId" | "attempt" | "idempotencyKey">;
@@ -27,8 +28,10 @@ export class RunningExecutors {
     const key = keyOf(assignment);
     const running: Running = { assignment };
     this.#byStep.set(key, running);
+    const { clock } = this.#node;
     try {
-      return await execute();
+      if (!isManual(clock)) return await execute();
+      return await runAsWork(clock, `the executor of step ${assignment.stepId} of run ${assignment.runId}`, execute);
     } finally {
       if (this.#byStep.get(key) === running) this.#byStep.delete(key);
     }

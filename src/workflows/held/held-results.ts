@@ -6,9 +6,10 @@ import { hasEnded } from "../../../machines/workflows/lifecycles.js";
 import { HELD_PREFIX } from "../../../machines/workflows/records.js";
 import { Run } from "../../../machines/workflows/run.js";
 import { stateOf, type WorkflowState } from "../../../machines/workflows/views.js";
-import { sleep } from "../../async/sleep.js";
+import { pollPause } from "../../async/sleep.js";
 import { onAbort } from "../../shared-listeners.js";
 import type { Clock } from "../../time/clock.js";
+import { pollAt } from "../../time/manual-clock.js";
 import { HELD_PAGE_MAX, type HeldPage, type HeldRun, type StateManager } from "../state/state-manager.js";
 
 export interface HeldResultsPort {
@@ -53,6 +54,7 @@ export class HeldResults {
     const watch = { listener, passed: new Map<string, number>() };
     this.#watches.set(holder, watch);
     if (!this.#isPolling) void this.#poll();
+    pollAt(this.#port.clock);
     let forgets: (() => void)[] = [];
     await new Promise<void>((resolve) => (forgets = [signal, this.#port.signal].map((each) => onAbort(each, resolve))));
     for (const forget of forgets) forget();
@@ -62,6 +64,7 @@ export class HeldResults {
   /** Passes on a run again, if it has ended. */
   repeat(holder: string, id: string): void {
     this.#watches.get(holder)?.passed.delete(id);
+    pollAt(this.#port.clock);
   }
 
   /** Returns the ids of a holder's runs that have ended. */
@@ -85,7 +88,7 @@ export class HeldResults {
         for (const { listener } of watches.values()) listener.failed(error);
         return 0;
       });
-      await sleep(clock, Math.max(2 * options.pollMs, Math.ceil(staying * REST_MS_PER_RUN)), signal);
+      await pollPause(clock, Math.max(2 * options.pollMs, Math.ceil(staying * REST_MS_PER_RUN)), signal);
     }
     this.#isPolling = false;
   }

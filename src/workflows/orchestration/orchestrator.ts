@@ -28,7 +28,8 @@ import { type Children, runAsChild } from "../execution/child-steps.js";
 import { runAtNode } from "../execution/node-steps.js";
 import { RunningExecutors } from "../execution/running-executors.js";
 import { runAsTask, taskEndedMs } from "../execution/task-steps.js";
-import { sleep } from "../../async/sleep.js";
+import { pollPause, sleep } from "../../async/sleep.js";
+import { isManual } from "../../time/manual-clock.js";
 import { predecessorOf } from "./predecessors.js";
 import type { Peer, StateManager } from "../state/state-manager.js";
 import { childCreation, createInTransaction, creation, type NewRun } from "./creation.js";
@@ -144,7 +145,8 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   }
 
   async create(run: NewRun): Promise<void> {
-    if (run.transaction === undefined) await this.write(run.id, await creation(this, run));
+    // A test's application has no database, and stores the run at once.
+    if (run.transaction === undefined || isManual(this.clock)) await this.write(run.id, await creation(this, run));
     else await createInTransaction(this, run, this.id);
   }
 
@@ -350,7 +352,7 @@ export class Orchestrator implements DriverPort, Children, ParentsPort {
   async #repeat(work: () => Promise<unknown> | null): Promise<void> {
     while (!this.signal.aborted) {
       await work()?.catch((error: unknown) => this.complain(error));
-      await sleep(this.clock, this.options.pollMs, this.signal);
+      await pollPause(this.clock, this.options.pollMs, this.signal);
     }
   }
 

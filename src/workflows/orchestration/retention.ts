@@ -4,6 +4,7 @@ import { isSameData } from "../../../machines/state/plain-data.js";
 import type { RunSummary } from "../../../machines/workflows/records.js";
 import { sleep } from "../../async/sleep.js";
 import type { Clock } from "../../time/clock.js";
+import { intervalNow } from "../../time/manual-clock.js";
 import { wallMs } from "../execution/waiting.js";
 import type { Retention, RunQuery, StateManager } from "../state/state-manager.js";
 
@@ -117,6 +118,10 @@ export class Pruner {
     this.#dueMs = -Infinity;
   }
 
+  get #nowMs(): number {
+    return intervalNow(this.#options.clock);
+  }
+
   get #endsMax(): number {
     return Math.max(1, Math.min(PRUNE_ENDS_MAX, Math.ceil((this.retention.endedMax ?? Infinity) / 2)));
   }
@@ -128,13 +133,13 @@ export class Pruner {
 
   runEnded(): void {
     this.#ends += 1;
-    this.#lastEndMs = this.#options.clock.now();
+    this.#lastEndMs = this.#nowMs;
     this.#dueMs = Math.min(this.#dueMs, this.#lastEndMs + this.#delayMs);
   }
 
   /** Returns null if nothing is due. */
   pruneIfDue(): Promise<void> | null {
-    return this.#ends >= this.#endsMax || this.#options.clock.now() >= this.#dueMs ? this.#pruneAndPlan() : null;
+    return this.#ends >= this.#endsMax || this.#nowMs >= this.#dueMs ? this.#pruneAndPlan() : null;
   }
 
   /** A short-lived process may be the only one that ever prunes. It waits out the grace period if that keeps runs. */
@@ -145,14 +150,14 @@ export class Pruner {
       beyond(retention, wallMs(clock), 0).map((query) => state.list({ ...query, limit: 1 })),
     );
     if (found.flat().length === 0) return;
-    const leftMs = this.#lastEndMs + graceMs - clock.now();
+    const leftMs = this.#lastEndMs + graceMs - this.#nowMs;
     if (leftMs > 0 && graceMs <= CLOSING_GRACE_MAX_MS) await sleep(clock, leftMs + 1, signal);
     await this.#prune();
   }
 
   async #pruneAndPlan(): Promise<void> {
-    const { clock, graceMs } = this.#options;
-    const startedMs = clock.now();
+    const { graceMs } = this.#options;
+    const startedMs = this.#nowMs;
     // Runs that are too young now need another pass.
     const nextMs = this.#lastEndMs + (this.#ends >= this.#endsMax ? graceMs : this.#delayMs) + 1;
     this.#ends = 0;
@@ -160,9 +165,9 @@ export class Pruner {
     let restMs = PRUNE_MS;
     try {
       if ((await this.#prune()) === 0)
-        restMs = Math.min(Math.max(restMs, (clock.now() - startedMs) * IDLE_REST), IDLE_MAX_MS);
+        restMs = Math.min(Math.max(restMs, (this.#nowMs - startedMs) * IDLE_REST), IDLE_MAX_MS);
     } finally {
-      this.#dueMs = Math.min(this.#dueMs, clock.now() + restMs);
+      this.#dueMs = Math.min(this.#dueMs, this.#nowMs + restMs);
     }
   }
 

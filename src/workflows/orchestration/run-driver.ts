@@ -13,6 +13,7 @@ import type { RunChange, RunSummary } from "../../../machines/workflows/records.
 import type { Run } from "../../../machines/workflows/run.js";
 import type { Step } from "../../../machines/workflows/step.js";
 import { Alarm } from "../../time/alarm.js";
+import { pollAt } from "../../time/manual-clock.js";
 import { attemptNameOf } from "../execution/assignment.js";
 import type { RunningExecutors } from "../execution/running-executors.js";
 import { wallMs } from "../execution/waiting.js";
@@ -295,6 +296,7 @@ export class RunDriver implements WriterListener, AttemptsOwner, Occupant {
     if (isAlarmHeld) this.#attempts.checkOverdue(run);
     this.dueMs = isAlarmHeld ? Infinity : (run.steps.nextAlarmed?.alarmMs ?? Infinity);
     if (this.dueMs < Infinity) this.#alarm.coverUntil(clock.now() + this.dueMs - wallMs(clock));
+    pollAt(clock, this.dueMs);
     if (phase !== "running") return;
     if (blocked.length > 0) this.#alarm.coverUntil(clock.now() + BLOCKED_MS);
     if (started.length > 0 && run.startable !== undefined) this.writer.wake();

@@ -10,6 +10,7 @@ import { GroupCommit } from "../../async/group-commit.js";
 import { storeOperation } from "../../services/client/request-checks.js";
 import { type Store, stores } from "../../services/store/store.js";
 import type { Clock } from "../../time/clock.js";
+import { pollAt } from "../../time/manual-clock.js";
 import {
   childPrefix,
   type Commit,
@@ -94,7 +95,7 @@ class StoreState implements StateManager {
     this.#clock = node.clock;
     this.#sweepAtMs = node.clock.now() + SWEEP_MS;
     this.#definitions = new StoreDefinitions(this.#store);
-    this.#survey = new StoreSurvey(this.#store);
+    this.#survey = new StoreSurvey(this.#store, node.clock);
     this.#unique = () => `${node.boot}.${++count}`;
   }
 
@@ -235,6 +236,7 @@ class StoreState implements StateManager {
         success: all.flatMap(({ operations }) => operations),
       };
       const { succeeded, revision } = await this.#store.transaction(transaction);
+      pollAt(this.#clock);
       if (succeeded) return all.map(({ head }) => ({ type: "committed", cursor: { ...head, revision } }));
     } catch (error) {
       outcome = toRefusal(error);

@@ -5,6 +5,8 @@
 import { isSameData } from "../../../machines/state/plain-data.js";
 import type { StoreVersion } from "../../../machines/store/requests.js";
 import type { Store } from "../../services/store/store.js";
+import type { Clock } from "../../time/clock.js";
+import { pollAt } from "../../time/manual-clock.js";
 import { type EndedChild, FREE_MAX, type FreeRun, type Peer, type Survey } from "./state-manager.js";
 import {
   duePrefix,
@@ -41,9 +43,11 @@ const positionOf = ({ key }: StoreVersion): number => Number(key.split("/")[3]);
 
 export class StoreSurvey {
   readonly #store: Store;
+  readonly #clock: Clock;
   #cached: Cached | null = null;
 
-  constructor(store: Store) {
+  constructor(store: Store, clock: Clock) {
+    this.#clock = clock;
     this.#store = store;
   }
 
@@ -57,6 +61,7 @@ export class StoreSurvey {
       return cached.survey;
     const others = listed.filter(({ id }) => id !== peer.id);
     this.#cached = { ...(await this.#read(peer, others, nowMs)), peer, revision };
+    pollAt(this.#clock, this.#cached.nextDueMs);
     return this.#cached.survey;
   }
 

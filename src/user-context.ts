@@ -1,0 +1,59 @@
+/** What users' code can learn about where it runs. All bundled copies of the library share it. */
+import type { AsyncLocalStorage } from "node:async_hooks";
+
+/** The surroundings of code that a `testApp` runs. */
+export interface TestContext {
+  nowMs(): number;
+  /** The code waits for the application until the returned function is called. */
+  beginWait(): () => void;
+}
+
+interface UserContext {
+  /** Set during a durable step. */
+  stepMs: number | undefined;
+  /** Set by the first `testApp`. */
+  tests: AsyncLocalStorage<TestContext> | undefined;
+}
+
+const KEY = Symbol.for("fractal-tree.userContext");
+
+export const userContext = ((globalThis as { [KEY]?: UserContext })[KEY] ??= { stepMs: undefined, tests: undefined });
+
+/**
+ * Returns the time of a durable actor's current step, in milliseconds since 1970. Use it instead of `Date.now()` in
+ * delays, guards and `assign`. It is the same throughout the step; the history records it, and the step's timers count
+ * from it.
+ *
+ * Outside a step, it is the current time. In code that a `testApp` runs, that is the test's date.
+ *
+ * @example
+ * ```ts
+ * const renewsAtMs = Date.UTC(2027, 0, 17);
+ * const delays = { periodEnd: () => renewsAtMs - stepTimeMs() };
+ * ```
+ */
+export function stepTimeMs(): number {
+  return userContext.stepMs ?? userContext.tests?.getStore()?.nowMs() ?? Date.now();
+}
+
+/** Runs code as a step at this time. */
+export function atStepTime<Result>(stepMs: number, code: () => Result): Result {
+  const outerMs = userContext.stepMs;
+  userContext.stepMs = stepMs;
+  try {
+    return code();
+  } finally {
+    userContext.stepMs = outerMs;
+  }
+}
+
+/** Marks a call that may end only at a later date, so that `testApp` does not wait for the handler that made it. */
+export function asLongWait<Value>(call: Promise<Value>): Promise<Value> {
+  const end = beginLongWait();
+  return end === undefined ? call : call.finally(end);
+}
+
+/** Returns the function that ends such a wait, or undefined outside a `testApp`. */
+export function beginLongWait(): (() => void) | undefined {
+  return userContext.tests?.getStore()?.beginWait();
+}
