@@ -6,6 +6,6 @@ it("returns every range of bytes, wherever the pieces end", () => {
   const pieces = new Pieces(parts.map((part) => Buffer.from(part)));
   for (let start = 0; start <= 9; start++) {
     for (let end = start; end <= 9; end++)
-      expect(pieces.slice(start, end).toString()).toBe(parts.join("").slice(start, end));
+      expect(Buffer.concat([...pieces.range(start, end)]).toString()).toBe(parts.join("").slice(start, end));
   }
 });

@@ -103,10 +103,10 @@ export async function encodeBackup(image: LogImage, signal: AbortSignal): Promis
 /** Returns a copy of a backup whose header names its set. */
 export function withSet({ info, bytes }: EncodedBackup, set: BackupSet): EncodedBackup {
   const rowsAt = SECTIONS_AT + 4 + uint32At(bytes, SECTIONS_AT);
-  const header = JSON.parse(bytes.slice(SECTIONS_AT + 4, rowsAt).toString()) as Header;
+  const header = JSON.parse(copyOf(bytes, SECTIONS_AT + 4, rowsAt).toString()) as Header;
   const json = Buffer.from(JSON.stringify({ ...header, set }));
   const rows = bytes.range(rowsAt, bytes.length - CHECKSUM_BYTES);
-  const chunks = [bytes.slice(0, SECTIONS_AT), uint32(json.length), json, ...rows];
+  const chunks = [copyOf(bytes, 0, SECTIONS_AT), uint32(json.length), json, ...rows];
   const checksum = checksumOf(chunks);
   const changed = new Pieces([...chunks, checksum]);
   return { bytes: changed, info: { ...info, bytes: changed.length, checksum: checksum.toString("hex"), set } };
@@ -124,7 +124,7 @@ export function decodeBackup(bytes: Pieces, source: string): { readonly info: Ba
   const content = contentOf(bytes);
   if (content === null) throw damaged(source, "has a valid checksum, but its content is not that of a backup");
   const { log, createdAtMs, position, rows, set } = content.header;
-  const checksum = bytes.slice(bytes.length - CHECKSUM_BYTES).toString("hex");
+  const checksum = copyOf(bytes, bytes.length - CHECKSUM_BYTES).toString("hex");
   return {
     info: {
       format,
@@ -141,17 +141,17 @@ export function decodeBackup(bytes: Pieces, source: string): { readonly info: Ba
 }
 
 function problemOf(bytes: Pieces): string | null {
-  const start = bytes.slice(0, SIGNATURE.length);
+  const start = copyOf(bytes, 0, SIGNATURE.length);
   if (bytes.length === 0) return "is empty";
   if (start[0] === 0x1f && start[1] === 0x8b) return "is compressed with gzip; decompress it first";
   if (!start.equals(SIGNATURE.subarray(0, start.length))) {
-    const wasText = bytes.slice(0, 64).toString("latin1").replaceAll("\0", "").includes(NAME);
+    const wasText = copyOf(bytes, 0, 64).toString("latin1").replaceAll("\0", "").includes(NAME);
     if (wasText) return "was changed by a tool that treated it as text; copy the original in binary mode";
     return 'is not a file that "fractal-tree backup" wrote';
   }
   if (bytes.length < SECTIONS_AT + CHECKSUM_BYTES) return "is truncated; use another copy";
   const checksumAt = bytes.length - CHECKSUM_BYTES;
-  if (checksumOf(bytes.range(0, checksumAt)).equals(bytes.slice(checksumAt))) return null;
+  if (checksumOf(bytes.range(0, checksumAt)).equals(copyOf(bytes, checksumAt))) return null;
   return "is damaged or truncated: its checksum does not match; use another copy";
 }
 
@@ -182,7 +182,7 @@ function* sectionsOf(bytes: Pieces): Generator<Buffer, void> {
   for (let at = SECTIONS_AT; at < end;) {
     const start = at + 4;
     at = start + uint32At(bytes, at);
-    yield bytes.slice(start, Math.min(at, end));
+    yield copyOf(bytes, start, Math.min(at, end));
   }
 }
 
@@ -197,11 +197,15 @@ function checksumOf(pieces: Iterable<Uint8Array>): Buffer {
 }
 
 function uint32At(bytes: Pieces, offset: number): number {
-  return bytes.slice(offset, offset + 4).readUInt32BE();
+  return copyOf(bytes, offset, offset + 4).readUInt32BE();
 }
 
 function uint32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
   return bytes;
+}
+
+function copyOf(bytes: Pieces, start: number, end: number = bytes.length): Buffer {
+  return Buffer.concat([...bytes.range(start, end)]);
 }

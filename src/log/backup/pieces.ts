@@ -27,11 +27,6 @@ export class Pieces {
     }
   }
 
-  /** Returns a copy of the bytes from `start` to before `end`. */
-  slice(start: number, end: number = this.length): Buffer {
-    return Buffer.concat([...this.range(start, end)]);
-  }
-
   /** Finds the last piece that begins at or before `offset`. */
   #placeOf(offset: number): number {
     let place = 0;
@@ -45,12 +40,12 @@ export class Pieces {
 }
 
 /** Streams a file or a pipe. */
-export function streamFile(file: string): AsyncIterable<Buffer> {
+export function streamFile(file: string): AsyncIterable<Uint8Array> {
   return createReadStream(file, { highWaterMark: PIECE_BYTES });
 }
 
 export async function readPieces(file: string): Promise<Pieces> {
-  const pieces: Buffer[] = [];
+  const pieces: Uint8Array[] = [];
   for await (const piece of streamFile(file)) pieces.push(piece);
   return new Pieces(pieces);
 }

@@ -53,7 +53,8 @@ export class BackupSource {
     if (bytes === null) return null;
     const end = offset + Math.min(CHUNK_BYTES_MAX, recordBytesMax >> 1);
     transfer.isSent = end >= bytes.length;
-    return { base64: bytes.slice(offset, end).toString("base64"), totalBytes: bytes.length };
+    const chunk = Buffer.concat([...bytes.range(offset, end)]);
+    return { base64: chunk.toString("base64"), totalBytes: bytes.length };
   }
 
   close(): void {
