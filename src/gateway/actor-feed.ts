@@ -9,6 +9,7 @@ import type { ActorListener, ActorsInternals, ReplayListener } from "../actors/c
 import type { StreamChunk } from "../actors/kind/chunks.js";
 import type { ActorChange } from "../actors/kind/views.js";
 import {
+  type Coverage,
   isLaterStep,
   isSameStep,
   stepAfter,
@@ -16,7 +17,6 @@ import {
   stepKeyOf,
   type StepMark,
 } from "../actors/shard/step-mark.js";
-import type { Coverage } from "../actors/shard/streams.js";
 import { FeedLog, type LogContext, type Run } from "./feed-log.js";
 import { Rejection } from "./rejection.js";
 import type { Reporter } from "./reporter.js";

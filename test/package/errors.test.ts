@@ -92,8 +92,7 @@ const EXAMPLES: Readonly<Record<string, () => FractalTreeError>> = {
 const CODE_BY_INSTANCE = new Set(["CommandError"]);
 
 const CLASSES = Object.entries(errors as Record<string, unknown>).filter(
-  (entry): entry is [string, ErrorClass] =>
-    typeof entry[1] === "function" && entry[1].prototype instanceof FractalTreeError,
+  (entry): entry is [string, ErrorClass] => typeof entry[1] === "function" && FractalTreeError.isPrototypeOf(entry[1]),
 );
 
 describe("errors", () => {

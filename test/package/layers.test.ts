@@ -17,8 +17,9 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
   cli: ["entries"],
   entries: ["telemetry", "raft", "dashboard", "workflows", "testing", "app", "gateway"],
-  gateway: ["actors/cluster", "browser"],
-  browser: [],
+  gateway: ["app", "browser"],
+  browser: ["browser/brand.ts"],
+  "browser/brand.ts": [],
   app: ["workflows", "actors/cluster", "raft", "log/postgres", "transport/postgres"],
   "log/postgres": ["log", "postgres"],
   "transport/postgres": ["transport", "postgres"],
@@ -100,7 +101,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   async: ["time"],
   protocol: ["ground"],
   time: ["ground"],
-  ground: ["machines"],
+  ground: ["machines", "browser/brand.ts"],
   machines: [],
 };
 

@@ -4,8 +4,8 @@ import { InvalidOptionError, WrongStateError } from "../../errors.js";
 import { propertyOf } from "../../mishaps.js";
 import { isUint } from "../../protocol/fields.js";
 import type { StreamChunk, StreamOptions, StreamPosition } from "../kind/chunks.js";
-import { REPLAY_MS, type StepKey, type StepMark } from "../shard/step-mark.js";
-import type { Coverage, StreamItem } from "../shard/streams.js";
+import { type Coverage, REPLAY_MS, type StepKey, type StepMark } from "../shard/step-mark.js";
+import type { StreamItem } from "../shard/streams.js";
 import type { StreamRequest } from "./messages.js";
 import type { Router } from "./router.js";
 

@@ -9,9 +9,9 @@ import type { StoredEntry } from "../state/history.js";
 import type { ShardStore } from "../state/state.js";
 import type { HandoffPort, WaitingScan } from "./handoff-port.js";
 import type { InvocationHost } from "./invocation-host.js";
+import type { Coverage } from "./step-mark.js";
 import type { Answered, SentEvent } from "./steps.js";
 import type { StreamCursor, StreamStart } from "./stream-cursor.js";
-import type { Coverage } from "./streams.js";
 import type { Tracing } from "./tracing.js";
 
 /**

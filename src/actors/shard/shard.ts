@@ -29,9 +29,10 @@ import type { HistoryPage, HistoryRequest, MessageBatch, Shard, ShardEnd, ShardO
 import { Receiver } from "./receiver.js";
 import type { Resident } from "./resident.js";
 import { Residents, type ResidentsPort } from "./residents.js";
+import type { Coverage } from "./step-mark.js";
 import { type Answered, Call, type CallType, type Input, isCall, PromisedAnswer, type SentEvent } from "./steps.js";
 import type { StreamCursor, StreamStart } from "./stream-cursor.js";
-import { type Coverage, Streams } from "./streams.js";
+import { Streams } from "./streams.js";
 import { withUndelivered } from "./views.js";
 import { Waker } from "./waker.js";
 import { WindDown } from "./wind-down.js";

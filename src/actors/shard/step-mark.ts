@@ -10,6 +10,15 @@ export interface StepMark extends StepKey {
   readonly atMs: number;
 }
 
+/** What a replay cannot have missed. */
+export interface Coverage {
+  /** The token of the shard's claim. Nothing is kept from earlier claims. */
+  readonly owner: number;
+  /** Nothing is missing after this wall time, except up to `lost`. */
+  readonly sinceMs: number;
+  readonly lost: StepMark | null;
+}
+
 /** How long emitted events and ended runs are kept for readers that come back, in milliseconds. */
 export const REPLAY_MS = 90_000;
 

@@ -10,7 +10,7 @@ import { encodePayload } from "../../protocol/payload.js";
 import { randomId, type Timer } from "../../time/clock.js";
 import type { StreamChunk } from "../kind/chunks.js";
 import type { ShardOptions } from "./ports.js";
-import { REPLAY_MS, stepAfter, type StepKey, type StepMark } from "./step-mark.js";
+import { type Coverage, REPLAY_MS, stepAfter, type StepKey, type StepMark } from "./step-mark.js";
 import { ENTRY_BYTES, StreamBudget, StreamBuffer, type StreamRun } from "./stream-buffer.js";
 import { StreamCursor, type StreamStart } from "./stream-cursor.js";
 
@@ -24,15 +24,6 @@ export type StreamItem =
   | { readonly ended: string; readonly count: number; readonly step?: StepMark }
   | { readonly emitted: readonly AnyEventObject[]; readonly step: StepMark }
   | { readonly replayed: Coverage; readonly step: StepKey | null };
-
-/** What a replay cannot have missed. */
-export interface Coverage {
-  /** The token of the shard's claim. Nothing is kept from earlier claims. */
-  readonly owner: number;
-  /** Nothing is missing after this wall time, except up to `lost`. */
-  readonly sinceMs: number;
-  readonly lost: StepMark | null;
-}
 
 /** The stream of one execution of an invocation. */
 export interface StreamWriter {

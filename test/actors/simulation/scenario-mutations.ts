@@ -170,7 +170,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "watch-stalls",
     "a watch ignores the revisions that repeat after a failover",
     `${CLUSTER}/watches.ts`,
-    " && change.updatedAtMs <= last.updatedAtMs",
+    " || change.updatedAtMs > last.updatedAtMs",
     "",
   ],
   [
