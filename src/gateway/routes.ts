@@ -23,6 +23,8 @@ import { UserLimits } from "./user-limits.js";
 type Route = "send" | "watch";
 
 const TICK_MS = 500;
+/** Without a view in the answer, the page's `request` resolves with an older snapshot. */
+const VIEW_ATTEMPTS_MAX = 2;
 const COMMON_HEADERS = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
 const JSON_HEADERS = { ...COMMON_HEADERS, "content-type": "application/json" };
 /** The last one keeps nginx from holding events back. */
@@ -137,10 +139,13 @@ export class Routes implements GatewayContext {
 
   /** The event is committed, so nothing that goes wrong here may be reported as its failure. */
   async #show(kind: ServedKind, visitor: Visitor, view: ActorView): Promise<string> {
-    try {
-      if (await kind.allows(visitor, view.id, "watch")) return encode({ view: kind.viewFor(visitor, view) });
-    } catch (thrown) {
-      this.reporter.reject(thrown, kind.actors.kind);
+    for (let attempt = 0; attempt < VIEW_ATTEMPTS_MAX; attempt++) {
+      try {
+        const mayWatch = await kind.allows(visitor, view.id, "watch");
+        return encode(mayWatch ? { view: kind.viewFor(visitor, view) } : {});
+      } catch (thrown) {
+        this.reporter.reject(thrown, kind.actors.kind);
+      }
     }
     return "{}";
   }

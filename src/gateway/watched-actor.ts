@@ -159,7 +159,7 @@ export class WatchedActor implements FrameWriter {
   /** Returns the frame that reports the failure, if it is to be reported. */
   #fail(rejection: Rejection): string {
     const { code } = rejection;
-    if (code !== "INTERNAL" && code !== "UNAVAILABLE") {
+    if (code === "FORBIDDEN" || code === "BAD_REQUEST") {
       this.#leave();
       this.#start = null;
       this.#retryAtMs = Infinity;
@@ -168,7 +168,7 @@ export class WatchedActor implements FrameWriter {
     const delayMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** this.#failures);
     this.#retryAtMs = this.#port.context.clock.now() + delayMs;
     this.#failures++;
-    return code === "INTERNAL" && this.#failures > 1 ? this.#errorFrame(rejection) : ""; // GW11
+    return code !== "UNAVAILABLE" && this.#failures > 1 ? this.#errorFrame(rejection) : ""; // GW11
   }
 
   #errorFrame(rejection: Rejection): string {

@@ -44,6 +44,28 @@ describe("snapshots", () => {
     expect(await site.settle(again.ready)).toMatchObject({ status: "active" });
   });
 
+  it("resolves a request with the new snapshot although context has thrown once", async () => {
+    const site = await simulatedSite();
+    site.failures.context = 1;
+    const answer = site.connect().ref("room", "a", { create: true }).request({ type: "bump" });
+    expect((await site.settle(answer)).context["count"]).toBe(1);
+  });
+
+  it("does not notice that a call to another actor has failed once in allow", async () => {
+    const errors: unknown[] = [];
+    const whileAllowing = (): number => {
+      if (errors.length > 0) throw errors.pop();
+      return 0;
+    };
+    const { site, ref, statuses } = await openPage({ whileAllowing });
+    const heard = listen(ref);
+    errors.push(await site.settle(site.rooms.send("missing", { type: "bump" }).catch((error: unknown) => error)));
+    site.cut();
+    await site.send("a", { type: "ring", text: "1" });
+    await site.pass(3_000);
+    expect([errors, heard, statuses]).toEqual([[], ["1"], ["active", "active"]]);
+  });
+
   it("shows a pause, which has no revision of its own", async () => {
     const { site, ref } = await openPage();
     await site.send("a", { type: "crash" });
