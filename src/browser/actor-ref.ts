@@ -36,7 +36,7 @@ export interface RefPort {
 
 /** How long an event waits for the stream: before it is sent, for the first view, and afterwards, for its revision. */
 const CATCH_UP_MS = 1_000;
-/** A snapshot that is read so soon after `client.ref` is taken for a render, which may never mount. */
+/** A read so soon after `client.ref`, or in the same call stack, is taken for a render, which may never mount. */
 const RENDER_MS = 100;
 
 export class ActorRef implements RemoteActor {
@@ -56,6 +56,7 @@ export class ActorRef implements RemoteActor {
   #formerAtMs: number | undefined;
   #holds = 0;
   #handedOutAtMs = 0;
+  #isJustHandedOut = false;
   /** Whether `client.ref` has been given `create` since the last view. */
   #asksToCreate = false;
   /** Whether requests create the actor. It ends with the next view, so that no reconnect brings back a deleted actor. */
@@ -76,7 +77,7 @@ export class ActorRef implements RemoteActor {
   }
 
   readonly getSnapshot = (): RemoteSnapshot => {
-    if (!this.isHeld && Date.now() - this.#handedOutAtMs > RENDER_MS) {
+    if (!this.isHeld && !this.#isJustHandedOut && Date.now() - this.#handedOutAtMs > RENDER_MS) {
       this.isRead = true;
       this.#port.watch(this);
     }
@@ -111,8 +112,8 @@ export class ActorRef implements RemoteActor {
     const view = await this.#enqueue(event, true);
     // The user may send, but not watch.
     if (view === undefined) return this.#store.value as LoadedSnapshot;
-    if (this.#listeners.isEmpty) this.#show(view);
-    else await this.#store.until(({ revision }) => revision >= view.revision, CATCH_UP_MS); // BC4
+    if (!this.#listeners.isEmpty) await this.#store.until(({ revision }) => revision >= view.revision, CATCH_UP_MS); // BC4
+    else if (!this.#isOvertaken(view)) this.#show(view); // BC3
     return loadedSnapshot(view);
   };
 
@@ -132,6 +133,8 @@ export class ActorRef implements RemoteActor {
   /** Call it whenever `client.ref` returns this reference. */
   handOut(create: boolean): void {
     this.#handedOutAtMs = Date.now();
+    this.#isJustHandedOut = true;
+    queueMicrotask(() => (this.#isJustHandedOut = false));
     this.#asksToCreate ||= create;
     if (this.#view === undefined) this.#beginToCreate();
   }
@@ -157,8 +160,8 @@ export class ActorRef implements RemoteActor {
     else if ("error" in frame) this.fail(new ActorClientError(frame.error));
     else if ("view" in frame) {
       this.#show(frame.view);
-      this.#answered.set(true);
-    }
+      this.#confirm();
+    } else if ("current" in frame && this.isLoaded) this.#confirm();
   }
 
   fail(error: ActorClientError): void {
@@ -185,9 +188,9 @@ export class ActorRef implements RemoteActor {
     this.#showLoading();
   }
 
-  /** As `forget`, for another user, who has not asked for the actor. */
+  /** As `forget`, for another user. That user has asked to create the actor only if the request waits for a sign-in. */
   reset(): void {
-    this.#asksToCreate = this.#creates = false;
+    if (this.#store.value.error?.code !== "UNAUTHENTICATED") this.#asksToCreate = this.#creates = false;
     this.forget();
   }
 
@@ -209,10 +212,9 @@ export class ActorRef implements RemoteActor {
     this.#port.watch(this);
   }
 
-  /** The page turns to the actor anew, so that an old failure no longer counts. */
+  /** The page opens the actor again. An old failure no longer counts, and an old view's actor may have been deleted. */
   #open(): void {
     const isWatched = this.#port.isWatched(this);
-    if (isWatched && this.isLoaded) return;
     const isCreating = this.#beginToCreate();
     if (this.#store.value.status === "failed" && (isCreating || !isWatched)) this.#showLoading();
   }
@@ -220,6 +222,7 @@ export class ActorRef implements RemoteActor {
   #beginToCreate(): boolean {
     if (!this.#asksToCreate || this.#creates) return false;
     this.#creates = true;
+    if (!this.isLoaded) this.#forgetAnswer();
     if (this.#port.isWatched(this)) this.#port.reconnect();
     return true;
   }
@@ -237,9 +240,19 @@ export class ActorRef implements RemoteActor {
     return { unsubscribe };
   }
 
-  #showLoading(): void {
+  /** The watch has found the actor. It sends no view that the page shows already. */
+  #confirm(): void {
+    this.#creates = false;
+    this.#answered.set(true);
+  }
+
+  #forgetAnswer(): void {
     if (this.#answered.value) this.#ready = undefined;
     this.#answered.set(false);
+  }
+
+  #showLoading(): void {
+    this.#forgetAnswer();
     if (this.#store.value.status !== "loading") this.#store.set(emptySnapshot(0));
   }
 
@@ -250,6 +263,11 @@ export class ActorRef implements RemoteActor {
     this.#view = view;
     this.#asksToCreate = this.#creates = false;
     this.#store.set(loadedSnapshot(view));
+  }
+
+  /** Whether the stream has brought an answer's revision first. A pause or a deletion may have followed without a new one. */
+  #isOvertaken({ createdAtMs, revision }: WireView): boolean {
+    return this.#answered.value && this.#view?.createdAtMs === createdAtMs && this.#view.revision === revision;
   }
 
   #isNews(view: WireView): boolean {

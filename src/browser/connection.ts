@@ -62,8 +62,9 @@ export class Connection implements RefPort {
 
   watch(ref: ActorRef): void {
     const list = this.#list;
-    if (list.watched.has(ref) || isUnreachable(this.endpoint)) return;
+    if (isUnreachable(this.endpoint)) return;
     if (this.#closing.signal.aborted) return ref.failUnlessLoaded(closedError());
+    if (list.watched.has(ref)) return;
     if (!ref.isHeld && list.isFull) return ref.fail(list.limit as ActorClientError);
     list.watched.add(ref);
     this.activate();
@@ -85,8 +86,9 @@ export class Connection implements RefPort {
     else if (this.#isBackingOff) this.reconnect();
   }
 
-  /** No frame of the old stream is handled after this call. */
+  /** No frame of the old stream is handled after this call. Attempts that the page causes do not lengthen the backoff. */
   reconnect(): void {
+    this.#failures = 0;
     this.#current?.abort();
     if (this.#closing.signal.aborted) return;
     this.#current = new AbortController();
@@ -97,7 +99,6 @@ export class Connection implements RefPort {
     if (this.#closing.signal.aborted) return;
     this.#session.abort();
     this.#session = new AbortController();
-    this.#failures = 0;
     if (this.#list.watched.size > 0) this.reconnect();
     this.#report("connecting");
     for (const ref of this.#list.all()) ref.reset();

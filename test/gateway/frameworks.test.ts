@@ -52,6 +52,19 @@ describe("rendering on a server", () => {
     }
   });
 
+  it("starts no timer in a slow render that passes a reference to a child", () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const client = browser.connectActors("http://localhost/actors");
+    const Child = ({ actor }: { actor: browser.RemoteActor }) => useSelector(actor, ({ status }) => status);
+    function Page() {
+      const actor = client.ref("chat", "ann/1");
+      vi.advanceTimersByTime(1_000);
+      return createElement(Child, { actor });
+    }
+    expect([renderToString(createElement(Page)), vi.getTimerCount()]).toEqual(["loading", 0]);
+  });
+
   it("rejects a wait that a path without a host can never end", async () => {
     await expect(browser.connectActors("/actors").ref("chat", "1").ready).rejects.toThrow("the URL must have a host");
   });

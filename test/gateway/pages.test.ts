@@ -44,6 +44,53 @@ describe("snapshots", () => {
     expect(await site.settle(again.ready)).toMatchObject({ status: "active" });
   });
 
+  it.each([false, true])(
+    "creates an actor that is opened before its deletion is shown (hidden: %s)",
+    async (isHidden) => {
+      const { site, client, ref, unsubscribe } = await openPage();
+      site.setHidden(isHidden);
+      unsubscribe();
+      await site.settle(site.rooms.delete("a"));
+      client.ref("room", "a", { create: true }).subscribe(() => {});
+      await site.pass(6_000);
+      expect(ref.getSnapshot().status).toBe("active");
+    },
+  );
+
+  it("does not bring back an actor that is deleted after the page has opened it again", async () => {
+    const { site, client, ref, unsubscribe } = await openPage();
+    unsubscribe();
+    client.ref("room", "a", { create: true }).subscribe(() => {});
+    await site.pass(1_000);
+    await site.settle(site.rooms.delete("a"));
+    site.cut();
+    await site.pass(2_000);
+    expect(ref.getSnapshot().error?.code).toBe("ACTOR_NOT_FOUND");
+  });
+
+  it.each([
+    [false, { status: "active" }],
+    [true, { code: "CLOSED" }],
+  ])("settles ready anew when a missing actor is to be created (closed: %s)", async (isClosed, outcome) => {
+    const site = await simulatedSite();
+    const client = site.connect();
+    await site.settle(client.ref("room", "a").ready.catch(() => {}));
+    if (isClosed) client.close();
+    const { ready } = client.ref("room", "a", { create: true });
+    expect(await site.settle(ready.catch((error: unknown) => error))).toMatchObject(outcome);
+  });
+
+  it.each(["crash", "bump"])("keeps a pause or a deletion that overtakes the answer to %s", async (type) => {
+    let delayMs = 0;
+    const { site, ref, statuses } = await openPage({ whileAllowing: () => delayMs });
+    delayMs = 500;
+    const answer = ref.request({ type });
+    await site.pass(700);
+    if (type === "bump") await site.settle(site.rooms.delete("a"));
+    await site.settle(answer);
+    expect(statuses).toEqual(["active", "active", type === "bump" ? "failed" : "paused"]);
+  });
+
   it("resolves a request with the new snapshot although context has thrown once", async () => {
     const site = await simulatedSite();
     site.failures.context = 1;
@@ -238,6 +285,17 @@ describe("references", () => {
     expect(await poll()).toMatchObject({ status: "active" });
   });
 
+  it("does not back off for longer because rows have mounted while requests failed", async () => {
+    const { site, client } = await openPage();
+    site.cut(1_000);
+    for (let row = 0; row < 10; row++) {
+      client.ref("room", `row-${row}`).subscribe(() => {});
+      await site.pass(100);
+    }
+    await site.pass(1_000);
+    expect(client.status).toBe("connected");
+  });
+
   it("is sent each row's view once while rows mount one by one", async () => {
     const site = await simulatedSite();
     const client = site.connect();
@@ -257,6 +315,15 @@ describe("users", () => {
     site.state.user = "bob";
     await site.pass(61_000);
     expect([ref.getSnapshot().context["reader"], changes.mock.calls]).toEqual(["bob", []]);
+  });
+
+  it("creates an actor after the sign-in for which it has waited", async () => {
+    let user: string | null = null;
+    const { site, client, ref } = await openPage({ gateway: { authenticate: () => user } });
+    user = "ann";
+    client.reset();
+    await site.pass(1_000);
+    expect(ref.getSnapshot().status).toBe("active");
   });
 
   it("shows and sends nothing of the last user after a reset", async () => {

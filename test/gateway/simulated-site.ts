@@ -111,6 +111,7 @@ export async function simulatedSite({ seed = 1, skewMs = 0, whileAllowing, gatew
     events: {
       ring: { "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) } },
       bump: true,
+      crash: true,
     },
     event: ({ event }) => event as RoomEvent,
     context: ({ context }, reader) => call("context", { count: context.count, reader }),
