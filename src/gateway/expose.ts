@@ -1,8 +1,7 @@
 /** `expose`: lists what browsers may do with one kind of actor, and what they may see of it. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { AnyStateMachine, EmittedFrom, OutputFrom, SnapshotFrom, StateMachine } from "xstate";
-import { checkKind } from "../actors/cluster/host.js";
-import type { ActorEvent, ActorInput, ActorKind } from "../actors/kind/actor-kind.js";
+import { type ActorEvent, type ActorInput, type ActorKind, checkKind } from "../actors/kind/actor-kind.js";
 import type { ActorView } from "../actors/kind/views.js";
 import type { KindTypes } from "../browser/wire.js";
 import { InvalidOptionError } from "../errors.js";

@@ -20,7 +20,9 @@ import { within } from "./within.js";
 export interface TransactionNeeds {
   /** By table, the privilege that the transaction's role must have. */
   readonly tables: Readonly<Record<string, "select" | "insert">>;
-  /** Applied on the library's own connection if one of the tables is missing. */
+  /** A function that a later migration than that of the tables creates. */
+  readonly routine?: string;
+  /** Applied on the library's own connection if one of the tables or the function is missing. */
   readonly ledger: Ledger;
 }
 
@@ -41,6 +43,7 @@ interface Inspection {
   /** Names the transaction. The first inspection sets it. */
   readonly marker: string;
   readonly isReadOnly: boolean;
+  readonly lacksRoutine: boolean;
   /** For each needed table that exists, whether the role has the privilege. */
   readonly tables: Readonly<Record<string, boolean>> | null;
 }
@@ -53,6 +56,9 @@ const INSPECTION = `select json_build_object(
   'identity', ${IDENTITY},
   'marker', coalesce(nullif(${MARKER}, ''), set_config('fractal_tree.transaction', $1::text, true)),
   'isReadOnly', current_setting('transaction_read_only')::boolean,
+  'lacksRoutine', $4::text <> '' and not exists (
+    select from pg_namespace n, pg_proc p
+    where n.nspname = $2::text::name and p.pronamespace = n.oid and p.proname = $4::text::name),
   'tables', (
     select json_object_agg(t.key, has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, t.value))
     from json_each_text($3::text::json) t, pg_namespace n, pg_class c
@@ -64,6 +70,39 @@ const MIGRATE_MS = 10_000;
 
 const queues = new WeakMap<SqlSession, Promise<unknown>>();
 
+/** Stands in for a transaction. Each statement runs on the library's own connection, and commits by itself. */
+export class Autocommit implements JoinedTransaction {
+  /** Whether a statement may have reached the server. */
+  hasSent = false;
+  /** Whether a write may have reached the server. */
+  hasWritten = false;
+  readonly #database: Database;
+  readonly #provide: (needs: TransactionNeeds, onSend: () => void) => Promise<void>;
+
+  /** `provide` creates the tables that are missing. */
+  constructor(database: Database, provide: (needs: TransactionNeeds, onSend: () => void) => Promise<void>) {
+    this.#database = database;
+    this.#provide = provide;
+  }
+
+  async join(needs: TransactionNeeds): Promise<this> {
+    await this.#provide(needs, () => (this.hasSent = true));
+    return this;
+  }
+
+  async query(text: string, values: unknown[] = []): ReturnType<SqlSession["query"]> {
+    const rows = await this.#database.rows(text, values, () => (this.hasSent = true));
+    return { rows: rows.map((row) => ({ json: JSON.stringify(row) })) };
+  }
+
+  write<Row>(statementOf: (isOpen: string) => string, values: readonly unknown[]): Promise<Row[]> {
+    return this.#database.rows<Row>(statementOf("true"), [...values], () => {
+      this.hasSent = true;
+      this.hasWritten = true;
+    });
+  }
+}
+
 /**
  * Checks the option `transaction`. Calls for one transaction resolve in the order in which they were made.
  *
@@ -74,6 +113,7 @@ export async function joinTransaction(
   transaction: unknown,
   needs: TransactionNeeds,
 ): Promise<JoinedTransaction> {
+  if (transaction instanceof Autocommit) return await transaction.join(needs);
   const session = toSession(transaction);
   const marker = await inTurn(session, () => check(database, withTextRows(session), needs));
   const query: SqlSession["query"] = (text, values) => inTurn(session, () => withTextRows(session).query(text, values));
@@ -131,8 +171,9 @@ function inTurn<Result>(session: SqlSession, work: () => Promise<Result>): Promi
 /** Returns the marker of the transaction (JT1). */
 async function check(database: Database, session: SqlSession, needs: TransactionNeeds): Promise<string> {
   const proposed = randomUUID();
-  const values = [proposed, database.schema.slice(1, -1), JSON.stringify(needs.tables)];
-  const [{ identity, marker, isReadOnly, tables }] = (await queryJson(session, INSPECTION, values)) as [Inspection];
+  const values = [proposed, database.schema.slice(1, -1), JSON.stringify(needs.tables), needs.routine ?? ""];
+  const [inspection] = (await queryJson(session, INSPECTION, values)) as [Inspection];
+  const { identity, marker, isReadOnly, lacksRoutine, tables } = inspection;
   if (marker === proposed) await requireBegun(session, marker);
   const hasTables = Object.keys(tables ?? {}).length === Object.keys(needs.tables).length;
   if (!(await isSameDatabase(database, identity, hasTables)))
@@ -143,7 +184,7 @@ async function check(database: Database, session: SqlSession, needs: Transaction
     const rule = `of a role with usage on the schema ${database.schema} and ${needs.tables[table]} on its table ${table}`;
     throw rejection(rule, "got one of a role that lacks a privilege");
   }
-  if (!hasTables) await withinMigration(database.include(needs.ledger));
+  if (!hasTables || lacksRoutine) await withinMigration(database.include(needs.ledger));
   return marker;
 }
 

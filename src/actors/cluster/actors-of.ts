@@ -3,6 +3,7 @@ import type { AnyStateMachine } from "xstate";
 import { shardOf } from "../../../machines/actors/placement.js";
 import type { WaitOptions } from "../../async/deadline.js";
 import { ActorError, UnsupportedPayloadError } from "../../errors.js";
+import { propertyOf } from "../../mishaps.js";
 import { flag, known, positiveInteger, record } from "../../option-checks.js";
 import { encodePayload, type Payload, toPayload } from "../../protocol/payload.js";
 import type { MachineChart } from "../../statechart/describe.js";
@@ -52,6 +53,7 @@ export interface KindClient {
 const COPY_BYTES_MAX = 1_024;
 const WAIT = ["timeoutMs", "signal"];
 const WRITE = ["idempotencyKey", ...WAIT];
+const CREATE = ["transaction", ...WRITE];
 const RESUME = ["discard", ...WRITE];
 const FILTER = [...FILTER_FIELDS, ...WAIT];
 
@@ -66,8 +68,13 @@ export class KindHandle implements ActorsOf {
     this.#queueMax = queueMax;
   }
 
-  async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer> {
-    checkCall(id, options, WRITE);
+  create(id: string, input: unknown, options: ActorPostOptions): Promise<void>;
+  create(id: string, input?: unknown, options?: ActorWriteOptions): Promise<ActorAnswer>;
+  async create(id: string, input?: unknown, options: ActorWriteOptions = {}): Promise<ActorAnswer | void> {
+    const { router, state } = this.#client;
+    if (propertyOf(options, "transaction") !== undefined)
+      return await post(router, state, { operation: "create", id, input }, options as ActorPostOptions);
+    checkCall(id, options, CREATE);
     return await this.#write("create", id, this.#encode(id, input, "input"), options);
   }
 
@@ -90,7 +97,7 @@ export class KindHandle implements ActorsOf {
   }
 
   post(id: string, event: unknown, options: ActorPostOptions): Promise<void> {
-    return post(this.#client.router, this.#client.state, id, event, options);
+    return post(this.#client.router, this.#client.state, { operation: "post", id, event }, options);
   }
 
   async get(id: string, options: ActorCallOptions = {}): Promise<ActorView | null> {

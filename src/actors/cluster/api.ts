@@ -126,11 +126,11 @@ export interface ActorListOptions<
   readonly after?: string;
 }
 
-type CreateArguments<Input> = undefined extends Input
-  ? [input?: Input, options?: ActorWriteOptions]
+export type CreateArguments<Input, Options = ActorWriteOptions> = undefined extends Input
+  ? [input?: Input, options?: Options]
   : {} extends Input
-    ? [input?: Input, options?: ActorWriteOptions]
-    : [input: Input, options?: ActorWriteOptions];
+    ? [input?: Input, options?: Options]
+    : [input: Input, options?: Options];
 
 /**
  * The actors of one kind. One caller's calls to one actor are applied in the order in which they are made.
@@ -140,6 +140,13 @@ type CreateArguments<Input> = undefined extends Input
  */
 export interface ActorsOf<Machine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;
+  /**
+   * Stores an actor's creation in your open PostgreSQL transaction, in order with the posts to it. The actor exists
+   * shortly after you commit. If it exists already, nothing changes. If its first step fails, a dead letter says why.
+   *
+   * @throws InvalidOptionError if the actors are not stored in the transaction's database; the transaction stays usable
+   */
+  create(id: string, input: CreateArguments<ActorInput<Machine>>[0], options: ActorPostOptions): Promise<void>;
   /** Creates an actor, and resolves after the commit. If the actor exists, it is returned unchanged. */
   create(id: string, ...rest: CreateArguments<ActorInput<Machine>>): Promise<ActorAnswer<Machine>>;
   /**

@@ -15,7 +15,7 @@ import type { Endpoint } from "../../node/node.js";
 import type { NodeRuntime } from "../../node/runtime.js";
 import { atLeast, delay, known, list, positiveInteger, record } from "../../option-checks.js";
 import { checkHandoffServices } from "../handoffs/services.js";
-import { type ActorKind, assertKindName } from "../kind/actor-kind.js";
+import { type ActorKind, checkKind } from "../kind/actor-kind.js";
 import type { ShardLimits, ShardObserver } from "../shard/ports.js";
 import { memoryActors } from "../state/memory.js";
 import type { ActorState, KindStore } from "../state/state.js";
@@ -212,14 +212,6 @@ export function checkKinds(kinds: readonly ActorKind[]): readonly string[] {
   const names = list("kinds", kinds).map((kind, place) => checkKind(`kinds[${place}]`, kind));
   if (names.length > 0 && new Set(names).size === names.length) return names;
   throw new InvalidOptionError("kinds", kinds, "at least one kind, each with a name of its own");
-}
-
-/** Returns the name of the kind. @throws InvalidOptionError */
-export function checkKind(option: string, kind: ActorKind): string {
-  const { name, settings } = (kind as Partial<ActorKind> | null) ?? {};
-  if (settings === undefined) throw new InvalidOptionError(option, kind, "the result of actorKind(name, machine)");
-  assertKindName(`${option}.name`, name);
-  return name;
 }
 
 export interface ResolvedOptions {

@@ -216,6 +216,14 @@ export function assertKindName(option: string, name: unknown): asserts name is s
   throw new InvalidOptionError(option, name, "a letter followed by at most 31 letters, digits, hyphens or underscores");
 }
 
+/** Returns the name. @throws InvalidOptionError */
+export function checkKind(option: string, kind: ActorKind): string {
+  const { name, settings } = (kind as Partial<ActorKind> | null) ?? {};
+  if (settings === undefined) throw new InvalidOptionError(option, kind, "the result of actorKind(name, machine)");
+  assertKindName(`${option}.name`, name);
+  return name;
+}
+
 function resolveSettings(options: ActorKindOptions): KindSettings {
   const { migrate, index, onEmit, recentEvents = 10 } = options;
   return {

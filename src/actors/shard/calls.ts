@@ -86,7 +86,7 @@ function changeFor(context: ShardContext, { id, stepper }: Callee, call: Call): 
 
 function creation(stepper: Stepper, { type, argument, meta }: Call): Change | StepFailure | ActorError {
   try {
-    return stepper.creation(argument, meta, type === "import");
+    return stepper.creation(argument, meta, type === "import" ? "import" : "call");
   } catch (thrown) {
     return type === "import" && thrown instanceof ActorError ? thrown : toFailure(thrown);
   }

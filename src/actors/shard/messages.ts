@@ -9,6 +9,7 @@ import type { Clock } from "../../time/clock.js";
 import type { ActorKind } from "../kind/actor-kind.js";
 import type { OutgoingMessage } from "../kind/send-to-actor.js";
 import type { ActorAddress, ActorDeadLetter } from "../kind/views.js";
+import { CREATION_MARK } from "../state/posts.js";
 import type { DeadLetter } from "../state/state.js";
 import { checkId, validateEvent } from "./checks.js";
 
@@ -81,9 +82,14 @@ export function decodeMessage(data: Uint8Array): Message | null {
   }
 }
 
+/** Returns the message within a post that creates its actor, or null for other data. Its event has the `input`. */
+export function creationIn(data: Uint8Array): Uint8Array | null {
+  return data[0] === CREATION_MARK ? data.slice(1) : null;
+}
+
 /** When `post` was called. Undefined for a message from an actor. */
 export function postedAtMs(data: Uint8Array): number | undefined {
-  const message = decodeMessage(data);
+  const message = decodeMessage(creationIn(data) ?? data);
   return message?.from?.kind === "" ? message.sentAtMs : undefined;
 }
 

@@ -10,7 +10,7 @@ import { isStorableName } from "../state/names.js";
 import { unavailable } from "./calls.js";
 import type { Committer } from "./committer.js";
 import type { ShardContext } from "./context.js";
-import { checkMessage } from "./messages.js";
+import { checkMessage, creationIn } from "./messages.js";
 import type { MessageBatch } from "./ports.js";
 import type { Residents } from "./residents.js";
 import type { Arrival } from "./steps.js";
@@ -80,6 +80,9 @@ export class Receiver {
 
   async #arrivalOf(counter: string, sequence: number, data: Uint8Array): Promise<Arrival> {
     const original = new Uint8Array(data);
+    const creation = creationIn(original);
+    if (creation !== null)
+      return { type: "message", counter, sequence, original, data: creation, problem: null, isCreation: true };
     return { type: "message", counter, sequence, original, ...(await checkMessage(this.#context, original)) };
   }
 }

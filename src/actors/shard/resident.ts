@@ -189,6 +189,7 @@ export class Resident implements StepOwner, Callee {
     else if (input.type === "local") this.#takeLocal(input);
     else if (input.type === "handoff") takeHandoff(this.#context, this, input);
     else if (input.type === "page") this.#takePage(input);
+    else if (input.isCreation === true) stepper.createPosted(input);
     else this.#park(input);
     if (input.type === "message" || input.type === "page" || input.type === "resume") stepper.advance();
   }
@@ -419,6 +420,7 @@ export class Resident implements StepOwner, Callee {
   }
 
   #standBack(input: Input | undefined, reason: string): void {
+    if (input?.type === "message" && input.isCreation === true) return this.stepper.add({ input });
     if (input?.type === "message") return this.#parkTooNew(input);
     if (input?.type === "handoff") return takeHandoff(this.#context, this, input);
     if (!isCall(input)) return;

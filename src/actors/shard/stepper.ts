@@ -115,7 +115,8 @@ export class Stepper {
   }
 
   /** Takes the initial step, or imports `input`. The caller adds the change. @throws StepFailure, ActorError */
-  creation(input: unknown, meta: Meta | undefined, isImport = false): Change {
+  creation(input: unknown, meta: Meta | undefined, origin: "call" | "import" | "post"): Change {
+    const isImport = origin === "import";
     const incarnation = randomId(this.#context.random, 20);
     const actor = newActor(this.#context, this.#id, incarnation, this.#publisher);
     const atMs = wholeNowMs(this.#context);
@@ -135,10 +136,25 @@ export class Stepper {
     const change = this.#changeOf(base, base, result, {
       source: "create",
       event: isImport ? { type: "imported" } : { type: "xstate.init", input },
+      isPosted: origin === "post",
       meta,
     });
     this.#actor = actor;
     return change;
+  }
+
+  /** Applies a creation from a transaction, unless the actor exists. If the first step fails, it becomes a dead letter. */
+  createPosted(input: Arrival): void {
+    if (this.#head !== null) return this.add({ input });
+    let change: Change;
+    try {
+      const message = decodeMessage(input.data);
+      if (message === null) throw new Error("it cannot be read");
+      change = this.creation(message.event["input"], isMeta(message.meta) ? message.meta : undefined, "post");
+    } catch (thrown) {
+      change = { deadLetters: this.#undeliverable([input.data], `its creation failed: ${toFailure(thrown).message}`) };
+    }
+    this.add({ ...change, input });
   }
 
   /** Steps the machine from `base`, which is the head with changed bookkeeping. The caller adds the change. */
@@ -355,8 +371,7 @@ export class Stepper {
     const change = this.#machineChangeOf(base, stepped, result, cause);
     if (result.unstarted.length > 0) warnOfUnstarted(this.#context.kind, result.unstarted);
     if (stepped.invocations.length + base.handoffs.length === 0) return change;
-    const isCallers = cause.source === "caller" || cause.source === "create";
-    const hasCapacity = (queue: string): boolean => !isCallers || this.#port.hasOutboxCapacity(queue);
+    const hasCapacity = (queue: string): boolean => !hasCaller(cause) || this.#port.hasOutboxCapacity(queue);
     return withHandoffs(this.#context, change, { settled, hasCapacity });
   }
 
@@ -376,7 +391,8 @@ export class Stepper {
     };
   }
 
-  #encode(outgoing: readonly Outgoing[], { source, meta }: Cause): readonly EncodedMessage[] {
+  #encode(outgoing: readonly Outgoing[], cause: Cause): readonly EncodedMessage[] {
+    const { meta } = cause;
     const { kind, bytesMax, random } = this.#context;
     const from = { kind: kind.name, id: this.#id };
     const atMs = wholeNowMs(this.#context);
@@ -398,7 +414,7 @@ export class Stepper {
       );
     }
     // Only a caller can be turned away. Any other step may be the one that empties another outbox.
-    if (source !== "caller" && source !== "create") return messages;
+    if (!hasCaller(cause)) return messages;
     const full = messages.find((message) => !this.#port.hasOutboxCapacity(message.kind));
     if (full?.kind === ENQUEUES)
       throw new StepFailure(
@@ -424,6 +440,10 @@ export class Stepper {
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);
   }
+}
+
+function hasCaller({ source, isPosted }: Cause): boolean {
+  return source === "caller" || (source === "create" && isPosted !== true);
 }
 
 function runtimeCause(type: "migrated" | "paused" | "resumed", meta?: Meta): Cause {

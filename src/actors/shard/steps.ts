@@ -96,6 +96,8 @@ export interface Arrival extends CheckedMessage {
   readonly sequence: number;
   /** The message before the schema was applied. */
   readonly original: Uint8Array;
+  /** It is a post that creates its receiver. */
+  readonly isCreation?: true;
 }
 
 /** The next messages of an actor's overflow. */
@@ -171,6 +173,8 @@ export function isCall(input: Input | undefined): input is Call {
 export interface Cause {
   readonly source: StepSource;
   readonly event: AnyEventObject;
+  /** It is a creation from a transaction, which has no caller that could be rejected. */
+  readonly isPosted?: boolean;
   /** The headers of the trace that the step continues. */
   readonly meta?: Meta | undefined;
   /** Of a timer. */

@@ -6,7 +6,11 @@
  * APO2. A post is removed only when the shard's counter `from:posts` has reached its number. The commit that stores a
  *       message with its receiver also stores that counter.
  * APO3. Posts are numbered in the order in which they were written, among those that are committed.
+ * APO4. A host that does not know creations gets no creation, and no later post to that actor.
  */
+
+/** The data of a post that creates its actor begins with this byte, which begins no encoded message. */
+export const CREATION_MARK = 0xc1;
 
 /** The source of a shard's posts, as a batch of messages names it. */
 export const POSTS_SOURCE = "posts";
@@ -15,7 +19,7 @@ export interface Post {
   readonly kind: string;
   readonly id: string;
   readonly key: string | undefined;
-  /** An encoded message. */
+  /** An encoded message. That of a creation follows `CREATION_MARK`. */
   readonly data: Uint8Array;
   /** Returns the actor's shard among this many. */
   shardOf(shards: number): number;

@@ -54,7 +54,9 @@ export async function checkTables(session: SqlSession, schema: string): Promise<
     const missing = await missingMigrations(session, quotedSchema(schema), ledger);
     // The first host of actors creates their tables, and an application may have none, or use none of the other features.
     const isUnused = ["actors", "history", "posts", "signals"].includes(part) && missing === ledger.migrations.length;
-    if (!isUnused) (missing === 0 ? current : outdated).push(part);
+    // The first creation of an actor in a transaction applies the second migration of the posts.
+    const isUsable = missing === 0 || part === "posts";
+    if (!isUnused) (isUsable ? current : outdated).push(part);
   }
   if (outdated.length === 0)
     return [judged("tables", `up to date in ${schema}: ${current.join(", ")}`), await checkPrivileges(session, schema)];

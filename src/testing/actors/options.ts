@@ -1,7 +1,6 @@
 /** The options of model-based tests, and their checks. */
 import type { AnyEventObject, AnyStateMachine, ContextFrom } from "xstate";
-import { checkKind } from "../../actors/cluster/host.js";
-import type { ActorEvent, ActorInput, ActorKind } from "../../actors/kind/actor-kind.js";
+import { type ActorEvent, type ActorInput, type ActorKind, checkKind } from "../../actors/kind/actor-kind.js";
 import type { StreamChunk } from "../../actors/kind/chunks.js";
 import type { ActorExplanation } from "../../actors/kind/views.js";
 import { InvalidOptionError } from "../../errors.js";

@@ -5,7 +5,14 @@
  * Older releases never see them: posts wait while such a host owns their shard.
  */
 import type { Ledger } from "../../../postgres/migrations.js";
+import { CREATION_MARK } from "../posts.js";
 import { PLANNING } from "./commit-functions.js";
+
+/** A host that knows creations turns this setting on for the statement that takes posts (APO4). */
+export const TAKES_CREATIONS = "fractal_tree.takes_creations";
+
+/** The function exists once the inbox may hold creations. */
+export const IS_CREATION = "actors_is_creation";
 
 export const INBOX_LEDGER: Ledger = {
   table: "actor_inbox_migrations",
@@ -15,6 +22,7 @@ export const INBOX_LEDGER: Ledger = {
       oldestReader: 1,
       sql: (s) => [inboxTable, shardsFunction, takeFunction].map((sql) => sql(s)).join("\n"),
     },
+    { name: "creations of actors", oldestReader: 1, sql: creationFunctions },
   ],
 };
 
@@ -73,6 +81,69 @@ begin
   else
     for _post in select ordinal, id, key, octet_length(data) as bytes from ${s}.actor_inbox
         where ${ofShard} order by ordinal limit _limit + 1 loop -- APO3
+      _has_more := _limit = 0 or _bytes <= 0;
+      exit when _has_more;
+      _limit := _limit - 1;
+      if _post.key is not null then
+        insert into ${s}.actor_keys (kind, id, key, shard, expires_at_ms)
+          values (_kind, _post.id, _post.key, _shard, _keys_expire) on conflict do nothing;
+        if not found then
+          delete from ${s}.actor_inbox where ${ofShard} and ordinal = _post.ordinal;
+          continue;
+        end if;
+      end if;
+      _last := _last + 1;
+      _bytes := _bytes - _post.bytes;
+      update ${s}.actor_inbox set sequence = _last where ${ofShard} and ordinal = _post.ordinal; -- APO1
+    end loop;
+    update ${s}.actor_counters set value = _last where ${ofShard} and name = 'posts';
+  end if;
+  return json_build_array(_has_more, array(
+    select json_build_array(sequence, id, encode(data, 'base64')) from ${s}.actor_inbox
+    where ${ofShard} and sequence > _stored order by sequence));
+end $$;`;
+}
+
+/**
+ * Makes `actors_take_posts` hold creations back from an older host (APO4). It alters no table, because that would wait
+ * for the open transactions that have posted, which may include the one that needs this migration.
+ *
+ * An older host looks for its posts among a shard's first 4,096. If a newer host has numbered a creation and has not
+ * stored it, that page loses its numbers, and its keys, which are recorded already.
+ */
+function creationFunctions(s: string): string {
+  const ofShard = "kind = _kind and shard = _shard";
+  return `
+create function ${s}.${IS_CREATION}(_data bytea) returns boolean language sql immutable as $$
+  select substring(_data from 1 for 1) = decode('${CREATION_MARK.toString(16)}', 'hex')
+$$;
+create or replace function ${s}.actors_take_posts(_kind text, _shard integer, _token bigint, _limit integer,
+  _bytes bigint, _keys_expire bigint)
+returns json language plpgsql ${PLANNING} as $$
+declare
+  _is_older boolean := current_setting('${TAKES_CREATIONS}', true) is distinct from 'on';
+  _last bigint; _stored bigint; _post record; _has_more boolean := false;
+begin
+  perform from ${s}.actor_shards where ${ofShard} and token = _token for share;
+  if not found then return null; end if;
+  insert into ${s}.actor_counters as c (kind, shard, name, value) values (_kind, _shard, 'posts', 0)
+    on conflict (kind, shard, name) do update set value = c.value returning value into _last;
+  _stored := coalesce((select value from ${s}.actor_counters where ${ofShard} and name = 'from:posts'), 0);
+  delete from ${s}.actor_inbox where ${ofShard} and sequence <= _stored; -- APO2
+  if _is_older and exists (
+    select from ${s}.actor_inbox where ${ofShard} and sequence > _stored and ${s}.${IS_CREATION}(data))
+  then
+    update ${s}.actor_inbox set sequence = null, key = null where ${ofShard} and sequence > _stored;
+  end if;
+  if _last > _stored and exists (select from ${s}.actor_inbox where ${ofShard} and sequence > _stored) then
+    _has_more := true;
+  else
+    for _post in select * from (
+        select ordinal, id, key, octet_length(data) as bytes,
+          bool_or(_is_older and ${s}.${IS_CREATION}(data)) over (partition by id order by ordinal) as is_held
+        from (select * from ${s}.actor_inbox where ${ofShard}
+          order by ordinal limit case when _is_older then 4096 else _limit + 1 end) page) posts
+        where not is_held order by ordinal loop -- APO3, APO4
       _has_more := _limit = 0 or _bytes <= 0;
       exit when _has_more;
       _limit := _limit - 1;

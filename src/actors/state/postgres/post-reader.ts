@@ -6,6 +6,7 @@ import { type InboxAnswer, InboxPoll } from "../../../postgres/inbox-poll.js";
 import { realClock } from "../../../time/real-clock.js";
 import type { PostListener, PostPage, PostQuery, ShardPosts } from "../posts.js";
 import { fromBase64, fromText, toJsonList, toTime } from "./encoding.js";
+import { TAKES_CREATIONS } from "./inbox-schema.js";
 import type { Statements } from "./statements.js";
 
 export interface PostClaim {
@@ -99,7 +100,8 @@ export class PostReader {
       `select json_agg(${this.#sql.schema}.actors_take_posts(kind, shard, token, "limit", "bytesMax", "keysExpireAtMs")
            order by ordinality)::text as json
        from rows from (json_to_recordset($1) as (kind text, shard integer, token bigint, "limit" integer,
-         "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q`,
+         "bytesMax" bigint, "keysExpireAtMs" bigint)) with ordinality q
+       where set_config('${TAKES_CREATIONS}', 'on', true) = 'on'`,
       [toJsonList(group)],
     )) as [readonly (PageRow | null)[]];
     return pages.map((page) => (page === null ? NOTHING : pageOf(page)));

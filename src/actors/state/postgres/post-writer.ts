@@ -3,11 +3,12 @@ import { ActorError } from "../../../errors.js";
 import type { Database } from "../../../postgres/database.js";
 import { joinTransaction, type TransactionNeeds } from "../../../postgres/joined-transaction.js";
 import { queryJson, type SqlSession } from "../../../postgres/session.js";
-import type { Post } from "../posts.js";
+import { CREATION_MARK, type Post } from "../posts.js";
 import { toText } from "./encoding.js";
-import { INBOX_LEDGER } from "./inbox-schema.js";
+import { INBOX_LEDGER, IS_CREATION } from "./inbox-schema.js";
 
 const NEEDS: TransactionNeeds = { tables: { actor_inbox: "insert", actor_kinds: "select" }, ledger: INBOX_LEDGER };
+const CREATION_NEEDS: TransactionNeeds = { ...NEEDS, routine: IS_CREATION };
 
 export class PostWriter {
   readonly #database: Database;
@@ -21,7 +22,8 @@ export class PostWriter {
   }
 
   async write(post: Post, transaction: SqlSession): Promise<void> {
-    const joined = await joinTransaction(this.#database, transaction, NEEDS);
+    const needs = post.data[0] === CREATION_MARK ? CREATION_NEEDS : NEEDS;
+    const joined = await joinTransaction(this.#database, transaction, needs);
     const insert = async (): Promise<unknown> => {
       const shard = post.shardOf(await this.#shardsOf(post, joined));
       const key = post.key === undefined ? null : toText(post.key);
@@ -41,11 +43,13 @@ export class PostWriter {
   async #shardsOf({ kind, id }: Post, session: SqlSession): Promise<number> {
     const statement = `select shards::text as json from ${this.#database.schema}.actor_kinds where kind = $1::text`;
     const shards = this.#shards.get(kind) ?? (await queryJson<number>(session, statement, [kind]))[0];
-    if (shards === undefined) {
-      const reason = "no host has ever run the kind on this database; check its name, or start a host first";
-      throw new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
-    }
+    if (shards === undefined) throw neverHosted(kind, id);
     this.#shards.set(kind, shards);
     return shards;
   }
+}
+
+export function neverHosted(kind: string, id: string): ActorError {
+  const reason = "no host has ever run the kind on this database; check its name, or start a host first";
+  return new ActorError({ code: "ACTOR_KIND_UNKNOWN", kind, id, reason });
 }
