@@ -120,10 +120,9 @@ export class Stepper {
     const incarnation = randomId(this.#context.random, 20);
     const actor = newActor(this.#context, this.#id, incarnation, this.#publisher);
     const atMs = wholeNowMs(this.#context);
-    const nowMs = this.#context.clock.wallNow();
     const result = isImport
-      ? restoreImport(this.#context, this.#id, actor, input as Uint8Array, nowMs)
-      : actor.create(input, nowMs);
+      ? restoreImport(this.#context, this.#id, actor, input as Uint8Array, atMs)
+      : actor.create(input, atMs);
     const blank = { id: this.#id, incarnation, revision: 0, createdAtMs: atMs, updatedAtMs: atMs, pause: null };
     const base = {
       ...blank,
@@ -133,7 +132,7 @@ export class Stepper {
       handoffs: NO_HANDOFFS,
       ...steppedBy(this.#context, result),
     };
-    const change = this.#changeOf(base, base, result, {
+    const change = this.#changeOf(base, base, result, atMs, {
       source: "create",
       event: isImport ? { type: "imported" } : { type: "xstate.init", input },
       isPosted: origin === "post",
@@ -171,9 +170,10 @@ export class Stepper {
     try {
       this.#activate();
       if (this.#actor === null) throw new Error(this.#head?.pause?.reason);
-      const result = this.#actor.step(input, this.#context.clock.wallNow(), prunedIds);
+      const atMs = this.#timeAfter(base);
+      const result = this.#actor.step(input, atMs, prunedIds);
       const settled = input.type === "report" ? input.serial : undefined;
-      return this.#changeOf(base, steppedBy(this.#context, result), result, cause, settled);
+      return this.#changeOf(base, steppedBy(this.#context, result), result, atMs, cause, settled);
     } catch (thrown) {
       this.#actor = null; // SP1
       // The step may have changed a context in place, which running invocations can read.
@@ -367,23 +367,30 @@ export class Stepper {
   }
 
   /** @throws StepFailure */
-  #changeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause, settled?: number): Change {
-    const change = this.#machineChangeOf(base, stepped, result, cause);
+  #changeOf(
+    base: ActorRecord,
+    stepped: Stepped,
+    result: StepResult,
+    atMs: number,
+    cause: Cause,
+    settled?: number,
+  ): Change {
+    const change = this.#machineChangeOf(base, stepped, result, atMs, cause);
     if (result.unstarted.length > 0) warnOfUnstarted(this.#context.kind, result.unstarted);
     if (stepped.invocations.length + base.handoffs.length === 0) return change;
     const hasCapacity = (queue: string): boolean => !hasCaller(cause) || this.#port.hasOutboxCapacity(queue);
     return withHandoffs(this.#context, change, { settled, hasCapacity });
   }
 
-  #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, cause: Cause): Change {
+  #machineChangeOf(base: ActorRecord, stepped: Stepped, result: StepResult, atMs: number, cause: Cause): Change {
     const { value, effects, messages: outgoing } = result;
     const messages = outgoing.length === 0 ? undefined : this.#encode(outgoing as readonly Outgoing[], cause);
     const content = cause.source === "caller" ? copyContent(result) : undefined;
     if (!stepped.isDone)
-      return { record: this.#revise(base, cause, stepped, value), cause, effects, messages, content };
+      return { record: this.#revise(base, cause, stepped, value, atMs), cause, effects, messages, content };
     const deadLetters = this.#undeliverable(base.parked, "the receiver has finished");
     return {
-      record: this.#revise({ ...base, parked: [] }, cause, stepped, value),
+      record: this.#revise({ ...base, parked: [] }, cause, stepped, value, atMs),
       cause,
       effects,
       messages,
@@ -429,13 +436,17 @@ export class Stepper {
     return messages;
   }
 
+  #timeAfter(base: ActorRecord): number {
+    return nextUpdateMs(base.updatedAtMs, wholeNowMs(this.#context));
+  }
+
   #revise(
     base: ActorRecord,
     { source, event }: Cause,
     stepped: Stepped = base,
     value: StateValue = contentOf(stepped.snapshot).value,
+    updatedAtMs: number = this.#timeAfter(base),
   ): ActorRecord {
-    const updatedAtMs = nextUpdateMs(base.updatedAtMs, wholeNowMs(this.#context));
     const { recentEvents } = this.#context.kind.settings;
     const recent = withEvent(base.recent, [shortened(event.type, 100), source, updatedAtMs, value], recentEvents);
     return new Revision(base, stepped, updatedAtMs, recent, value);

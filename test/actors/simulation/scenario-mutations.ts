@@ -13,7 +13,7 @@ export const SCENARIO_BUGS: readonly Bug[] = [
     "steps-wait-for-outbox",
     "a full outbox fails the step of a message",
     `${SHARD}/stepper.ts`,
-    'if (source !== "caller" && source !== "create") return messages;',
+    "if (!hasCaller(cause)) return messages;",
     "",
   ],
   [
