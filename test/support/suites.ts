@@ -3,7 +3,7 @@
 /** `npm run test:slow`: files that take over about eight seconds, except a few that `npm test` needs for their area. */
 export const SLOW = [
   "test/{actors/cluster/{one-host,sharing},benchmarks/harness,compat/workflow-features,fuzz/floods}.test.ts",
-  "test/{actors/{cluster/bulk,shard/overload},app/failover,observe/services,testing/test-actor}.test.ts",
+  "test/{actors/{cluster/bulk,shard/overload},app/failover,observe/services,testing/test-{actor,app-hang}}.test.ts",
   "test/{actors/handoffs/{given-up,in-time,nobody-waits},app/slow-folder,raft/folder}.test.ts",
   "test/{cli/folder-backup,postgres/{long-snapshot,mixed-releases}}.test.ts",
   "test/chaos/app/short-run.test.ts",

@@ -84,7 +84,7 @@ function startOf(startAt: Date | number | string): number {
   if (typeof startAt !== "string") return Math.floor(instant("startAt", startAt));
   const day = ISO_INSTANT.exec(startAt)?.[1];
   // Date.parse turns 30 February into a day of March.
-  if (day === undefined || new Date(day).toJSON()?.startsWith(day) !== true || Number.isNaN(Date.parse(startAt)))
+  if (day === undefined || Number.isNaN(Date.parse(startAt)) || !new Date(day).toISOString().startsWith(day))
     throw new InvalidOptionError("startAt", startAt, 'a date, or a time with its zone, such as "2027-01-17T10:00:00Z"');
   return instant("startAt", new Date(startAt));
 }

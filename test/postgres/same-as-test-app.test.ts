@@ -1,0 +1,101 @@
+/** One scenario under `testApp`, and on PostgreSQL in real time. */
+import { Pool } from "pg";
+import { expect, it } from "vitest";
+import { setup } from "xstate";
+import {
+  actorKind,
+  type App,
+  enqueueTask,
+  fromTask,
+  fromWorkflow,
+  operation,
+  startApp,
+  stepType,
+  task,
+  workflow,
+} from "../../src/app.js";
+import type { SqlSession } from "../../src/postgres/session.js";
+import { testApp } from "../../src/testing/index.js";
+import { recorder } from "../app/shop.js";
+import { findPostgres, startPostgres } from "../support/postgres.js";
+
+const charge = task("charge", operation<void, void>(), { retry: { maxAttempts: 3, initialDelayMs: 50 } });
+const email = task("email", operation<string, void>());
+const reserve = stepType("reserve", operation<void, void>());
+const release = stepType("release", operation<void, void>());
+const ship = stepType("ship", operation<void, void>());
+const shipping = workflow("shipping", operation<Record<string, never>, void>())
+  .step("reserve", reserve, { undo: release })
+  .sleep("coolOff", 100, { dependencies: ["reserve"] })
+  .step("ship", ship, { dependencies: ["coolOff"] })
+  .build();
+
+const machine = setup({ actors: { charge: fromTask(charge), ship: fromWorkflow(shipping) } }).createMachine({
+  initial: "cart",
+  states: {
+    cart: { on: { order: "waiting" } },
+    waiting: { after: { 100: "charging" }, on: { order: "doubled" } },
+    charging: { invoke: { src: "charge", onDone: "shipping" } },
+    shipping: { invoke: { src: "ship", input: {}, onError: "failed" } },
+    failed: { type: "final", entry: enqueueTask(email, "sorry", { id: "apology", delayMs: 100 }) },
+    doubled: {},
+  },
+});
+const order = actorKind("order", machine, { history: { keepMs: 86_400_000 } });
+
+function shop() {
+  const effects: string[] = [];
+  const executors = {
+    reserve: () => void effects.push("reserve"),
+    release: () => void effects.push("release"),
+    ship: () => Promise.reject(new Error("sold out")),
+  };
+  const tasks = {
+    ...charge.handler(({ attempt }) => {
+      effects.push(`charge ${attempt}`);
+      if (attempt < 3) throw new Error("the bank is down");
+    }),
+    ...email.handler(({ input }) => void effects.push(`email ${input}`)),
+  };
+  return {
+    effects,
+    options: { name: "shop", actors: [order], tasks, workflows: { executors }, logger: recorder().logger },
+  };
+}
+
+async function place(app: App, transaction: SqlSession): Promise<void> {
+  const orders = app.actors.of(order);
+  await orders.create("o-1", undefined, { transaction });
+  for (const id of ["o-1", "o-1", "missing"])
+    await orders.post(id, { type: "order" }, { transaction, idempotencyKey: "k" });
+}
+
+async function resultsOf(app: App) {
+  const orders = app.actors.of(order);
+  return {
+    steps: (await orders.history("o-1")).map(({ revision, source, value }) => [revision, source, value]),
+    deadLetters: (await orders.deadLetters()).map(({ reason }) => reason),
+    tasks: (await app.tasks.list()).map(({ type, state }) => [type, state]),
+    runs: (await app.workflows.list()).map(({ name, status, undo }) => [name, status, undo]),
+  };
+}
+
+it("gives the same results under testApp and on PostgreSQL", async () => {
+  const [inMemory, real] = [shop(), shop()];
+  await using tested = await testApp(inMemory.options);
+  await place(tested, { query: () => Promise.reject(new Error("not used")) });
+  await tested.pass(60_000);
+  expect(inMemory.effects).toEqual(["charge 1", "charge 2", "charge 3", "reserve", "release", "email sorry"]);
+
+  await using postgres = await startPostgres(await findPostgres());
+  const pool = new Pool({ connectionString: postgres.connectionString }).on("error", () => {});
+  await using _ = { [Symbol.asyncDispose]: () => pool.end() };
+  await using app = await startApp({ ...real.options, storage: pool });
+  const client = await pool.connect();
+  await client.query("begin");
+  await place(app, client);
+  await client.query("commit");
+  client.release();
+  await expect.poll(() => resultsOf(app)).toEqual(await resultsOf(tested));
+  expect(real.effects).toEqual(inMemory.effects);
+});
