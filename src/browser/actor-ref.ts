@@ -112,8 +112,13 @@ export class ActorRef implements RemoteActor {
     const view = await this.#enqueue(event, true);
     // The user may send, but not watch.
     if (view === undefined) return this.#store.value as LoadedSnapshot;
-    if (!this.#listeners.isEmpty) await this.#store.until(({ revision }) => revision >= view.revision, CATCH_UP_MS); // BC4
-    else if (!this.#isOvertaken(view)) this.#show(view); // BC3
+    // No stream would keep the view current for a watch that is denied or beyond actorsMax.
+    const error = this.#port.isWatched(this) ? this.#store.value.error : undefined;
+    const isDenied = error?.code === "FORBIDDEN";
+    if (isDenied) this.#port.reconnect();
+    if (isDenied || !this.#listeners.isEmpty) {
+      await this.#store.until(({ revision }) => revision >= view.revision, CATCH_UP_MS); // BC4
+    } else if (error?.code !== "TOO_MANY_ACTORS" && !this.#isOvertaken(view)) this.#show(view); // BC3
     return loadedSnapshot(view);
   };
 
@@ -166,7 +171,7 @@ export class ActorRef implements RemoteActor {
 
   fail(error: ActorClientError): void {
     const { revision, status, error: previous } = this.#store.value;
-    if (previous?.code !== error.code) {
+    if (previous?.code !== error.code || (error.limit ?? Infinity) < (previous.limit ?? 0)) {
       if (status !== "loading" && this.#answered.value) this.#ready = undefined;
       this.#store.set(emptySnapshot(revision, error));
     }

@@ -126,6 +126,7 @@ export class Connection implements RefPort {
         if (pollMs > 0) await pause(pollMs, signal);
         else if (!end.isRenewed) await this.#backOff(signal);
       } else if (end.code === "TOO_MANY_ACTORS" && (end.limit ?? Infinity) < list.placesMax) list.limit = end;
+      else if (end.code === "BODY_TOO_LARGE" && refs.length > 1) list.limit = halved(refs.length);
       else await this.#backOff(signal, end);
     }
   }
@@ -192,6 +193,12 @@ export class Connection implements RefPort {
     const last = this.state.value;
     if (last.status !== status || last.error?.code !== error?.code) this.state.set({ status, ...(error && { error }) });
   }
+}
+
+/** A gateway names its `actorsMax` only in answer to a request that is small enough to be read. */
+function halved(count: number): ActorClientError {
+  const message = "the list of watched actors exceeds bodyBytesMax";
+  return new ActorClientError({ code: "TOO_MANY_ACTORS", message, limit: Math.floor(count / 2) });
 }
 
 function closedError(): ActorClientError {

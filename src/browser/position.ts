@@ -20,6 +20,8 @@ export class Position {
   /** Call it for each request. A gateway of an older release sends no view to a poll that has `seen` it. */
   begin(isShown: boolean): Pick<WatchTarget, "seen" | "after" | "current" | "listenedMs"> {
     const step = this.#step;
+    // The page's clock may have been set back.
+    this.listenedAtMs &&= Math.min(this.listenedAtMs, Date.now());
     const { listenedAtMs } = this;
     this.#isCurrent = false;
     return {

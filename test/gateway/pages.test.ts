@@ -113,6 +113,18 @@ describe("snapshots", () => {
     expect([errors, heard, statuses]).toEqual([[], ["1"], ["active", "active"]]);
   });
 
+  it("stays current after an answer that comes before the watch is allowed again", async () => {
+    const { site, ref } = await openPage();
+    site.state.isAllowed = false;
+    site.cut();
+    await site.pass(2_000);
+    site.state.isAllowed = true;
+    await site.settle(ref.request({ type: "bump" }));
+    await site.send("a", { type: "bump" });
+    await site.pass(1_000);
+    expect(ref.getSnapshot().context["count"]).toBe(2);
+  });
+
   it("shows a pause, which has no revision of its own", async () => {
     const { site, ref } = await openPage();
     await site.send("a", { type: "crash" });
@@ -208,6 +220,19 @@ describe("events", () => {
     expect(heard).toEqual(["1", "2a", "2b", "3a", "3b", "4"]);
   });
 
+  it("hears a new actor's first event in a hidden tab after the page's clock was set back", async () => {
+    const site = await simulatedSite();
+    site.setHidden(true);
+    const heard = listen(site.connect().ref("room", "a"));
+    const wrongNow = Date.now.bind(Date);
+    Date.now = () => wrongNow() - 3_600_000;
+    await site.pass(7_000);
+    await site.create("a");
+    await site.send("a", { type: "ring", text: "1" });
+    await site.pass(7_000);
+    expect(heard).toEqual(["1"]);
+  });
+
   it("hears the events of a view that makes the page connect again", async () => {
     const { site, client, ref } = await openPage();
     const heard = listen(ref);
@@ -283,6 +308,25 @@ describe("references", () => {
     expect(site.traffic.watches.length).toBeLessThanOrEqual(3);
     unsubscribe();
     expect(await poll()).toMatchObject({ status: "active" });
+  });
+
+  it("serves the first rows of a list that is too long for one request", async () => {
+    const { site, client, ref } = await openPage({ gateway: { actorsMax: 3, bodyBytesMax: 2_000 } });
+    const rows = Array.from({ length: 100 }, (_, row) => client.ref("room", `row-${row}`, { create: true }));
+    for (const row of rows) row.subscribe(() => {});
+    await site.send("a", { type: "bump" });
+    await site.pass(2_000);
+    expect([client.status, ref.getSnapshot().context["count"]]).toEqual(["connected", 1]);
+    expect([rows[1]?.getSnapshot().status, rows[99]?.getSnapshot().error?.code]).toEqual(["active", "TOO_MANY_ACTORS"]);
+  });
+
+  it("does not show an answer in a row beyond actorsMax, where it would grow old", async () => {
+    const { site, client } = await openPage({ gateway: { actorsMax: 1 } });
+    const row = client.ref("room", "b", { create: true });
+    row.subscribe(() => {});
+    await site.pass(1_000);
+    const answer = await site.settle(row.request({ type: "bump" }));
+    expect([answer.context["count"], row.getSnapshot().error?.code]).toEqual([1, "TOO_MANY_ACTORS"]);
   });
 
   it("does not back off for longer because rows have mounted while requests failed", async () => {
