@@ -5,6 +5,7 @@
 import { sleep } from "../async/sleep.js";
 import { onDrain } from "../node/core/background-work.js";
 import type { Node } from "../node/node.js";
+import { ownSlotsOf, withOwnSlots } from "../services/tasks/own-slots.js";
 import type { ResolvedAppOptions } from "./options.js";
 import type { Handlers } from "./start-gate.js";
 import { timeoutsOf } from "./timeouts.js";
@@ -32,9 +33,10 @@ export class OutageCutoff {
 
   /** Returns handlers that count as running user code. */
   track<Argument>(handlers: Handlers<Argument>): Handlers<Argument> {
-    const tracked = Object.entries(handlers).map(
-      ([type, run]) => [type, (argument: Argument): unknown => this.#count(run(argument))] as const,
-    );
+    const tracked = Object.entries(handlers).map(([type, run]) => {
+      const call = (argument: Argument): unknown => this.#count(run(argument));
+      return [type, withOwnSlots(call, ownSlotsOf(run))] as const;
+    });
     return Object.fromEntries(tracked);
   }
 

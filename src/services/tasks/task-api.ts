@@ -208,8 +208,16 @@ export interface Tasks {
   workers(options?: ListOptions, wait?: HostWaitOptions): Promise<readonly WorkerDescription[]>;
   /** Returns one worker's statistics and health, or null if it is not registered. */
   worker(id: string, wait?: HostWaitOptions): Promise<WorkerDescription | null>;
-  /** Returns the number of tasks in each state, the workers' load, and counts and latencies of claims and pushes. */
-  stats(wait?: HostWaitOptions): Promise<TasksStats>;
+  /**
+   * Returns the number of tasks in each state, the workers' load, and counts and latencies of claims and pushes. With
+   * `type`, it counts only that type's tasks and the workers that handle it; `claims` and `pushes` still cover all types.
+   *
+   * @throws RequestRefusedError (with `type`: `ROOT_TOO_OLD`)
+   */
+  stats(
+    options?: { readonly type?: string | DeclaredTask<never, unknown> } & HostWaitOptions,
+    wait?: HostWaitOptions,
+  ): Promise<TasksStats>;
   /**
    * Reads the audit log, oldest first: all entries that are kept, and with `isLive` new ones as they are written.
    *

@@ -6,8 +6,9 @@ import { assertSchema } from "../../node/options/commands.js";
 import type { UndeclaredCode } from "../../node/options/failures.js";
 import { HandlerError } from "../../node/options/handler-error.js";
 import type { Given, Signature } from "../../node/options/operation.js";
-import { callable, record } from "../../option-checks.js";
+import { callable, known, positiveInteger, record } from "../../option-checks.js";
 import type { RunningTask } from "./claimed-task.js";
+import { withOwnSlots } from "./own-slots.js";
 import { taskName } from "./task-names.js";
 import { type TaskOptions, toWish } from "./task-options.js";
 import type { TaskHandler } from "./task-worker.js";
@@ -44,8 +45,18 @@ export interface TaskDefinition<Input, Result, Taken = Input, Returned = Result,
   /** The task's `type`. */
   readonly name: string;
   readonly defaults: TaskDefaults;
-  /** Types and validates a handler. Pass the result to `work`, or spread several into one object. */
-  handler(run: (task: RunningTask<Taken>) => Returned | PromiseLike<Returned>): Readonly<Record<string, TaskHandler>>;
+  /**
+   * Types and validates a handler. Pass the result to `work`, or spread several into one object.
+   *
+   * @throws InvalidOptionError
+   */
+  handler(
+    run: (task: RunningTask<Taken>) => Returned | PromiseLike<Returned>,
+    options?: {
+      /** Gives the type this many slots of its own in each replica or worker. It then uses no others. @default the shared slots */
+      readonly slots?: number;
+    },
+  ): Readonly<Record<string, TaskHandler>>;
 }
 
 /**
@@ -76,10 +87,17 @@ export function task<Input, Result, Taken, Returned, Errors>(
     input,
     output,
     defaults: { ...defaults },
-    handler: (run: (task: RunningTask<Taken>) => unknown) => ({
-      [name]: validating(callable<TaskHandler>("handler", run), input, output),
+    handler: (run: (task: RunningTask<Taken>) => unknown, options = {}) => ({
+      [name]: withOptions(validating(callable<TaskHandler>("handler", run), input, output), options),
     }),
   });
+}
+
+/** The user's function stays unmarked, because it may handle other types too. */
+function withOptions(run: TaskHandler, options: { readonly slots?: number }): TaskHandler {
+  known("options", record("options", options), ["slots"]);
+  if (options.slots === undefined) return run;
+  return withOwnSlots<TaskHandler>((running) => run(running), positiveInteger("slots", options.slots));
 }
 
 function validating(run: TaskHandler, input: StandardSchemaV1 | null, output: StandardSchemaV1 | null): TaskHandler {

@@ -229,6 +229,7 @@ export function toWorkerWish(handlers: object, options: WorkOptions, freeId: str
     prefetch: prefetch === 0 ? undefined : prefetch,
     metadata: packValue("metadata", options.metadata),
     isRecallable: true,
+    isDetailed: true,
   };
 }
 

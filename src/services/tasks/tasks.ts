@@ -8,10 +8,11 @@ import type {
   TrailEntry,
   WorkerDescription,
 } from "../../../machines/tasks/descriptions.js";
+import { ROOT_TOO_OLD } from "../../../machines/tasks/refusals.js";
 import type { Signed, TaskAnswer, TaskNotice, TaskRequest, TaskWish } from "../../../machines/tasks/requests.js";
 import { fullNotice } from "../../../machines/tasks/short-forms.js";
 import { TASK_STATES, type TaskState } from "../../../machines/tasks/task.js";
-import { InvalidOptionError } from "../../errors.js";
+import { InvalidOptionError, RequestRefusedError } from "../../errors.js";
 import type { Endpoint } from "../../node/node.js";
 import type { WaitOptions } from "../../node/wait.js";
 import { callable, flag, known, oneOf, record } from "../../option-checks.js";
@@ -57,7 +58,8 @@ import { checkTrail, TaskTrail, type TrailOptions } from "./task-trail.js";
 import { packResult, shortText, unpackValue } from "./task-values.js";
 import { waitIn } from "./task-waits.js";
 import { TrailWitness, type Witness, type WitnessOptions, type WitnessSink } from "./task-witness.js";
-import { type TaskHandler, type TaskWorker, WorkerOfNode } from "./task-worker.js";
+import type { TaskHandler, TaskWorker } from "./task-worker.js";
+import { WorkerGroup } from "./worker-group.js";
 
 export type { Task, Tasks };
 
@@ -130,7 +132,7 @@ class TasksOfNode implements Tasks {
     wait?: HostWaitOptions,
   ): Promise<TaskWorker> {
     try {
-      const worker = new WorkerOfNode(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
+      const worker = new WorkerGroup(this.#crew, toWorkerWish(handlers, options, this.#crew.freeId()), handlers);
       await this.#board.within(wait, (until) => worker.begin(until));
       if (options.finishOnStop === true) worker.finishOnStop();
       return worker;
@@ -295,8 +297,15 @@ class TasksOfNode implements Tasks {
     return worker === null ? null : withMetadata(worker);
   }
 
-  async stats(wait?: HostWaitOptions): Promise<TasksStats> {
-    return { ...UNCOUNTED, ...(await this.#read<"task.counted">({ type: "task.stats" }, wait)).stats };
+  async stats(given?: Parameters<Tasks["stats"]>[0], wait?: HostWaitOptions): Promise<TasksStats> {
+    // It may be a callback that gets other arguments.
+    const options = typeof given === "object" && given !== null ? given : {};
+    const within = waitIn(options, ["type"], wait);
+    const ofType = options.type === undefined ? {} : { taskType: typeOf(options.type) };
+    const { stats, taskType } = await this.#read<"task.counted">({ type: "task.stats", ...ofType }, within);
+    // An older root counts all types.
+    if (taskType !== ofType.taskType) throw new RequestRefusedError(ROOT_TOO_OLD);
+    return { ...UNCOUNTED, ...stats };
   }
 
   trail(options: TrailOptions = {}): AsyncIterable<TrailEntry> {
